@@ -27,6 +27,8 @@ enum MetricHelp {
         "replication_lag_seconds": "Age of the oldest change that a bucket's target lacks.",
         "replication_lag_bytes": "Size of the versions that a bucket's target lacks.",
         "replication_failed_keys": "Keys of a bucket that cannot be sent to its target.",
+        "replication_held_deletions": "Deletions that wait for a write which has failed.",
+        "replication_last_contact_timestamp_seconds": "When a target has last passed a probe.",
         "replication_stalled": "1 while a replication is paused, or its sender reports an error.",
         "ready": "1 if the node is ready.",
         "cluster_nodes_up": "Members that respond to this node.",

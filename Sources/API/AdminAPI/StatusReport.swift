@@ -152,6 +152,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var subscriptions: [SubscriptionReport]?
     /// The 1,000 buckets furthest behind among those that it replicates; null if there is none.
     package var replications: [ReplicationReport]?
+    /// The first 1,000 buckets that some node has to send; null if it knows of none.
+    package var replicatedBuckets: [String]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.

@@ -49,7 +49,7 @@ struct Triolet: AsyncParsableCommand {
                 subcommands: [
                     BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self,
                     RemoteCommand.self, ImportCommand.self, WebhookCommand.self, EventsCommand.self,
-                    ReplicateCommand.self, ReplicationCommand.self,
+                    ReplicationCommand.self,
                 ]
             ),
             CommandGroup(

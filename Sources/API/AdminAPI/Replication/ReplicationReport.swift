@@ -16,16 +16,36 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     package var state: State
     package var deletions = false
     package var delegated = false
+    /// The limit of the content that is sent.
+    package var bytesPerSecond: UInt64?
+    /// Whether the counts are known; otherwise they are 0, which then means nothing.
+    package var counted = false
     /// Keys that wait, as the sender has last counted them.
     package var waiting = 0
+    /// Those of them whose deletion waits for a write that has failed.
+    package var held = 0
+    /// Those of them whose deletion waits for a copy of its object in another bucket.
+    package var awaitingCopies = 0
+    /// Those whose deletion has long waited, since objects keep changing before they are sent.
+    package var awaitingGaps = 0
     /// The size of the versions that wait or are refused; copies count, although they may be free.
     package var lagBytes: UInt64 = 0
     /// The age of the oldest of these changes.
     package var lagSeconds = 0
     /// Keys that cannot be sent.
     package var failed = 0
-    /// When the last comparison has ended, in seconds since 1970.
+    /// Keys with versions that an operator has given up.
+    package var skipped = 0
+    /// When the last comparison has ended, in seconds since 1970 like the following times.
     package var compared: UInt64?
+    /// When the target has last passed a probe.
+    package var contact: UInt64?
+    /// Since when the target may have lost objects; null once a comparison has ended after that.
+    package var doubted: UInt64?
+    /// When an operator has last released the deletions.
+    package var released: UInt64?
+    /// Whether nothing waits, and the target has just shown that it has not been replaced.
+    package var verified = false
     /// The name of the node that sends.
     package var sender: String?
     /// Why nothing is sent, or why the comparison stands still.

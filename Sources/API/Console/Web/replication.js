@@ -17,9 +17,21 @@ import {
     table,
     update,
 } from "./dom.js";
-import { bytes, count, duration, sentence } from "./format.js";
+import { bytes, count, duration, parseBytes, sentence } from "./format.js";
 
 const KEYS_SHOWN = 50;
+
+const age = (seconds) => seconds ? `${duration(Math.max(0, Math.round(Date.now() / 1000 - seconds)))} ago` : "not yet";
+
+/** An empty backlog is no lag only if the target is known to have everything. */
+function lag(report) {
+    if (!report.counted || report.doubted) return "unknown";
+    if (report.waiting + report.lag_seconds + report.lag_bytes) {
+        return `${duration(report.lag_seconds)}, ${bytes(report.lag_bytes)}`;
+    }
+    if (report.failed) return "only failed keys";
+    return report.compared && report.contact && !report.error ? "none" : "unknown";
+}
 
 async function start() {
     let warnings = [];
@@ -30,14 +42,21 @@ async function start() {
             required: true,
             hint: "REMOTE/BUCKET, such as site2/photos. The page Import adds remotes.",
         }),
-        checkbox("Pass deletions on", { name: "deletions" }),
+        field("Deletions", {
+            name: "deletions",
+            required: true,
+            options: [["", "Choose"], ["yes", "Pass them on"], ["no", "Keep deleted objects there"]],
+            hint: "Without deletions, tables at the target return old and new rows together.",
+        }),
+        field("Bandwidth", { name: "rate", hint: "Optional: at most this much a second, such as 50 MB." }),
         checkbox("Leave the rules to the bucket’s owner", { name: "delegated" }),
     ], {
         action: "Replicate",
         async submit(values) {
             const request = {
                 target: values.target,
-                deletions: "deletions" in values,
+                deletions: values.deletions === "yes",
+                bytes_per_second: parseBytes(values.rate),
                 delegated: "delegated" in values,
             };
             ({ warnings } = await call("PUT", `/v1/replication/${encodeURIComponent(values.bucket)}`, request));
@@ -71,17 +90,22 @@ function line(report) {
             submit: () => call("DELETE", `/v1/replication/${bucket}`),
         });
 
-    const lag = `${duration(report.lag_seconds)}, ${bytes(report.lag_bytes)}`;
     return [
         name(bucket),
         [name(report.target), report.deletions && muted("with deletions")],
         row(
             badge(report.state, report.state === "paused" ? "warn" : "plain"),
             report.failed > 0 && badge(count(report.failed, "failed key"), "warn"),
+            report.held > 0 && badge(count(report.held, "held deletion"), "warn"),
         ),
-        [report.waiting + report.lag_seconds ? lag : "none", report.error && muted(report.error)],
+        [
+            lag(report),
+            muted(`contact: ${age(report.contact)}, compared: ${age(report.compared)}`),
+            report.error && muted(report.error),
+        ],
         row(
             report.failed > 0 && action("Show", showFailed),
+            report.held > 0 && action("Release", () => call("POST", `/v1/replication/${bucket}/release`)),
             report.state === "active" && action("Compare", compare),
             report.state === "paused"
                 ? action("Resume", resume)
@@ -95,7 +119,7 @@ export async function replication(page) {
     const list = stack();
     page.show(heading("Replication", button("Replicate a bucket", start, { style: "primary" })), list);
     await page.poll(2000, async () => {
-        const { replications } = await call("GET", "/v1/replication");
+        const { replications, targets } = await call("GET", "/v1/replication");
         update(
             list,
             card(
@@ -103,6 +127,10 @@ export async function replication(page) {
                 replications.length
                     ? table(["Bucket|name", "Target|name", "State", "Lag|name", ""], replications.map(line))
                     : muted("No bucket has a target. A cluster in one building is no backup."),
+            ),
+            targets.length > 0 && card(
+                "Buckets that take replicas",
+                table(["Bucket|name", "From the user|name"], targets.map((it) => [name(it.bucket), name(it.user)])),
             ),
         );
     });

@@ -91,8 +91,9 @@ extension Endpoints {
 extension AnyEndpoint {
     /// Whether the answer may have to wait for another server, and so take minutes.
     package var asksOtherServer: Bool {
-        (Endpoints.ofImports + [Endpoints.resendDeadLetters, Endpoints.startReplication]).contains {
-            $0.path == self.path
-        }
+        let others: [any AnyEndpoint] = [
+            Endpoints.resendDeadLetters, Endpoints.startReplication, Endpoints.verifyReplication,
+        ]
+        return (Endpoints.ofImports + others).contains { $0.path == self.path }
     }
 }

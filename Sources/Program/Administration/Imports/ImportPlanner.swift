@@ -204,7 +204,9 @@ struct ImportPlanner: Sendable {
         }
         for kind in BucketDocument.Kind.restored
         where theirs[kind] ?? settings[kind] != nil
-            && ![.code, .snapshotSchedule, .notification, .replication].contains(kind)
+            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource].contains(
+                kind
+            )
         {
             if !hasBegun, settings[kind] == nil { settings[kind] = theirs[kind] }
             if settings[kind] == theirs[kind] {
@@ -463,8 +465,7 @@ struct ImportPlanner: Sendable {
 
 extension NodeAccess {
     /// The record of a bucket; nil if there is no such bucket.
-    fileprivate func existingBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord?
-    {
+    func existingBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord? {
         do throws(ClusterError) {
             return try await self.store.metadata.bucketRecord(name)
         } catch {

@@ -8,6 +8,8 @@ extension Endpoints {
     static let ofReplication: [any AnyEndpoint] = [
         Self.replications, Self.replication, Self.startReplication, Self.stopReplication,
         Self.pauseReplication, Self.resumeReplication, Self.compareReplication, Self.failedKeys,
+        Self.verifyReplication, Self.releaseDeletions, Self.skipFailure, Self.acceptReplication,
+        Self.revokeReplication,
     ]
 
     package static let replications = Endpoint<EmptyBody, ReplicationList>(
@@ -22,8 +24,20 @@ extension Endpoints {
 
     package static let startReplication = Endpoint<ReplicationRequest, StartedReplication>(
         .PUT, "/v1/replication/{bucket}", access: .token,
-        .init("startReplication", "Try a target, and start or change the replication to it.")
-    ) { admin, call in try await ReplicationAdmin(call.names[0], of: admin).start(call.body) }
+        .init(
+            "startReplication", "Try a target, and start or change the replication to it.",
+            query: [.confirm]
+        )
+    ) { admin, call in
+        try await ReplicationAdmin(call.names[0], of: admin).start(call.body) { [call] risk in
+            try await call.confirm { risk }
+        }
+    }
+
+    package static let verifyReplication = Endpoint<EmptyBody, ReplicationReport>(
+        .POST, "/v1/replication/{bucket}/verify", access: .token,
+        .init("verifyReplication", "Report it; if no key waits, ask the target for evidence, too.")
+    ) { admin, call in try await ReplicationAdmin(call.names[0], of: admin).verify() }
 
     package static let stopReplication = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/replication/{bucket}", access: .token,
@@ -36,7 +50,8 @@ extension Endpoints {
         try await call.confirm {
             let report = try await replication.report()
             let keys = report.waiting + report.failed
-            return keys == 0 ? nil : "keys that are not sent yet: \(keys)"
+            guard keys == 0 else { return "keys that are not sent yet: \(keys)" }
+            return report.doubted.map { _ in "the target may have lost objects" }
         }
         try await replication.stop()
         return EmptyBody()
@@ -56,6 +71,44 @@ extension Endpoints {
         .POST, "/v1/replication/{bucket}/compare", access: .token,
         .init("compareReplication", "Start a comparison, and try the failed keys again.")
     ) { admin, call in try await ReplicationAdmin(call.names[0], of: admin).compare() }
+
+    package static let releaseDeletions = Endpoint<EmptyBody, ReplicationReport>(
+        .POST, "/v1/replication/{bucket}/release", access: .token,
+        .init(
+            "releaseDeletions", "Let deletions pass the writes that have failed up to now.",
+            query: [.confirm]
+        )
+    ) { admin, call in
+        let replication = try ReplicationAdmin(call.names[0], of: admin)
+        try await call.confirm {
+            let report = try await replication.report()
+            return "the target may lose data that is only in the keys which it lacks"
+                + " (failed keys: \(report.failed), deletions that wait for them: \(report.held))"
+        }
+        return try await replication.release()
+    }
+
+    package static let skipFailure = Endpoint<SkipRequest, ReplicationReport>(
+        .POST, "/v1/replication/{bucket}/skip", access: .token,
+        .init("skipFailure", "Give up what has failed at one key.", query: [.confirm])
+    ) { admin, call in
+        let replication = try ReplicationAdmin(call.names[0], of: admin)
+        try await call.confirm { "the target will never get what has failed at this key" }
+        return try await replication.skip(call.body.key)
+    }
+
+    package static let acceptReplication = Endpoint<AcceptRequest, AcceptedTarget>(
+        .PUT, "/v1/replication/{bucket}/source", access: .token,
+        .init("acceptReplication", "Make a bucket a target; create it, a user and a key if needed.")
+    ) { admin, call in try await admin.access.accept(call.body, in: call.names[0]) }
+
+    package static let revokeReplication = Endpoint<EmptyBody, EmptyBody>(
+        .DELETE, "/v1/replication/{bucket}/source", access: .token,
+        .init("revokeReplication", "Take no more replicas; all stay.", statuses: [.noContent])
+    ) { admin, call in
+        try await admin.access.revokeSource(of: call.names[0])
+        return EmptyBody()
+    }
 
     package static let failedKeys = Endpoint<EmptyBody, FailedKeyList>(
         .GET, "/v1/replication/{bucket}/failed", access: .token,

@@ -3,6 +3,7 @@ import Coordinator
 import Encryption
 import MetadataClient
 import ObjectStore
+import Runtime
 import S3Gateway
 import StoreModel
 
@@ -25,8 +26,9 @@ final class ReplicationAdmin {
     static func list(of admin: Administrator) async throws -> ReplicationList {
         let reported = await Self.reportsOfSenders(of: admin)
         let buckets = try await admin.access.store.metadata.listing().buckets(keeping: [
-            .replication, .comparison,
+            .replication, .comparison, .acceptedSource, .objectLock,
         ])
+        let roster = try await admin.access.roster()
         return ReplicationList(
             replications: buckets.compactMap { name, bucket in
                 bucket.settings.replication.map {
@@ -36,6 +38,11 @@ final class ReplicationAdmin {
                         comparison: bucket.settings.comparison(of: $0),
                         counts: reported[name.text]
                     )
+                }
+            },
+            targets: buckets.compactMap { name, bucket in
+                bucket.settings.acceptedSource.map {
+                    TargetReport(name, bucket.settings, user: roster.user($0.user).name)
                 }
             }
         )
@@ -51,41 +58,80 @@ final class ReplicationAdmin {
     /// The counts are exact up to one page of keys, so that a caller can wait for 0.
     func report() async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
+        return try await self.report(on: bucket, by: rules)
+    }
+
+    private func report(on bucket: BucketRecord, by rules: ReplicationSettings) async throws
+        -> ReplicationReport
+    {
         var report = ReplicationReport(
             of: self.name,
             by: rules,
             comparison: bucket.settings.comparison(of: rules),
             counts: await Self.reportsOfSenders(of: self.admin)[self.name.text]
         )
-        let waiting = try await self.store.replicator.notes(
+        let sender = report
+        let (count, isComplete) = try await self.store.replicator.count(
             in: self.name,
             bucket: bucket,
-            failed: false,
-            after: nil
+            by: rules
         )
-        let failed = try await self.store.replicator.notes(
-            in: self.name,
-            bucket: bucket,
-            failed: true,
-            after: nil
-        )
-        if waiting.next == nil && failed.next == nil || report.waiting < waiting.notes.count {
-            var backlog = ReplicationBacklog(of: self.name, by: rules)
-            for (_, note) in waiting.notes { backlog.waiting.add(note) }
-            for (_, note) in failed.notes { backlog.failed.add(note) }
-            report.setLag(of: backlog, in: self.store)
-        }
-        report.failed = max(failed.notes.count, failed.next == nil ? 0 : report.failed)
+        report.set(count, in: self.store)
+        guard !isComplete else { return report }
+        if sender.waiting + sender.failed >= count.waiting + count.failed { report = sender }
+        report.waiting = max(report.waiting, count.waiting)
+        report.failed = max(report.failed, count.failed)
+        report.counted = report.waiting + report.failed > 0
         return report
     }
 
-    func start(_ request: ReplicationRequest) async throws -> StartedReplication {
+    /// Like ``report()``; an empty backlog counts only if the target has not been replaced.
+    func verify() async throws -> ReplicationReport {
+        let (bucket, rules) = try await self.read()
+        var report = try await self.report(on: bucket, by: rules)
+        guard report.state == .active, report.counted, report.waiting == 0 else { return report }
+        do {
+            report.verified = try await self.store.replicator.verify(
+                self.name,
+                bucket: bucket,
+                by: rules
+            )
+            guard report.verified else { return try await self.report() }
+            report.error = nil
+            report.contact = self.store.metadata.environment.time.wallMicroseconds / 1_000_000
+        } catch let error as RemoteError {
+            report.error = "\(error)"
+        } catch let error as ClusterError where error.code == .cancelled {
+            // The rules have just changed, so the caller asks again.
+        }
+        return report
+    }
+
+    /// `confirm` throws unless the caller accepts the risk that it is given.
+    func start(_ request: ReplicationRequest, confirm: (String) async throws -> Void) async throws
+        -> StartedReplication
+    {
         let target = try Self.target(request.target)
         try AdminError.require(
             (1...366 * 86_400).contains(request.comparisonSeconds ?? 1),
             "pause between comparisons (valid: 1 second to 366 days)"
         )
-        let warnings = try await self.check(target, passesDeletions: request.deletions == true)
+        try AdminError.require(
+            !(1..<RunRequest.rateMin).contains(request.bytesPerSecond ?? 0),
+            "bandwidth (valid: 0 for no limit, or at least 64KiB a second)"
+        )
+        let settings = try await self.store.bucket(self.name).settings
+        let url = try await self.admin.access.remote(target.remote).url
+        let profile = try await self.profile(of: target)
+        let dropsLocks = settings.hasObjectLock && !profile.hasObjectLock
+        let isConfirmed = settings.replication.map { $0.target == target && $0.dropsLocks } ?? false
+        if dropsLocks, !isConfirmed {
+            try await confirm(
+                "\(self.name) has object lock and \(target) has none, "
+                    + "so replicas lose their locks"
+            )
+        }
+        let warnings = self.warnings(of: request, from: settings, to: profile, at: url)
         let now = self.store.metadata.ballots.now()
         try await self.change { old in
             if let old, old.target != target {
@@ -97,12 +143,15 @@ final class ReplicationAdmin {
             }
             var new = ReplicationSettings(
                 to: target,
-                allowsDeletions: request.deletions == true,
+                allowsDeletions: request.deletions,
                 isDelegated: request.delegated == true,
                 at: now
             )
             new.comparisonSeconds =
                 request.comparisonSeconds.map(UInt32.init) ?? (old ?? new).comparisonSeconds
+            new.bytesPerSecond = request.bytesPerSecond ?? (old ?? new).bytesPerSecond
+            new.dropsLocks = dropsLocks
+            new.released = (old ?? new).released
             // A script that sets the cluster up must not end the pause after a recovery.
             new.isPaused = old?.isPaused == true
             if let old, new.isDelegated {
@@ -112,7 +161,7 @@ final class ReplicationAdmin {
             new.succeed(old, at: now)
             return new
         }
-        return StartedReplication(replication: try await self.report(), warnings: warnings)
+        return StartedReplication(replication: try await self.verify(), warnings: warnings)
     }
 
     private static func target(_ text: String) throws(AdminError) -> ReplicationTarget {
@@ -131,29 +180,39 @@ final class ReplicationAdmin {
         return ReplicationTarget(remote: parts[0], bucket: parts[1], prefix: prefix)
     }
 
-    /// Tries the target, and returns what it does not protect against.
-    private func check(_ target: ReplicationTarget, passesDeletions: Bool) async throws -> [String]
-    {
-        let settings = try await self.store.bucket(self.name).settings
-        let url = try await self.admin.access.remote(target.remote).url
-        let profile: TargetProfile
-        do { profile = try await self.store.replicator.open(target).profile } catch let error
+    private func profile(of target: ReplicationTarget) async throws -> TargetProfile {
+        do { return try await self.store.replicator.open(target).profile } catch let error
             as RemoteError
-        { throw RemoteError(error.problem, "\(target): \(error)") }
-        var warnings: [String] = []
+        {
+            throw RemoteError(error.problem, "\(target): \(error)")
+        }
+    }
+
+    /// What a target does not protect against.
+    private func warnings(
+        of request: ReplicationRequest,
+        from settings: BucketSettings,
+        to profile: TargetProfile,
+        at url: String
+    ) -> [String] {
+        let target = request.target
+        var warnings = [
+            "keys arrive in any order, so after a failover tables and backups at \(target) may be "
+                + "damaged, not just behind (cures: docs/reference/tables.md)"
+        ]
         if settings.hasObjectLock, !profile.hasObjectLock {
-            guard !profile.isTriolet else {
-                throw AdminError(
-                    .conflict,
-                    "\(self.name) has object lock, so \(target) needs it, too"
-                )
-            }
             warnings.append("\(target) has no object lock, so replicas have no locks")
         }
         if !profile.keepsVersions, !profile.takesSnapshots {
             warnings.append(
                 "\(target) has neither versions nor scheduled snapshots, "
-                    + "so it does not survive overwrites\(passesDeletions ? " or deletions" : "")"
+                    + "so it does not survive overwrites\(request.deletions ? " or deletions" : "")"
+            )
+        }
+        if profile.keepsVersions, !profile.isTriolet, !profile.hasObjectLock {
+            warnings.append(
+                "at some stores, MinIO among them, only object lock keeps a stolen key from "
+                    + "destroying versions, and \(target) has none"
             )
         }
         if !url.hasPrefix("https:"), !self.store.metadata.keyring.keys.isEmpty {
@@ -177,12 +236,44 @@ final class ReplicationAdmin {
         return try await self.report()
     }
 
-    func compare() async throws -> ReplicationReport {
-        let (bucket, rules) = try await self.read()
-        var progress = bucket.settings.comparison(of: rules)
-        progress.restart()
-        try await self.store.set(.document(.comparison, progress.encoded), of: self.name)
+    func release() async throws -> ReplicationReport {
+        let now = self.store.metadata.ballots.now()
+        try await self.change { old in
+            guard var new = old else { throw self.absence }
+            new.released = now
+            return new
+        }
         return try await self.report()
+    }
+
+    func skip(_ text: String) async throws -> ReplicationReport {
+        guard let key = ObjectKey(text) else { throw AdminError(.invalid, "invalid key") }
+        let (bucket, rules) = try await self.read()
+        guard try await self.store.replicator.skip(key, in: self.name, bucket: bucket, by: rules)
+        else {
+            throw AdminError(
+                .conflict,
+                "the key has not failed, or has just changed "
+                    + "(list all with: triolet replication failed \(self.name))"
+            )
+        }
+        return try await self.report()
+    }
+
+    func compare() async throws -> ReplicationReport {
+        for _ in 0..<Self.attemptsMax {
+            let (bucket, rules) = try await self.read()
+            var progress = bucket.settings.comparison(of: rules)
+            progress.restart()
+            // A plain write could remove a doubt that the sender has just recorded.
+            try await self.store.set(
+                .replacement(.comparison, of: bucket.settings[.comparison], by: progress.encoded),
+                of: self.name
+            )
+            let stored = try await self.read().bucket.settings.comparison(of: rules)
+            if stored.number >= progress.number { return try await self.report() }
+        }
+        throw AdminError(.conflict, "a comparison keeps advancing: repeat the command")
     }
 
     func failedKeys(after: String?) async throws -> FailedKeyList {
@@ -197,14 +288,16 @@ final class ReplicationAdmin {
             failed: true,
             after: position
         )
-        let keys = page.notes.map { key, note in
+        let shown = page.notes.filter { $0.note.problem != nil || $0.note.skipped != nil }
+        let keys = shown.map { key, note in
             let (problem, detail) =
                 switch note.problem {
                 case .conflict: ("Conflict", "the target's object is no replica from this bucket")
                 case .newerAtTarget: ("NewerAtTarget", "the target has a later version")
                 case .customerKey: ("CustomerKey", "only the client has the key (SSE-C)")
                 case .unsupportedKey: ("UnsupportedKey", note.detail)
-                case .refused, nil: ("Refused", note.detail)
+                case .refused: ("Refused", note.detail)
+                case nil: ("Skipped", "an operator has given up versions")
                 }
             return FailedKeyList.Key(key: key.description, problem: problem, detail: detail)
         }

@@ -4,14 +4,55 @@ package import AdminAPI
 package struct ReplicationRequest: Codable, Sendable {
     /// `REMOTE/BUCKET`, or `REMOTE/BUCKET/PREFIX`.
     package var target: String
-    /// Whether deletions may be passed on; by default they are not.
-    package var deletions: Bool?
+    /// Whether deletions are passed on; it has no default, since each choice has its danger.
+    package var deletions: Bool
     /// Whether the bucket's owner writes the rules, by PutBucketReplication.
     package var delegated: Bool?
     /// The pause between two comparisons; by default a day.
     package var comparisonSeconds: Int?
+    /// The limit of the content that is sent: 0 for none, or at least 64 KiB; by default it stays.
+    package var bytesPerSecond: UInt64?
 
-    package init(target: String) { self.target = target }
+    package init(target: String, deletions: Bool) {
+        self.target = target
+        self.deletions = deletions
+    }
+}
+
+/// The body of `POST /v1/replication/{bucket}/skip`.
+package struct SkipRequest: Codable, Sendable {
+    package let key: String
+
+    package init(key: String) { self.key = key }
+}
+
+/// The body of `PUT /v1/replication/{bucket}/source`.
+package struct AcceptRequest: Codable, Sendable {
+    /// The user that writes the replicas; by default the present one, or else a new one.
+    package var user: String?
+    /// Whether versioning is enabled.
+    package var versions: Bool?
+    /// Whether object lock is enabled, and with it versioning.
+    package var objectLock: Bool?
+
+    package init() {}
+}
+
+/// A bucket that takes replicas.
+package struct TargetReport: Codable, Sendable {
+    package let bucket: String
+    /// The name of the only user that writes them.
+    package let user: String
+    package let versions: Bool
+    package let objectLock: Bool
+}
+
+package struct AcceptedTarget: Codable, Sendable {
+    package let target: TargetReport
+    /// Null if the user has had a key.
+    package let key: NewKey?
+    /// What this bucket does not protect against.
+    package let warnings: [String]
 }
 
 package struct StartedReplication: Codable, Sendable {
@@ -22,13 +63,15 @@ package struct StartedReplication: Codable, Sendable {
 
 package struct ReplicationList: Codable, Sendable {
     package let replications: [ReplicationReport]
+    /// The buckets of this cluster that take replicas.
+    package let targets: [TargetReport]
 }
 
 /// One page of the keys that cannot be sent, in order.
 package struct FailedKeyList: Codable, Sendable {
     package struct Key: Codable, Sendable {
         package let key: String
-        /// `Conflict`, `NewerAtTarget`, `CustomerKey`, `UnsupportedKey` or `Refused`.
+        /// `Conflict`, `NewerAtTarget`, `CustomerKey`, `UnsupportedKey`, `Refused` or `Skipped`.
         package let problem: String
         package let detail: String
     }

@@ -23,24 +23,60 @@ extension ReplicationReport {
         if rules.isPaused { self.state = .paused }
         self.deletions = rules.allowsDeletions
         self.delegated = rules.isDelegated
+        self.bytesPerSecond = rules.bytesPerSecond == 0 ? nil : rules.bytesPerSecond
         self.compared = comparison?.finished?.seconds
+        self.doubted = comparison?.doubted?.seconds
+        let released = rules.released.microseconds == 0 ? nil : rules.released.seconds
+        // The sender may have counted before a release.
+        if self.released != released { self.held = 0 }
+        self.released = released
     }
 
-    mutating func setLag(of backlog: ReplicationBacklog, in store: Coordinator) {
+    /// A target that may have lost objects is behind from the moment of that doubt.
+    mutating func set(_ count: ReplicationBacklog.Count, in store: Coordinator) {
         let now = store.metadata.environment.time.wallMicroseconds
-        let oldest = [backlog.waiting.oldest, backlog.failed.oldest].compactMap { $0?.microseconds }
-            .min()
-        self.waiting = backlog.waiting.keys
-        self.lagBytes = backlog.waiting.bytes &+ backlog.failed.bytes
-        self.lagSeconds = Int(now.elapsed(since: oldest ?? now) / 1_000_000)
+        let times = [count.oldest?.microseconds, self.doubted.map { $0 * 1_000_000 }]
+        self.counted = true
+        self.waiting = count.waiting
+        // Only the sender counts what waits for other buckets, and it may have done so before.
+        self.held = max(count.held, min(self.held, self.awaitingCopies, count.waiting))
+        self.awaitingCopies = max(count.awaitingCopies, min(self.awaitingCopies, count.waiting))
+        self.awaitingGaps = max(count.awaitingGaps, min(self.awaitingGaps, count.waiting))
+        self.failed = count.failed
+        self.skipped = count.skipped
+        self.lagBytes = count.bytes
+        self.lagSeconds = Int(now.elapsed(since: times.compactMap(\.self).min() ?? now) / 1_000_000)
     }
 
-    /// Such as "20 s, 1.5 MiB".
+    /// Such as "20 s, 1.5 MiB"; "none" only if the target is known to have every change.
     package var lag: String {
-        self.waiting + self.lagSeconds == 0
-            ? "none"
-            : "\(self.lagSeconds) s, \(ByteSize.text(bytes: self.lagBytes))"
+        guard self.counted, self.doubted == nil || self.waiting > 0 else { return "unknown" }
+        guard self.waiting + self.lagSeconds == 0, self.lagBytes == 0 else {
+            return "\(self.lagSeconds) s, \(ByteSize.text(bytes: self.lagBytes))"
+                + (self.doubted == nil ? "" : " or more")
+        }
+        if self.failed > 0 { return "only failed keys" }
+        let isKnown = self.compared != nil && self.contact != nil && self.error == nil
+        return isKnown ? "none" : "unknown"
     }
+
+    /// Why the deletions that wait are not simply next; nil if they are.
+    package var obstacle: String? {
+        if self.held > 0 {
+            return "deletions that wait for writes which have failed: \(self.held)"
+        }
+        if self.awaitingCopies > 0 {
+            return "deletions that wait for copies in other buckets: \(self.awaitingCopies)"
+        }
+        guard self.awaitingGaps > 0 else { return nil }
+        return "deletions that wait since keys keep changing before they are sent: "
+            + "\(self.awaitingGaps)"
+    }
+}
+
+extension NodeStatus {
+    /// The bound of ``replications`` and of ``replicatedBuckets``.
+    fileprivate static let replicationsMax = 1_000
 }
 
 extension Coordinator {
@@ -53,17 +89,20 @@ extension Coordinator {
                 by: backlog.rules,
                 comparison: backlog.comparison
             )
-            report.setLag(of: backlog, in: self)
-            report.failed = backlog.failed.keys
+            if let count = backlog.count { report.set(count, in: self) }
+            report.contact = backlog.contact?.seconds
             report.error = backlog.error
             report.sender = name
             return report
         }
-        return all.isEmpty
-            ? nil
-            : Array(
-                all.sorted { ($0.lagSeconds, $0.failed) > ($1.lagSeconds, $1.failed) }.prefix(1_000)
-            )
+        let sorted = all.sorted { ($0.lagSeconds, $0.failed) > ($1.lagSeconds, $1.failed) }
+        return all.isEmpty ? nil : Array(sorted.prefix(NodeStatus.replicationsMax))
+    }
+
+    /// See ``NodeStatus/replicatedBuckets``.
+    var bucketsNeedingSender: [String]? {
+        let names = self.replicator.bucketsNeedingSender.prefix(NodeStatus.replicationsMax)
+        return names.isEmpty ? nil : names.map(\.text)
     }
 }
 
@@ -76,14 +115,35 @@ extension StatusReport {
         self.nodes.flatMap { $0.status?.replications ?? [] }.sorted { $0.bucket < $1.bucket }
     }
 
-    func replicationWarnings() -> [Warning] {
+    func replicationWarnings() -> [Warning] { self.senderWarnings() + self.lagWarnings() }
+
+    /// Warns of the buckets that most of the nodes which store buckets know, and that none sends.
+    ///
+    /// A single node may still have the row of a replication that has ended.
+    private func senderWarnings() -> [Warning] {
+        let statuses = self.nodes.compactMap(\.status)
+        guard statuses.allSatisfy({ $0.replications?.count != NodeStatus.replicationsMax }) else {
+            return []
+        }
+        let names = statuses.flatMap { $0.replicatedBuckets ?? [] }
+        let sent = Set(self.replications.map(\.bucket))
+        let unsent = Dictionary(grouping: names, by: \.self).filter { name, nodes in
+            !sent.contains(name) && nodes.count >= min(2, statuses.count)
+        }
+        guard let first = unsent.keys.min() else { return [] }
+        return [
+            Warning(
+                "replicated buckets that no node sends: \(unsent.count), such as \(first)",
+                cure: "triolet replication status, and triolet workers"
+            )
+        ]
+    }
+
+    private func lagWarnings() -> [Warning] {
         self.replications.flatMap { report in
             var warnings: [Warning] = []
             let subject = "the replication of \(report.bucket) to \(report.target)"
-            // The lag of a key that the target refuses has a warning of its own.
-            let isLate =
-                report.lagSeconds >= Self.replicationLagMax
-                && (report.failed == 0 || report.error != nil)
+            let isLate = report.lagSeconds >= Self.replicationLagMax
             if report.state == .paused {
                 warnings.append(
                     Warning(
@@ -92,10 +152,12 @@ extension StatusReport {
                             + report.bucket
                     )
                 )
-            } else if isLate || report.error != nil {
+            } else if isLate && report.failed == 0 || report.error != nil || report.doubted != nil {
+                let doubt = report.doubted.map { _ in "the target may have lost objects" }
+                let reason = report.error ?? doubt ?? report.obstacle ?? "it is slow"
                 warnings.append(
                     Warning(
-                        "\(subject) waits (lag: \(report.lag)): \(report.error ?? "it is slow")",
+                        "\(subject) waits (lag: \(report.lag)): \(reason)",
                         cure: "check the target, then: triolet replication status"
                     )
                 )
@@ -103,12 +165,13 @@ extension StatusReport {
             if report.failed > 0 {
                 warnings.append(
                     Warning(
-                        "\(subject) has keys that it cannot send: \(report.failed)",
+                        "\(subject) has keys that it cannot send: \(report.failed)"
+                            + (report.obstacle.map { "; " + $0 } ?? ""),
                         cure: "triolet replication failed \(report.bucket)"
                     )
                 )
             }
-            // Neither a short outage nor the object of one user makes this cluster degraded.
+            // Neither a short outage nor a key that no target could take makes a cluster degraded.
             for index in warnings.indices where !isLate { warnings[index].isAdvice = true }
             return warnings
         }
@@ -124,6 +187,8 @@ extension MetricsRegistry {
         setGauge("replication_lag_seconds") { Double($0.lagSeconds) }
         setGauge("replication_lag_bytes") { Double($0.lagBytes) }
         setGauge("replication_failed_keys") { Double($0.failed) }
+        setGauge("replication_held_deletions") { Double($0.held) }
+        setGauge("replication_last_contact_timestamp_seconds") { Double($0.contact ?? 0) }
         setGauge("replication_stalled") { $0.state == .paused || $0.error != nil ? 1 : 0 }
     }
 }

@@ -100,6 +100,8 @@ enum StatusText {
         for replication in report.replications {
             lines.append(
                 "target:    \(replication.bucket) to \(replication.target), lag: \(replication.lag)"
+                    + ", contact: \(ReplicationReport.age(replication.contact)),"
+                    + " compared: \(ReplicationReport.age(replication.compared))"
             )
         }
         if let keys = report.encryptionKeys {

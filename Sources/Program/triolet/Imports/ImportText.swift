@@ -105,7 +105,7 @@ extension RunReport {
         }
     }
 
-    private static func text(seconds: Int) -> String {
+    static func text(seconds: Int) -> String {
         seconds < 120
             ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
     }

@@ -1,13 +1,17 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import FoundationEssentials
 import NodeSettings
 
 struct ReplicationCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replication",
-        abstract: "Show the lag of replicated buckets; pause, compare and stop them.",
-        subcommands: [Status.self, Failed.self, Compare.self, Pause.self, Resume.self, Stop.self],
+        abstract: "Send buckets to another S3 store, or take replicas; show the lag.",
+        subcommands: [
+            Status.self, Add.self, Failed.self, Skip.self, Release.self, Compare.self, Pause.self,
+            Resume.self, Stop.self, Accept.self, Revoke.self,
+        ],
         defaultSubcommand: Status.self
     )
 
@@ -31,7 +35,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         @Argument(help: "Only this bucket.")
         var bucket: String?
 
-        @Flag(help: "Return when no key of the bucket waits; fail if some cannot be sent.")
+        @Flag(help: "Return when the target has everything; fail if some keys cannot be sent.")
         var wait = false
 
         @OptionGroup var port: AdminOption
@@ -39,31 +43,20 @@ struct ReplicationCommand: AsyncParsableCommand {
         func run() async throws {
             guard let bucket = self.bucket else {
                 guard !self.wait else { throw Failure("--wait needs a bucket", .usage) }
-                let reports = try await self.port.call(Endpoints.replications).replications
-                try self.port.print(reports)
-                return try ExitCode.degraded(if: reports.contains(where: \.hasFailed))
-            }
-            var report = try await self.port.call(Endpoints.replication, of: bucket)
-            let progress = ProgressLine()
-            var shownError: String?
-            while self.wait, ![.paused, .unused].contains(report.state),
-                report.state != .active || report.waiting > 0
-            {
-                if let error = report.error, error != shownError {
-                    progress.clear()
-                    Terminal.printError("triolet: waiting: \(error)")
+                let list = try await self.port.call(Endpoints.replications)
+                if !list.replications.isEmpty || list.targets.isEmpty || self.port.json {
+                    try self.port.print(list.replications)
                 }
-                shownError = report.error
-                progress.show("\(report.state), lag: \(report.lag)")
-                try await Task.sleep(for: .milliseconds(report.waiting < 1_000 ? 300 : 2_000))
-                report = try await self.port.outlasting {
-                    try await self.port.call(Endpoints.replication, of: bucket)
-                }
+                if !self.port.json { for target in list.targets { Terminal.print(target.line) } }
+                return try ExitCode.degraded(if: list.replications.contains(where: \.hasFailed))
             }
-            progress.clear()
+            let report =
+                self.wait
+                ? try await self.lastReport(of: bucket)
+                : try await self.port.call(Endpoints.replication, of: bucket)
             try self.port.print([report])
             guard self.wait else { return try ExitCode.degraded(if: report.hasFailed) }
-            guard report.state == .active else {
+            guard ![.paused, .unused].contains(report.state) else {
                 throw Failure("the replication is \(report.state)", .degraded)
             }
             guard report.failed == 0 else {
@@ -72,6 +65,35 @@ struct ReplicationCommand: AsyncParsableCommand {
                     .degraded
                 )
             }
+            guard report.verified else {
+                throw Failure(
+                    "copies in other buckets have failed (see: triolet replication)",
+                    .degraded
+                )
+            }
+        }
+
+        /// Polls until the target has everything, or until only an operator can change that.
+        private func lastReport(of bucket: String) async throws -> ReplicationReport {
+            let progress = ProgressLine()
+            defer { progress.clear() }
+            var shown: String?
+            var report = try await self.port.call(Endpoints.verifyReplication, of: bucket)
+            while !report.isFinal {
+                let reason = report.error ?? report.obstacle
+                if let reason, reason != shown {
+                    progress.clear()
+                    Terminal.printError("triolet: waiting: \(reason)")
+                }
+                shown = reason
+                progress.show("\(report.state), lag: \(report.lag)")
+                let isNear = report.waiting < 1_000 && report.error == nil
+                try await Task.sleep(for: .milliseconds(isNear ? 300 : 2_000))
+                report = try await self.port.outlasting {
+                    try await self.port.call(Endpoints.verifyReplication, of: bucket)
+                }
+            }
+            return report
         }
     }
 
@@ -100,6 +122,54 @@ struct ReplicationCommand: AsyncParsableCommand {
                 }
                 after = page.next
             } while after != nil
+        }
+    }
+
+    struct Skip: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "skip",
+            abstract: "Give up what has failed at a key, so that its later versions are sent."
+        )
+
+        @OptionGroup var selection: Selection
+
+        @Argument(help: "The key.")
+        var key: String
+
+        @Flag(help: "Confirm that the target never gets it.")
+        var yes = false
+
+        func run() async throws {
+            let port = self.selection.port
+            let report = try await port.send(
+                SkipRequest(key: self.key),
+                to: Endpoints.skipFailure,
+                of: self.selection.bucket,
+                query: port.query(confirming: self.yes)
+            ).response
+            try port.print([report])
+        }
+    }
+
+    struct Release: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "release",
+            abstract: "Let deletions pass the writes that have failed up to now."
+        )
+
+        @OptionGroup var selection: Selection
+
+        @Flag(help: "Confirm that the target may lose data which only those writes have.")
+        var yes = false
+
+        func run() async throws {
+            let port = self.selection.port
+            let report = try await port.call(
+                Endpoints.releaseDeletions,
+                of: self.selection.bucket,
+                query: port.query(confirming: self.yes)
+            )
+            try port.print([report])
         }
     }
 
@@ -144,7 +214,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        @Flag(help: "Confirm it although keys wait or have failed.")
+        @Flag(help: "Confirm it although the target may lack objects.")
         var yes = false
 
         func run() async throws {
@@ -162,20 +232,47 @@ struct ReplicationCommand: AsyncParsableCommand {
 extension AdminOption {
     fileprivate func print(_ reports: [ReplicationReport]) throws {
         let header = [
-            "bucket", "target", "deletions", "state", "lag", "waiting", "failed", "sender", "error",
+            "bucket", "target", "deletions", "state", "lag", "waiting", "failed", "contact",
+            "compared", "sender", "error",
         ]
         let rows = reports.map { report -> [String] in
             [
                 report.bucket, report.target, report.deletions ? "yes" : "no",
                 report.state.rawValue, report.lag, "\(report.waiting)", "\(report.failed)",
-                report.sender ?? "",
-                report.error ?? "",
+                ReplicationReport.age(report.contact), ReplicationReport.age(report.compared),
+                report.sender ?? "none", report.error ?? "",
             ]
         }
         try self.print(reports, [header] + rows, empty: "no bucket has a target")
+        guard !self.json else { return }
+        for report in reports {
+            for remark in report.remarks { Terminal.print("\(report.bucket): \(remark)") }
+        }
     }
 }
 
 extension ReplicationReport {
-    fileprivate var hasFailed: Bool { self.failed > 0 || self.error != nil }
+    /// Such as "3 s ago"; `time` is in seconds since 1970.
+    static func age(_ time: UInt64?) -> String {
+        guard let time else { return "not yet" }
+        let seconds = max(0, Int(Date().timeIntervalSince1970) - Int(clamping: time))
+        return RunReport.text(seconds: seconds) + " ago"
+    }
+
+    fileprivate var hasFailed: Bool { self.failed + self.held > 0 || self.error != nil }
+
+    /// Whether waiting cannot change the result.
+    fileprivate var isFinal: Bool {
+        self.verified || [.paused, .unused].contains(self.state)
+            || self.state == .active && self.failed + self.held > 0 && self.waiting == self.held
+    }
+
+    fileprivate var remarks: [String] {
+        let cure = " (mend the cause, or: triolet replication release \(self.bucket))"
+        return [
+            self.obstacle.map { $0 + cure },
+            self.doubted.map { _ in "the target may have lost objects, so a comparison is due" },
+            self.skipped > 0 ? "keys with versions that were given up: \(self.skipped)" : nil,
+        ].compactMap(\.self)
+    }
 }
