@@ -64,7 +64,7 @@ extension Inspection {
         ]
         for name in JobClient.buckets + SnapshotClient.buckets + [
             LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket,
-            ReplicationClient.bucket,
+            ReplicationClient.bucket, ReplicationClient.otherBucket,
         ] {
             existing.append(await self.bucket(name))
         }

@@ -28,7 +28,10 @@ extension Inspection {
             let first = keys + registers.count
             registers += SnapshotClient.keys.enumerated().map { (first + $0, .object(bucket, $1)) }
         }
-        for names in [EventClient.names, ReplicationClient.all] {
+        let replicated = [ReplicationClient.bucket, ReplicationClient.otherBucket].map { bucket in
+            ReplicationClient.all.filter { $0.bucket.name == bucket }
+        }
+        for names in [EventClient.names] + replicated {
             guard let bucket = await self.bucket(names[0].bucket.name) else { continue }
             let first = keys + registers.count
             registers += names.enumerated().map {

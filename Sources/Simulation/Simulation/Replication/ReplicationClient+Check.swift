@@ -12,9 +12,43 @@ extension ReplicationClient {
         self.target.hasFaults.store(false, ordering: .relaxed)
         var fault = await self.settle(isCompared: false)
         if fault == nil { fault = await self.compare() }
-        if let text = fault ?? self.brokenStory() {
-            self.history.report(Violation(.wrongReplica, text))
+        fault = fault ?? self.brokenStory()
+        if fault == nil { fault = await self.rebuildTarget() }
+        if let fault { self.history.report(Violation(.wrongReplica, fault)) }
+    }
+
+    /// Empties the target, and takes the evidence of `status --wait` at its word.
+    ///
+    /// - Returns: what the target lacks when that wait ends.
+    private func rebuildTarget() async -> String? {
+        self.target.rebuild(losing: Self.all.filter { $0.bucket.name == Self.bucket })
+        for _ in 0..<60 {
+            let result = await self.execute("wait") { coordinator -> String?? in
+                let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
+                guard let rules = bucket.settings.replication else { return .some(nil) }
+                let replicator = coordinator.replicator
+                let progress = bucket.settings.comparison(of: rules)
+                guard progress.finished != nil else { return .some(nil) }
+                let (count, _) = try await replicator.count(
+                    in: Self.bucket,
+                    bucket: bucket,
+                    by: rules
+                )
+                guard progress.position == nil, count.waiting + count.failed == 0,
+                    try await replicator.verify(Self.bucket, bucket: bucket, by: rules)
+                else { return .none }
+                return .some(
+                    try await self.staleObject(
+                        in: Self.bucket,
+                        bucket: bucket,
+                        through: coordinator
+                    )
+                )
+            }
+            if case .some(.some(let fault)) = result { return fault }
+            await self.simulator.sleep(nanoseconds: 3_000_000_000)
         }
+        return "a target that was built anew is not filled"
     }
 
     /// Runs a comparison that misses one replica, and fails to read another one at first.
@@ -24,7 +58,7 @@ extension ReplicationClient {
         let unchanged = Self.early[1]
         let edits = self.target.log(of: unchanged).last?.edits
         self.target.write(.empty, at: Self.early[0])
-        self.target.failsOnce.withLock { $0 = SimulatedTarget.name(of: unchanged) }
+        self.target.failsOnce.withLock { $0 = self.target.name(of: unchanged) }
         for _ in 0..<10 where await self.execute("compare", work: Self.startComparisons) != nil {
             break
         }
@@ -74,9 +108,9 @@ extension ReplicationClient {
         isCompared: Bool,
         through coordinator: Coordinator
     ) async throws -> String? {
-        guard let progress = bucket.settings.replication.map(bucket.settings.comparison) else {
-            return nil
-        }
+        guard var rules = bucket.settings.replication else { return nil }
+        let progress = bucket.settings.comparison(of: rules)
+        self.target.ids.withLock { $0[name] = bucket.id }
         for failed in [false, true] {
             let page = try await coordinator.replicator.notes(
                 in: name,
@@ -88,18 +122,34 @@ extension ReplicationClient {
                 $0.note.problem != .customerKey
                     && (ObjectName(name, $0.key), $0.note.problem) != (Self.shared, .conflict)
             }) {
+                // Conflicts and SSE-C hold deletions until an operator releases those.
+                if name != Self.bucket, !note.hasVersions, note.barrier != nil,
+                    try await coordinator.replicator.count(in: name, bucket: bucket, by: rules)
+                        .count
+                        .failed > 0
+                {
+                    rules.released = HybridTime(microseconds: 1 << 62)
+                    try await coordinator.set(.document(.replication, rules.encoded), of: name)
+                }
                 return "\(name)/\(key) keeps \(note)"
             }
         }
         // The first copy cannot end without a node that is lost for good.
         if progress.finished == nil, self.cluster.all.contains(where: \.isRetired) { return nil }
         guard progress.position == nil else { return "the comparison of \(name) does not end" }
-        // Late senders to other stores, and destroyed delete markers, need a comparison.
-        guard
-            isCompared
-                || self.target.profile.isTriolet
-                    && (bucket.settings.versioning == .never || name == Self.bucket)
-        else { return nil }
+        // Late senders to other stores need a comparison.
+        guard isCompared || self.target.profile.isTriolet else { return nil }
+        return try await self.staleObject(in: name, bucket: bucket, through: coordinator)
+    }
+
+    /// Describes the first object whose replica is missing or stale; nil if there is none.
+    private func staleObject(
+        in name: BucketName,
+        bucket: BucketRecord,
+        through coordinator: Coordinator
+    )
+        async throws -> String?
+    {
         for case .object(let key, _) in try await coordinator.list(ListRequest(bucket: name))
             .entries
         {
@@ -145,6 +195,12 @@ extension ReplicationClient {
             return "the target has lost \(name), which no client has deleted"
         }
         if let fault = Self.moves.lazy.compactMap(self.brokenMove).first { return fault }
+        if let fault = self.brokenRotation() { return fault }
+        if let etag = self.refusedETag.withLock({ $0 }),
+            !self.target.log(of: Self.overwritten).contains(where: { $0.version?.etag == etag })
+        {
+            return "the refused version of \(Self.overwritten) was left out"
+        }
         guard self.target.profile.isTriolet else { return nil }
         let states = self.target.log(of: Self.shared).map(\.state)
         guard zip(states, states.dropFirst()).allSatisfy({ $0 != .unmarked || $1 == .empty }) else {
@@ -153,6 +209,19 @@ extension ReplicationClient {
         let times = self.target.log(of: Self.destroyed[1]).compactMap(\.version?.modified)
         return self.target.profile.keepsVersions && times != times.sorted()
             ? "the target has followed a destruction" : nil
+    }
+
+    /// The source has always had one of the dumps, so the target must never lose its last one.
+    private func brokenRotation() -> String? {
+        guard self.scenario.hasExactClocks else { return nil }
+        let logs = Self.dumps.map(self.target.log)
+        for deletion in logs.joined() where deletion.state == .deleted {
+            let isEmpty = logs.allSatisfy { log in
+                log.last { $0.arrived <= deletion.arrived }?.version == nil
+            }
+            if isEmpty { return "the target has had none of the dumps" }
+        }
+        return nil
     }
 
     private func brokenMove(from source: ObjectName, to copy: ObjectName) -> String? {

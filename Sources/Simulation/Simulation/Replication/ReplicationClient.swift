@@ -12,23 +12,35 @@ final class ReplicationClient: Sendable {
     static let early = ReplicationClient.names("early", count: 12)
     /// These are written, copied, renamed, tagged and deleted at random.
     static let busy = ReplicationClient.names("busy", count: 3)
-    /// Each of the sources is copied to its target, and then deleted.
+    /// Each source is copied to its target, and then deleted; the last one leaves its bucket.
     static let moves = Array(
-        zip(ReplicationClient.names("from", count: 4), ReplicationClient.names("to", count: 4))
+        zip(
+            ReplicationClient.names("from", count: 5),
+            ReplicationClient.names("to", count: 4)
+                + ReplicationClient.names("to", count: 1, in: "replicated-too")
+        )
     )
+    /// Each is written before its predecessor is deleted, while the target refuses them.
+    static let dumps = ReplicationClient.names("dump", count: 4)
+    /// The target refuses its first version for a while, and would take the second.
+    static let overwritten = ReplicationClient.names("overwritten", count: 1)[0]
     /// A lifecycle rule removes these.
     static let expiring = ReplicationClient.names("expiring", count: 2)
     /// The first loses its only version, and the second the newer one of two.
     static let destroyed = ReplicationClient.names("destroyed", count: 2)
-    /// A client of the target writes this one, too.
-    static let shared = ReplicationClient.names("shared", count: 1)[0]
+    /// A client of the target writes this one, too; the conflict holds the deletions of its bucket.
+    static let shared = ReplicationClient.names("shared", count: 1, in: "replicated-too")[0]
     /// A third site replicates to this one.
     static let foreign = ReplicationClient.names("foreign", count: 1)[0]
     static let all = Array(
-        [early, busy, moves.map(\.0), moves.map(\.1), expiring, destroyed, [shared, foreign]]
-            .joined()
+        [
+            early, busy, moves.map(\.0), moves.map(\.1), dumps, expiring, destroyed,
+            [overwritten, shared, foreign],
+        ].joined()
     )
-    static let bucket = ReplicationClient.shared.bucket.name
+    static let bucket = ReplicationClient.foreign.bucket.name
+    /// It has its target from the start.
+    static let otherBucket = ReplicationClient.shared.bucket.name
 
     let cluster: Cluster
     let history: History
@@ -38,6 +50,8 @@ final class ReplicationClient: Sendable {
     let promised = Mutex<[ObjectName]>([])
     /// When the deletion of each moved key was acknowledged, in virtual nanoseconds.
     let deleted = Mutex<[ObjectName: UInt64]>([:])
+    /// The ETag of the first version of ``overwritten``, once that is acknowledged.
+    let refusedETag = Mutex<String?>(nil)
     private let writes = Atomic<UInt64>(0)
 
     init(_ cluster: Cluster, history: History, scenario: Scenario, target: SimulatedTarget) {
@@ -50,15 +64,17 @@ final class ReplicationClient: Sendable {
     var simulator: Simulator { self.cluster.simulator }
     private var keepsVersions: Bool { self.scenario.seed.isMultiple(of: 2) }
 
-    private static func names(_ prefix: String, count: Int) -> [ObjectName] {
+    private static func names(_ prefix: String, count: Int, in bucket: String = "replicated")
+        -> [ObjectName]
+    {
         (0..<count).compactMap { index in
-            BucketName("replicated").flatMap { bucket in
+            BucketName(bucket).flatMap { bucket in
                 ObjectKey("\(prefix)\(index)").map { ObjectName(bucket, $0) }
             }
         }
     }
 
-    /// - Returns: whether the remote and the bucket exist afterwards.
+    /// - Returns: whether the remote and the buckets exist afterwards.
     func createBucket() async -> Bool {
         var settings = BucketSettings(versioning: self.keepsVersions ? .enabled : .never)
         let rule = LifecycleRule(
@@ -70,9 +86,15 @@ final class ReplicationClient: Sendable {
         return await self.execute("create the bucket") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeAccessKeys { $0.remotes[SimulatedTarget.remote] = remote }
-            do { try await coordinator.createBucket(Self.bucket, settings: settings) } catch let
-                error as ClusterError where error.code == .bucketAlreadyOwned
-            {}
+            var other = settings
+            other[.replication] = SimulatedTarget.rules.encoded
+            for (name, settings) in [(Self.bucket, settings), (Self.otherBucket, other)] {
+                do { try await coordinator.createBucket(name, settings: settings) } catch let
+                    error as ClusterError where error.code == .bucketAlreadyOwned
+                {}
+                let id = try await coordinator.bucket(name).id
+                self.target.ids.withLock { $0[name] = id }
+            }
         } != nil
     }
 
@@ -91,13 +113,15 @@ final class ReplicationClient: Sendable {
             } != nil
         }
         guard results.last == true else { return }
-        _ = await background.map(Array(0..<4 + Self.moves.count), width: 8) { story in
+        _ = await background.map(Array(0..<6 + Self.moves.count), width: 16) { story in
             switch story {
             case 0: while self.simulator.nanoseconds < end { await self.writeBusyKey() }
             case 1: while self.simulator.nanoseconds < end { await self.writeAtBothSites() }
             case 2: await self.destroyVersions()
             case 3: await self.writeDuringOutage()
-            default: await self.move(Self.moves[story - 4])
+            case 4: await self.rotateDumps()
+            case 5: await self.overwriteRefusedVersion()
+            default: await self.move(Self.moves[story - 6])
             }
         }
     }
@@ -160,6 +184,50 @@ final class ReplicationClient: Sendable {
     private func move(_ pair: (source: ObjectName, target: ObjectName)) async {
         await self.put(pair.source)
         await self.sleep(upTo: 6_000)
+        // The copy in another bucket has a sender of its own, which must not be simply the faster.
+        let slow = pair.target.bucket == pair.source.bucket ? [] : [pair.target]
+        await self.refusing(slow, outlasting: 20) { await self.copyAndDelete(pair) }
+    }
+
+    private func rotateDumps() async {
+        guard await self.put(Self.dumps[0]) != nil else { return }
+        // The failures of the other stories would hold these deletions, too.
+        await self.simulator.sleep(nanoseconds: 14_000_000_000)
+        await self.refusing(Array(Self.dumps.dropFirst())) {
+            for (old, new) in zip(Self.dumps, Self.dumps.dropFirst()) {
+                guard await self.put(new) != nil else { return }
+                await self.execute("delete \(old)") { try await $0.delete(old, condition: .none) }
+                await self.simulator.sleep(nanoseconds: 1_200_000_000)
+            }
+        }
+    }
+
+    private func overwriteRefusedVersion() async {
+        guard self.keepsVersions, self.target.profile.keepsVersions else { return }
+        await self.refusing([Self.overwritten], outlasting: 0) {
+            guard let etag = await self.put(Self.overwritten)?.etag else { return }
+            self.refusedETag.withLock { $0 = etag }
+            _ = self.target.refused.withLock { $0.etags.insert(etag) }
+        }
+        await self.put(Self.overwritten)
+        await self.sleep(upTo: 6_000)
+        self.target.refused.withLock { $0.etags = [] }
+    }
+
+    /// Lets the target refuse some keys during a story, and for some `seconds` after it.
+    private func refusing(
+        _ objects: [ObjectName],
+        outlasting seconds: UInt64 = 8,
+        story: () async -> Void
+    ) async {
+        let names = objects.map(self.target.name)
+        self.target.refused.withLock { $0.names.formUnion(names) }
+        await story()
+        if !names.isEmpty { await self.simulator.sleep(nanoseconds: seconds * 1_000_000_000) }
+        self.target.refused.withLock { $0.names.subtract(names) }
+    }
+
+    private func copyAndDelete(_ pair: (source: ObjectName, target: ObjectName)) async {
         await self.execute("move \(pair.source)") { coordinator in
             _ = try await coordinator.copy(CopyRequest(source: pair.source, target: pair.target))
             try await coordinator.delete(pair.source, condition: .none)
@@ -223,7 +291,9 @@ extension Scenario {
     mutating func exposeReplicationBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .replicaSentOn, .unmarkedObjectReplaced, .destructionPassedOn,
-            .comparisonRestoresOldVersion, .deletionOvertakesWrites, .copyTrustsName:
+            .comparisonRestoresOldVersion, .deletionOvertakesWrites, .copyTrustsName,
+            .unsentWriteLeavesNoGap, .deletionOvertakesFailure, .deletionOvertakesCopy,
+            .refusedVersionDropped, .newTargetNotCompared:
             break
         case .unsentVersionExpires: self.expiresObjects = true
         case .acknowledgementIgnoresChange, .replicaSentUnconditionally:

@@ -22,13 +22,18 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
 
     static let remote = "site2"
 
-    package let profile: TargetProfile
+    package var profile: TargetProfile { self.present.withLock { $0 } }
     let hasFaults = Atomic(true)
     let isDown = Atomic(false)
     /// The keys that have got a copy of other content.
     let wrongCopies = Mutex<[ObjectKey]>([])
     /// The next read of this key fails.
     let failsOnce = Mutex<ReplicaName?>(nil)
+    /// The target refuses to store these keys, and versions with these ETags.
+    let refused = Mutex<(names: Set<ReplicaName>, etags: Set<String>)>(([], []))
+    /// The ids of the buckets whose keys the checks name.
+    let ids = Mutex<[BucketName: BucketID]>([:])
+    private let present: Mutex<TargetProfile>
     private let simulator: Simulator
     private let logs = Mutex<[ReplicaName: [Entry]]>([:])
 
@@ -36,7 +41,8 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         var profile = TargetProfile()
         profile.isTriolet = isTriolet
         profile.keepsVersions = keepsVersions
-        self.profile = profile
+        profile.hasObjectLock = true
+        self.present = Mutex(profile)
         self.simulator = simulator
     }
 
@@ -53,8 +59,9 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         return rules
     }
 
-    static func name(of object: ObjectName) -> ReplicaName {
-        guard let name = ReplicaName(of: object, at: Self.rules.target) else {
+    func name(of object: ObjectName) -> ReplicaName {
+        let id = self.ids.withLock { $0[object.bucket.name] } ?? .unstored
+        guard let name = ReplicaName(of: object.key, in: id, at: Self.rules.target) else {
             preconditionFailure("The target has no prefix.")
         }
         return name
@@ -62,17 +69,25 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
 
     /// Oldest first.
     func log(of object: ObjectName) -> [Entry] {
-        self.logs.withLock { $0[Self.name(of: object)] ?? [] }
+        self.logs.withLock { $0[self.name(of: object)] ?? [] }
     }
 
     /// A client of the target writes an `unmarked` object, or leaves its key `empty`.
     func write(_ state: TargetState, at object: ObjectName) {
-        self.logs.withLock { $0[Self.name(of: object), default: []].append(Entry(state: state)) }
+        self.logs.withLock { $0[self.name(of: object), default: []].append(Entry(state: state)) }
     }
 
-    package func open(_ target: ReplicationTarget, at remote: RemoteRecord)
-        async throws(RemoteError) -> any ReplicaStore
-    {
+    /// Loses these keys like a store that is built anew; only a Triolet shows that it is another.
+    func rebuild(losing objects: [ObjectName]) {
+        for object in objects { self.write(.empty, at: object) }
+        self.present.withLock { if $0.isTriolet { $0.identity += 1 } }
+    }
+
+    package func open(
+        _ target: ReplicationTarget,
+        at remote: RemoteRecord,
+        throttle: UploadThrottle?
+    ) async throws(RemoteError) -> any ReplicaStore {
         try await self.travel()
         return self
     }
@@ -114,6 +129,10 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         twin: TargetObject?,
         replacing old: TargetObject
     ) async throws {
+        if self.refused.withLock({ $0.names.contains(old.name) || $0.etags.contains(version.etag) })
+        {
+            throw RemoteError(.sourceDenied, "403 QuotaExceeded")
+        }
         var digest = Digest(.md5)
         let reader = content.read(0..<version.size)
         while let buffer = try await reader.next() {
