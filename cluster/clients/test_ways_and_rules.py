@@ -16,6 +16,7 @@ from lib.cluster import REPOSITORY, code, new_key, started, wait_until
 from lib.identities import Key
 from lib.moves import add_remote
 from lib.receiver import Receiver, subscribe
+from lib.sites import accept
 from ways import BODY, CUSTOMER, READS, WRITES, Scene, begin_upload, refusal
 
 SSE = "s3:x-amz-server-side-encryption"
@@ -108,7 +109,7 @@ def subscribe_to_all(scene):
 
 
 def replicate(scene):
-    scene.node.command("replicate", scene.bucket, "--to", f"{scene.node.remote}/replicas/{scene.bucket}")
+    scene.node.command("replication", "add", scene.bucket, "--to", f"site2/replicas/{scene.bucket}", "--no-deletions")
     scene.node.command("replication", "status", scene.bucket, "--wait")
 
 
@@ -575,6 +576,7 @@ NO_RULES = {
     "lifecycle": "it acts on stored versions, whichever way has written them",
     "tagging": "the tags of a bucket decide nothing",
     "comparison": "it only says how far a replication has come",
+    "acceptedSource": "it gives one user the right to write replicas: replication/test_target.py",
     "snapshotSchedule": "it only creates snapshots",
     "code": "it decides how new chunks are stored, and refuses nothing",
 }
@@ -591,7 +593,7 @@ def shared_node(tmp_path_factory):
     for node in started(directory / "cluster", nodes=1, environment=settings):
         node.root, node.alice, node.bob = node.s3(1, attempts=1), Key.create(node, "alice"), Key.create(node, "bob")
         node.bob.s3.create_bucket(Bucket="bobs")
-        node.root.create_bucket(Bucket="replicas")
+        add_remote(node, node.endpoint(1), accept(node, "replicas"), name="site2")
         root = Key.root(node)
         node.remote = add_remote(node, node.endpoint(1), (root.access_key, root.secret_key))
         wait_until(lambda: not code(node.root.put_object, Bucket="bobs", Key="probe", **BILLING), "no key is current")

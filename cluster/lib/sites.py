@@ -58,15 +58,26 @@ def root_key(cluster):
     return root.access_key, root.secret_key
 
 
-class Pair:
-    """A new bucket of a cluster (`here`), and one with the same name at the store behind a `Link` (`there`)."""
+def accept(cluster, bucket, *options):
+    """Makes a bucket a target. Returns the key of its source, or None if the user has had one."""
+    new = json.loads(cluster.command("replication", "accept", bucket, "--json", *options).stdout).get("key")
+    return new and (new["key"]["id"], new["secret_key"])
 
-    def __init__(self, cluster, link, key):
-        self.cluster, self.link, self.key, self.bucket = cluster, link, key, unique("sent")
-        self.here, self.there = cluster.s3(1), client(link.target, key)
-        self.remote = add_remote(cluster, link.origin, key, name=unique("site"))
+
+class Pair:
+    """A new bucket of a cluster (`here`), and one with the same name at the store behind a `Link` (`there`).
+
+    `target` is that store's cluster, or the root key of another store.
+    """
+
+    def __init__(self, cluster, link, target, bucket=None):
+        self.cluster, self.link, self.bucket, self.user = cluster, link, bucket or unique("sent"), unique("source")
+        self.key = target if isinstance(target, tuple) else root_key(target)
+        self.here, self.there = cluster.s3(1), client(link.target, self.key)
         for s3 in self.here, self.there:
             s3.create_bucket(Bucket=self.bucket)
+        self.source_key = target if self.key is target else accept(target, self.bucket, "--user", self.user)
+        self.remote = add_remote(cluster, link.origin, self.source_key, name=unique("site"))
 
     def at(self, key):
         return {"Bucket": self.bucket, "Key": key}
@@ -93,7 +104,8 @@ class Pair:
     def start(self, *options, folder="", check=True):
         """Returns all output of the command."""
         target = f"{self.remote}/{self.bucket}{folder}"
-        result = self.cluster.command("replicate", self.bucket, "--to", target, *options, check=check)
+        choice = [] if "--deletions" in options else ["--no-deletions"]
+        result = self.cluster.command("replication", "add", self.bucket, "--to", target, *choice, *options, check=check)
         return result.stdout + result.stderr
 
     def command(self, verb, *options, **keywords):
@@ -109,7 +121,7 @@ class Pair:
         return report
 
     def settle(self):
-        """Waits until no key waits, and returns the problems of the failed keys."""
+        """Waits until the target has all that can be sent, and returns the problems of the failed keys."""
         assert self.command("status", "--wait", check=False)[0].state == "active"
         return {entry.key: entry.problem for entry in self.command("failed")}
 

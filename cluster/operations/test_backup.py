@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from lib.cluster import QUICK, REPOSITORY, Cluster, code, content, new_key, small_disks, started, wait_until
 from lib.disks import start_again, wait_for_repair, with_disks
-from lib.sites import Link, Pair, root_key
+from lib.sites import Link, Pair
 
 MIB = 1 << 20
 POLICY = {
@@ -432,7 +432,7 @@ def test_the_commands_of_the_page_restore_coded_encrypted_objects_that_changed_m
 def test_a_recovered_cluster_is_paused_and_replaces_no_later_replica(cluster, tmp_path):
     with Link(cluster.endpoint(1)) as link:
         for old in started(tmp_path / "old", nodes=1):
-            pair = Pair(old, link, root_key(cluster))
+            pair = Pair(old, link, cluster)
             pair.put("a", "old")
             pair.start()
             old.kill(1)

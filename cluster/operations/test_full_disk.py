@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from lib.cluster import QUICK, Cluster, code, small_disks, wait_until
 from lib.receiver import Receiver, subscribe
-from lib.sites import Link, Pair, root_key
+from lib.sites import Link, Pair
 
 MIB = 1 << 20
 SETTINGS = QUICK | {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"}
@@ -165,10 +165,7 @@ def test_a_full_node_is_emptied_while_its_receiver_is_down_and_loses_no_event(tm
 @pytest.mark.system
 def test_a_full_node_gets_its_second_site_and_is_emptied_while_that_is_away(cluster, tmp_path):
     with small_disks(Cluster(tmp_path / "full", 1, SETTINGS), "64m") as full, Link(cluster.endpoint(1)) as link:
-        pair = Pair(full, link, root_key(cluster))
-        pair.bucket, s3 = "fill", full.s3(1, attempts=1)
-        for side in s3, pair.there:
-            side.create_bucket(Bucket="fill")
+        pair, s3 = Pair(full, link, cluster, bucket="fill"), full.s3(1, attempts=1)
         stored = fill(s3, "large", 5 * MIB)
         (full.data(1) / "filler").write_bytes(bytes(6 * MIB))
         pair.start("--deletions")
@@ -178,3 +175,21 @@ def test_a_full_node_gets_its_second_site_and_is_emptied_while_that_is_away(clus
         wait_for_room(s3)
         link.is_cut = False
         pair.assert_equal()
+
+
+@pytest.mark.system
+def test_every_bucket_has_a_sender_while_one_node_of_three_is_full(cluster, tmp_path):
+    with small_disks(Cluster(tmp_path / "full", 3, SETTINGS), "64m") as first, Link(cluster.endpoint(1)) as link:
+        pairs = [Pair(first, link, cluster) for _ in range(12)]
+
+        def is_full():
+            fill_from_outside(first.data(3))
+            return "n3 is full" in first.command("status", check=False).stdout
+
+        wait_until(is_full, "n3 is not reported as full")
+        for pair in pairs:
+            is_full()
+            pair.start()
+            pair.put("a")
+        for pair in pairs:
+            wait_until(lambda pair=pair: pair.replicas() == {"a": "1"}, "a bucket has no sender")

@@ -11,6 +11,7 @@ from lib.held import Download, Held, outlast_authorization, plain_head
 from lib.identities import Key, allow, deny, new_policy, policy, policy_file, unique
 from lib.moves import add_remote
 from lib.receiver import Receiver
+from lib.sites import accept
 
 
 def xml(*names_and_text):
@@ -75,8 +76,7 @@ def node(tmp_path_factory):
     settings = {"TRIOLET_ENCRYPTION_KEY_FILE": new_key(directory / "keys")}
     for node in started(directory / "cluster", nodes=1, environment=settings):
         node.root = Key.root(node)
-        node.root.s3.create_bucket(Bucket="replicas")
-        node.remote = add_remote(node, node.endpoint(1), (node.root.access_key, node.root.secret_key))
+        node.remote = add_remote(node, node.endpoint(1), accept(node, "replicas"))
         probe = {"Bucket": "replicas", "Key": "probe", "ServerSideEncryption": "AES256"}
         wait_until(lambda: not code(node.root.s3.put_object, **probe), "no key is current")
         with Receiver(directory) as node.receiver:
@@ -113,7 +113,7 @@ class Scene:
         self.s3.upload_part(**self.name, Key="parts", UploadId=self.upload, PartNumber=1)
         if "replication" in self.line:
             target = f"{self.node.remote}/replicas/{self.bucket}"
-            self.node.command("replicate", self.bucket, "--to", target, "--delegate")
+            self.node.command("replication", "add", self.bucket, "--to", target, "--no-deletions", "--delegate")
 
     def replace(self):
         self.s3.delete_object(**self.name, Key="object", VersionId=self.version)

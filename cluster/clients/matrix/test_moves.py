@@ -5,14 +5,15 @@ import contextlib
 import datetime
 import re
 import shutil
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pyarrow
 import pytest
 from bench import systems
-from lib.cluster import content, new_key, started
+from lib.cluster import REPOSITORY, code, content, new_key, started
 from lib.identities import Key
-from lib.moves import MIB, Move, Tap, rclone_remote
+from lib.moves import MIB, Move, Tap, add_remote, client, rclone_remote
 from lib.sites import Link, Pair
 from store import Program, Store
 
@@ -28,13 +29,13 @@ VERSIONS = {
 
 @pytest.fixture(params=["Triolet", *(pytest.param(name, marks=pytest.mark.on_request) for name in ("MinIO", *PEERS))])
 def source(request, tmp_path):
-    """The name, the origin and the key of a store."""
+    """The name, the origin and the key of a store. The test's node gets the `cluster` of a Triolet."""
     name = request.param
     if name == "MinIO":
         yield name, request.getfixturevalue("minio"), ("admin", "password")
     elif name == "Triolet":
         for cluster in started(tmp_path / "old", nodes=1):
-            root = Key.root(cluster)
+            root, request.node.cluster = Key.root(cluster), cluster
             yield name, cluster.endpoint(1), (root.access_key, root.secret_key)
     else:
         if name == "Garage" and not shutil.which("micromamba"):
@@ -245,16 +246,34 @@ def test_live_move(source, fresh_cluster, program, tmp_path, record_property):
         assert move.listed(move.old) == before
 
 
+def key_of_the_tutorial(program, origin, bucket, directory):
+    """Gives a MinIO a user with the policy of docs/tutorials/second-site.md."""
+    page = (REPOSITORY / "docs/tutorials/second-site.md").read_text()
+    (directory / "policy").write_text(re.search(r"```json\n(.*?)```", page, re.DOTALL)[1].replace("backups", bucket))
+    variables = {"MC_HOST_site2": origin.replace("//", "//admin:password@"), "HOME": str(directory)}
+    for line in (
+        "user add site2 site1 password",
+        "policy create site2 send policy",
+        "policy attach site2 send --user site1",
+    ):
+        subprocess.run([program("minio-client"), "admin", *line.split()], cwd=directory, env=variables, check=True)
+    return "site1", "password"
+
+
 @pytest.mark.on_request
-def test_replication(source, tmp_path, record_property):
+def test_replication(source, tmp_path, record_property, request):
     """[Replication](../reference/replication.md): conflicts, encryption; `rclone check` after two minutes without a link and a killed node"""
     name, origin, key = source
     settings = {"TRIOLET_ENCRYPTION_KEY_FILE": new_key(tmp_path / "keys")}
     with contextlib.contextmanager(started)(tmp_path / "first", environment=settings) as cluster, Link(origin) as link:
         Store(cluster, "probes", record_property).note(f"{name} as a target", VERSIONS[name])
-        pair = Pair(cluster, link, key)
+        target = getattr(request.node, "cluster", key)
+        pair = Pair(cluster, link, target)
         if name != "Garage":
             pair.keep_versions()
+        if name == "MinIO":
+            weak = key_of_the_tutorial(request.getfixturevalue("program"), origin, pair.bucket, tmp_path)
+            pair.remote = add_remote(cluster, link.origin, weak)
         pair.start("--deletions")
         for body in "12":
             for written in "kept", "edited", "gone", "a b+\u00e9%":
@@ -275,6 +294,8 @@ def test_replication(source, tmp_path, record_property):
         pair.upload("secret-parts", {1: 5 * MIB, 2: 1}, ServerSideEncryption="AES256")
         pair.put("folder/")
         pair.put("../out")
+        pair.settle()
+        pair.command("release", "--yes")
         problems = pair.settle()
         assert pair.compare() == problems
         for secret in "secret", "secret-parts":
@@ -290,4 +311,7 @@ def test_replication(source, tmp_path, record_property):
             pair.settle()
             assert pair.versions("gone") == list("12123" if name == "SeaweedFS" else "123")
             assert pair.there.get_object_tagging(**pair.at("kept"))["TagSet"][0]["Value"] == "new"
-        print(name, Pair(cluster, link, key).survive_outage(120), "writes")
+        if name == "MinIO":
+            oldest = pair.there.list_object_versions(Bucket=pair.bucket, Prefix="gone")["Versions"][-1]["VersionId"]
+            assert code(client(origin, weak).delete_object, **pair.at("gone"), VersionId=oldest) == "AccessDenied"
+        print(name, Pair(cluster, link, target).survive_outage(120), "writes")

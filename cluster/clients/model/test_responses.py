@@ -9,7 +9,7 @@ import botocore
 import pytest
 from lib.cluster import code, new_key, started, wait_until
 from lib.moves import add_remote
-from lib.sites import root_key
+from lib.sites import accept
 from service_model import ServiceModel, read_table
 
 MODEL = ServiceModel.installed()
@@ -132,9 +132,8 @@ def set_and_read(s3, setting, document, **name):
 def visit_replication(node, s3):
     name = {"Bucket": "sent"}
     s3.create_bucket(**name)
-    node.command(
-        "replicate", "sent", "--to", add_remote(node, node.endpoint(1), root_key(node)) + "/sent/copy", "--delegate"
-    )
+    target = add_remote(node, node.endpoint(1), accept(node, "sent")) + "/sent/copy"
+    node.command("replication", "add", "sent", "--to", target, "--no-deletions", "--delegate")
     rule = {
         "ID": "r",
         "Priority": 1,

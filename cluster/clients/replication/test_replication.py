@@ -1,59 +1,31 @@
 """Replication between two Triolets (docs/reference/replication.md). matrix/test_moves.py has other targets."""
 
-import base64
 import contextlib
 import datetime
 import os
 import re
-import struct
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from lib.cluster import BINARY, REPOSITORY, code, content, new_key, started, wait_until
-from lib.fast import Refused
-from lib.identities import Key, allow, deny, new_policy
-from lib.moves import MIB, add_remote, history
-from lib.sites import Link, Pair, root_key
+from lib.cluster import BINARY, REPOSITORY, code, content, started, wait_until
+from lib.moves import MIB, history
+from lib.sites import root_key
 
 CUSTOMER = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
 
 
-def site(directory, nodes):
-    """A cluster with a key of its own, whose days take a second."""
-    settings = {
-        "TRIOLET_ENCRYPTION_KEY_FILE": new_key(directory / "keys"),
-        "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
-        "TRIOLET_LIFECYCLE_DAY": "1s",
-    }
-    for cluster in started(directory / "cluster", nodes=nodes, environment=settings):
-        wait_until(
-            lambda cluster=cluster: "current" in str(cluster.status().get("encryption_keys")), "no key is current"
-        )
-        yield cluster
-
-
-@pytest.fixture(scope="module")
-def first(tmp_path_factory):
-    yield from site(tmp_path_factory.mktemp("first"), 3)
-
-
-@pytest.fixture(scope="module")
-def second(tmp_path_factory):
-    yield from site(tmp_path_factory.mktemp("second"), 1)
-
-
-@pytest.fixture
-def pair(first, second):
-    with Link(second.endpoint(1)) as link:
-        pair = Pair(first, link, root_key(second))
-        yield pair
-        pair.command("stop", "--yes", check=False)
-
-
 def in_days(days):
     return datetime.datetime.now(datetime.UTC).replace(microsecond=0) + datetime.timedelta(days=days)
+
+
+def without_times(versions):
+    """Under object lock all versions of a key but the first have the time of their arrival."""
+    return {
+        name: [(is_latest, *rest, described | {"LastModified": None}) for is_latest, _, *rest, described in entries]
+        for name, entries in versions.items()
+    }
 
 
 @pytest.mark.quick
@@ -81,6 +53,11 @@ def test_parts_keep_their_sizes_and_checksums(pair):
     pair.upload("one", {1: 9}, ChecksumAlgorithm="CRC32", ChecksumType="FULL_OBJECT")
     pair.upload("secret", {1: 5 * MIB, 2: 9}, ChecksumAlgorithm="SHA256", ServerSideEncryption="AES256")
     pair.upload("empty", {1: 0})
+    pair.upload("whole", {1: 5 * MIB, 2: 9}, ChecksumAlgorithm="CRC32", ChecksumType="FULL_OBJECT")
+    pair.assert_equal()
+    for key in "plain", "secret", "whole":
+        pair.copy(key, f"copy of {key}")
+        pair.copy(key, f"SHA-1 of {key}", ChecksumAlgorithm="SHA1")
     pair.assert_equal()
 
 
@@ -128,7 +105,7 @@ def test_copies_moves_and_renames_send_no_content(pair, first, count):
 
 def test_versions_and_locks_arrive_and_nothing_destroys_them(pair):
     pair.keep_versions(pair.here, locks=True)
-    assert "needs it, too" in pair.start(check=False)
+    assert "lose their locks" in pair.start(check=False)
     pair.keep_versions(pair.there, locks=True)
     # These are more than a record holds without archive pages.
     for number in range(80):
@@ -141,7 +118,7 @@ def test_versions_and_locks_arrive_and_nothing_destroys_them(pair):
     pair.here.put_object_legal_hold(**old, LegalHold={"Status": "ON"})
     assert pair.settle() == {}
     arrived = history(pair.there, pair.bucket)
-    assert arrived == history(pair.here, pair.bucket)
+    assert without_times(arrived) == without_times(history(pair.here, pair.bucket))
 
     pair.here.put_object_retention(**old, Retention={}, BypassGovernanceRetention=True)
     pair.here.delete_object(**newer)
@@ -151,9 +128,7 @@ def test_versions_and_locks_arrive_and_nothing_destroys_them(pair):
     assert pair.settle() == {} and pair.keys(pair.there) == ["long", "only"] and pair.versions("locked") == ["1", "2"]
 
 
-def test_a_key_that_may_not_change_the_mode_of_a_retention_still_extends_it(pair, second):
-    key = Key.create(second, policies=[new_policy(second, allow("s3:*"), deny("s3:BypassGovernanceRetention"))])
-    pair.remote = add_remote(pair.cluster, pair.link.origin, (key.access_key, key.secret_key))
+def test_a_key_that_may_not_change_the_mode_of_a_retention_still_extends_it(pair):
     pair.keep_versions(locks=True)
     version, end = pair.put("a", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=in_days(1)), in_days(2)
     pair.start()
@@ -203,14 +178,18 @@ def test_what_clients_wrote_at_the_target_is_a_conflict_and_stays(pair):
     pair.here.delete_object(**pair.at("deleted"))
     pair.put("customer", **CUSTOMER)
     conflicts = dict.fromkeys(["written", "deleted", "renamed", "raced"], "Conflict")
-    assert pair.compare() == conflicts | {"customer": "CustomerKey", "moved": "Refused"}
+    del conflicts["deleted"]
+    assert pair.compare() == conflicts | {"customer": "CustomerKey"} and pair.status().held == 2
     assert pair.replicas() == dict.fromkeys(["written", "deleted", "own"], "theirs") | dict.fromkeys(
         ["lost", "moved", "raced", "renamed", "tagged"], "1"
     )
     assert pair.there.get_object_tagging(**pair.at("tagged"))["TagSet"]
-    assert pair.header("written") == "FAILED" and pair.status().failed == 6
+    assert pair.header("written") == "FAILED" and pair.status().failed == 4
+    pair.command("release", "--yes")
+    assert pair.settle() == conflicts | {"customer": "CustomerKey", "deleted": "Conflict"}
+    assert pair.replicas()["deleted"] == "theirs" and "moved" not in pair.replicas()
 
-    for key in [*conflicts, "own", "tagged"]:
+    for key in [*conflicts, "deleted", "own", "tagged"]:
         pair.there.delete_object(**pair.at(key))
     pair.link.inspect = lambda data: None
     pair.here.delete_object(**pair.at("customer"))
@@ -267,34 +246,6 @@ def test_owners_write_only_the_rules_that_an_administrator_has_left_to_them(pair
     assert put_rule() is None and pair.status().state == "paused"
 
 
-def test_only_a_policy_lets_a_key_choose_times_and_etags(pair, second):
-    def put_replica(key, etag):
-        attributes = b"\1" + bytes(32) + struct.pack(">Q?I", 86_400_000_000, False, len(etag)) + etag + bytes(5)
-        owner.request(
-            "PUT", f"/{owner.name}/{key}", headers={"x-triolet-replica": base64.b64encode(attributes).decode()}
-        )
-
-    owner = Key.create(second)
-    owner.s3.create_bucket(Bucket=owner.name)
-    owner.s3.put_object(Bucket=owner.name, Key="own")
-    with pytest.raises(Refused, match="403"):
-        put_replica("new", b"chosen")
-    remote = add_remote(pair.cluster, pair.link.origin, (owner.access_key, owner.secret_key))
-    assert (
-        "s3:ReplicateObject"
-        in pair.cluster.command("replicate", pair.bucket, "--to", f"{remote}/{owner.name}", check=False).stderr
-    )
-    second.command(
-        "policy", "attach", new_policy(second, allow("s3:ReplicateObject", f"{owner.name}/*")), "--user", owner.name
-    )
-    for key, etag, status in ("own", b"chosen", "412"), ("new", b"a b", "400"), ("new", b"", "400"):
-        with pytest.raises(Refused, match=status):
-            put_replica(key, etag)
-    put_replica("new", b"chosen")
-    found = owner.s3.head_object(Bucket=owner.name, Key="new")
-    assert (found["ETag"], found["LastModified"].year) == ('"chosen"', 1970)
-
-
 def test_imported_settings_are_paused(pair, first, tmp_path):
     pair.start()
     first.command("settings", "export", str(tmp_path / "settings"))
@@ -349,12 +300,11 @@ def test_a_cut_link_and_a_killed_sender_lose_nothing(pair):
 def test_the_tutorial_restores_a_backup_after_the_first_site_is_destroyed(second, tmp_path):
     page = (REPOSITORY / "docs/tutorials/second-site.md").read_text()
     prepare, replicate, back_up, fail_over, restore, go_back = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
-    (tmp_path / "policy.json").write_text(re.search(r"```json\n(.*?)```", page, re.DOTALL)[1])
     (tmp_path / "Documents").write_bytes(content(1, 3 * MIB))
     (tmp_path / "root.secret").touch(0o600)
     (tmp_path / "root.secret").write_text(root_key(second)[1])
 
-    def run(cluster, script):
+    def run(cluster, script, **more):
         script = script.replace("https://site1:7330", cluster.endpoint(1)).replace(
             "https://site2:7330", second.endpoint(1)
         )
@@ -364,13 +314,16 @@ def test_the_tutorial_restores_a_backup_after_the_first_site_is_destroyed(second
             "AWS_ENDPOINT_URL": cluster.endpoint(1),
             "RESTIC_PASSWORD": "correct horse",
             "ROOT_KEY": root_key(second)[0],
+            **more,
         }
         alias = f'triolet() {{ {BINARY} "$@" --directory {cluster.directory}; }}\n'
-        subprocess.run(["bash", "-ec", alias + script], cwd=tmp_path, env=variables, check=True)
+        return subprocess.check_output(["bash", "-ec", alias + script], cwd=tmp_path, env=variables, text=True)
 
-    run(second, prepare)
+    key, secret = re.findall(r"key: +(\S+)", run(second, prepare))
+    (tmp_path / "site2.secret").touch(0o600)
+    (tmp_path / "site2.secret").write_text(secret)
     with contextlib.contextmanager(started)(tmp_path / "lost", nodes=1) as lost:
-        run(lost, replicate + back_up)
+        run(lost, replicate + back_up, KEY=key)
         lost.kill(1)
     assert not lost.data(1).exists()
     run(second, fail_over + restore)
