@@ -60,6 +60,7 @@ package struct OpenAPIDocument: Sendable {
         413: "The body is larger than 2 MiB.",
         415: "A change needs Content-Type: application/json, also without a body.",
         421: "The Host header does not name this node.",
+        428: "The change may lose something; repeat it with confirm=true.",
         429: "Too many sign-ins have failed; retry later.",
         503: "Too few nodes answer. A change may have been made.",
     ]
