@@ -265,6 +265,21 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case refusedVersionDropped = "a newer version is sent in place of one that is refused"
     case newTargetNotCompared = "a target that has been built anew is not compared"
     case copyTrustsName = "a copy is sent as a copy although the target has other content"
+    case clientWritesToTarget = "a client changes a bucket that gets recovery points"
+    case lateRequestAccepted = "a target takes a write of an epoch that has ended"
+    case pointsDisplaceOldOnes = "new recovery points displace the first one of their hour"
+    case roundSendsNewerChange = "a round sends a change that is newer than its snapshot"
+    case arrivalNotConfirmed = "a round trusts a deletion that a late request may have undone"
+    case roundIgnoresFailedKey = "a round ends with a point although a key is refused"
+    case restingIgnoresNotes = "a point is renewed although the bucket has changed"
+    case destructionNotMirrored = "a target with points keeps an object that was destroyed here"
+    case stuckRoundKept = "a round that cannot end holds all later changes"
+    case extraKeysStay = "a comparison leaves keys that only the target has"
+    case recoveredSourceAccepted = "a target takes a recovered source without its administrator"
+    case olderSourceGoesOn = "a source with older disks goes on as if it had sent nothing since"
+    case promotionWithoutFence = "a promoted bucket takes a late write of its former source"
+    case promotionNotSettled = "a write that only an absent node had outlasts the promotion"
+    case promotedMarksCount = "a promoted bucket does not send its former replicas on"
 }
 
 /// The settings of a part of a node into which bugs can be injected.

@@ -34,6 +34,8 @@ package enum BucketChange: RegisterChange {
         case refused
         /// The bucket would have both versions and a live move.
         case refusedForMove
+        /// Recovery points forbid the setting, for this reason.
+        case refusedForPoints(String)
         /// The bucket is in another state than the change expects: its record.
         case unchanged(BucketRecord?)
     }
@@ -79,6 +81,13 @@ package enum BucketChange: RegisterChange {
             guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
             guard record.settings.versioning == .never || !record.settings.readsThrough else {
                 return .keep(.refusedForMove)
+            }
+            if let reason = record.settings.conflictOfPoints {
+                return .keep(.refusedForPoints(reason))
+            }
+            if record.settings.replication?.incarnation != before.replication?.incarnation {
+                record.settings[.rounds] = nil
+                record.removeRound()
             }
             if setting.bindsWrites { record.generation += 1 }
             return try Self.write(record, after: current, outcome: .set(record))

@@ -38,6 +38,8 @@ package struct ExpireChange: PagedChange {
     package var start: UInt64 = 0
     /// Whether the bucket replicates, so that versions stay until they are sent (rule REPL-1).
     package var sparesUnsent = false
+    /// Whether the bucket gets recovery points, so that only its source ends an object (POINT-1).
+    package var sparesCurrent = false
 
     package init(
         _ key: ObjectKey,
@@ -59,6 +61,7 @@ package struct ExpireChange: PagedChange {
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         let record = try ObjectRecord(value)
         var due = self.rules.dueEntries(in: record, of: self.key, at: self.clock)
+        if self.sparesCurrent { due.current = nil }
         let decision = self.remove(due, from: record, ballot: ballot, pages: &pages)
             .checked(after: value, at: ballot)
         // A record of the largest size has no room for a marker; the other entries can be removed.

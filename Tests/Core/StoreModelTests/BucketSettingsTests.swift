@@ -66,6 +66,7 @@ struct BucketSettingsTests {
         for kind in BucketDocument.Kind.allCases {
             let isFenced = [
                 .lifecycle, .objectLock, .encryption, .upstream, .notification, .replication,
+                .pointTarget,
             ]
             .contains(kind)
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)

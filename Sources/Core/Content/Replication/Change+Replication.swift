@@ -44,9 +44,10 @@ extension DeleteVersionsChange {
 
 extension EditChange {
     package func replicationEffect(of outcome: Outcome) -> ReplicationEffect? {
-        guard case .edited(let version) = outcome, version.replica == nil else { return nil }
+        guard case .edited(let version) = outcome else { return nil }
         return switch self.edit {
-        case .tags, .legalHold, .retention: .edit(version.modified...version.modified)
+        case .tags, .legalHold, .retention:
+            .edit(version.modified...version.modified, ofReplica: version.replica != nil)
         case .access, .key: nil
         }
     }
@@ -54,7 +55,7 @@ extension EditChange {
 
 extension ExpireChange {
     package func replicationEffect(of outcome: Outcome) -> ReplicationEffect? {
-        .expiry
+        outcome.objects > 0 ? .expiry : .noncurrentExpiry
     }
 }
 

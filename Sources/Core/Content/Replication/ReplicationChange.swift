@@ -8,7 +8,7 @@ package enum ReplicationChange: RegisterChange {
 
     /// Makes the sender compare the key's object with the target.
     /// It also sends the tags and the lock of the version whose time is `edited`.
-    case compare(generation: UInt64, at: HybridTime, edited: HybridTime?)
+    case compare(ReplicationScope, generation: UInt64, at: HybridTime, edited: HybridTime?)
     /// Records that a step is done: a compare-and-swap on the note that it was planned for.
     case acknowledge(ReplicationStep, at: HybridTime)
     /// Removes a note, since the bucket has no rule for it in this generation.
@@ -20,13 +20,18 @@ package enum ReplicationChange: RegisterChange {
         var record = try ObjectRecord(value)
         let old = record.replication
         switch self {
-        case .compare(let generation, let now, let edited):
-            guard record.current?.isOriginal == true else { break }
+        case .compare(let scope, let generation, let now, let edited):
+            guard scope == .mirror || scope.includes(record.current) else { break }
             var note = old ?? PendingReplication(created: ballot, generation: generation, at: now)
             note.changes &+= 1
+            note.first = 0
             note.generation = max(note.generation, generation)
             if !note.hasWork { note.time = now }
-            note.compare(record)
+            note.compare(record, in: scope)
+            if record.current == nil {
+                note.deleted = note.deleted ?? now
+                note.confirms = true
+            }
             if let edited { note.edited = (edited...edited).including(note.edited) }
             record.replication = note
         case .acknowledge(let step, let now) where step.note == old:
@@ -48,7 +53,7 @@ package enum ReplicationChange: RegisterChange {
                 note.gap = nil
             }
             // A later object answers the comparison, which a hot key would keep for ever.
-            if step.note.compares, record.current?.isOriginal == true, let since = note.since,
+            if step.note.compares, step.scope.includes(record.current), let since = note.since,
                 record.newest?.modified ?? sent.modified >= since
             {
                 note.compares = false
@@ -75,9 +80,9 @@ extension PendingReplication {
     /// When the oldest version that waits was written; a comparison may find one of any age.
     var firstWrite: HybridTime { self.compares ? HybridTime(microseconds: 0) : self.time }
 
-    /// Records that the target may lack the key's object, unless that is absent or a replica.
-    mutating func compare(_ record: ObjectRecord) {
-        guard let current = record.current, current.isOriginal else { return }
+    /// Records that the target may lack the key's object, if the scope includes that.
+    mutating func compare(_ record: ObjectRecord, in scope: ReplicationScope) {
+        guard let current = record.current, scope.includes(current) else { return }
         self.compares = true
         self.deleted = nil
         self.bytes = max(self.bytes, current.size)

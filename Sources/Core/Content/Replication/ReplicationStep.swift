@@ -50,6 +50,9 @@ package struct ReplicationStep: Sendable {
     private(set) var arrived: Version?
     /// The id of the record's null version.
     private(set) var nullVersion: VersionID?
+    private(set) var scope = ReplicationScope.objects
+    /// Whether the target equals the round's snapshot after a step of a confirmation.
+    package private(set) var isConfirmed = false
     private var remaining: PendingReplication
 
     /// The note after the step; nil if nothing waits then.
@@ -97,17 +100,23 @@ package struct ReplicationStep: Sendable {
     ///
     /// That is the version which the target has refused, or all versions that wait if the key
     /// itself has a problem. Without versions it is the edit, and else the deletion.
-    package init(skipping note: PendingReplication, of record: ObjectRecord, pages: inout PageSet) {
+    package init(
+        skipping note: PendingReplication,
+        of record: ObjectRecord,
+        in scope: ReplicationScope,
+        pages: inout PageSet
+    ) {
         self.init(clearingProblemOf: note)
+        self.scope = scope
         let since = note.since ?? record.newest?.modified ?? record.modified
         if note.hasVersions,
             let first = pages.firstVersion(
                 of: record,
                 since: since,
                 .oldestFirst,
-                where: note.sends
+                where: self.sends
             ),
-            let last = pages.firstVersion(of: record, since: since, .newestFirst, where: note.sends)
+            let last = pages.firstVersion(of: record, since: since, .newestFirst, where: self.sends)
         {
             let end = note.problem == .refused ? first : last
             let times = first.modified...max(first.modified, end.modified)
@@ -122,6 +131,13 @@ package struct ReplicationStep: Sendable {
             self.remaining.deleted = nil
         }
         self.forgetSentContent()
+    }
+
+    /// The step that only ends the wait for a round, in a bucket that has no points any more.
+    package init(releasing note: PendingReplication) {
+        self.note = note
+        self.remaining = note
+        self.remaining.confirms = false
     }
 
     private init(clearingProblemOf note: PendingReplication) {
@@ -140,13 +156,14 @@ package struct ReplicationStep: Sendable {
     ) {
         self.init(clearingProblemOf: note)
         self.nullVersion = record[.null]?.id
+        self.scope = situation.settings.scope
         if let since = note.since {
             self.planVersions(since: since, of: record, in: situation, pages: &pages)
         } else if note.compares {
             self.planComparison(of: record, in: situation, pages: &pages)
         } else if let times = note.edited {
             let version = pages.firstVersion(of: record, since: times.lowerBound, .oldestFirst) {
-                $0.isOriginal
+                situation.settings.scope.includes($0)
             }
             self.remaining.edited = nil
             if let version, times.contains(version.modified) {
@@ -168,6 +185,72 @@ package struct ReplicationStep: Sendable {
         if self.action != nil, situation.target == .unmarked { self.fail(.conflict) }
     }
 
+    /// The next step that makes the target equal to the snapshot which closes a generation.
+    ///
+    /// Every such step of an epoch leads to the same state, so a late one does no harm. The result
+    /// is void if `pages` lacks some afterwards. Source: docs/protocol/recovery-points.md, POINT-6.
+    package init(
+        confirming note: PendingReplication,
+        of record: ObjectRecord,
+        at generation: UInt64,
+        in situation: Situation,
+        pages: inout PageSet
+    ) {
+        self.note = note
+        self.remaining = note
+        self.nullVersion = record[.null]?.id
+        self.scope = .mirror
+        self.isConfirmed = true
+        let goal = record.version(at: generation)
+        if let goal {
+            guard !goal.needsCustomerKey else {
+                self.fail(.customerKey)
+                return
+            }
+            var next = goal
+            if situation.mark?.version != goal.id {
+                if situation.sendsHistory, let since = note.since {
+                    let start = max(since, situation.mark?.time.next ?? since)
+                    let oldest = pages.firstVersion(of: record, since: start, .oldestFirst) {
+                        [self] in
+                        self.sends($0) && !$0.needsCustomerKey
+                    }
+                    if let oldest, oldest.modified < goal.modified { next = oldest }
+                }
+                self.action = .send(next)
+                self.isConfirmed = next.id == goal.id
+            } else if note.confirms || note.compares {
+                self.action = .update(goal, keepsEdits: false)
+            }
+            // A later rename may have brought a version with an earlier time.
+            if situation.hasVersions || goal.id == record.current?.id {
+                self.arrived = next
+                self.remaining.pass(next)
+            }
+        } else if situation.mark != nil {
+            self.action = .delete(min(note.deleted ?? record.modified, record.modified))
+        }
+        guard situation.target != .unmarked else {
+            self.fail(.conflict)
+            return
+        }
+        guard self.isConfirmed, note.generation <= generation else { return }
+        self.remaining.compares = false
+        if goal != nil { self.remaining.since = nil }
+        if self.remaining.since == nil {
+            self.remaining.deleted = nil
+            self.remaining.gap = nil
+        }
+        self.remaining.confirms = self.remaining.hasWork
+        self.remaining.problem = nil
+        self.remaining.detail = ""
+        self.forgetSentContent()
+    }
+
+    private func sends(_ version: Version) -> Bool {
+        self.scope.includes(version) && !self.note.skips(version)
+    }
+
     /// The origin of a copy stays with a gap, since it still holds the deletion of that origin.
     private mutating func forgetSentContent() {
         guard !self.remaining.hasVersions else { return }
@@ -181,12 +264,12 @@ package struct ReplicationStep: Sendable {
         pages: inout PageSet
     ) {
         self.remaining.compares = false
-        guard let current = record.current, self.note.sends(current) else { return }
-        if let mark = situation.mark {
-            guard mark.version != current.id else {
-                self.action = .update(current, keepsEdits: true)
-                return
-            }
+        guard let current = record.current, self.sends(current) else { return }
+        guard situation.mark?.version != current.id else {
+            self.action = .update(current, keepsEdits: self.scope != .mirror)
+            return
+        }
+        if let mark = situation.mark, self.scope != .mirror {
             let isAhead =
                 situation.hasVersions
                 ? mark.time > record.modified : mark.version.time > current.id.time
@@ -209,7 +292,7 @@ package struct ReplicationStep: Sendable {
                 of: record,
                 since: since,
                 .newestFirst,
-                where: self.note.sends
+                where: self.sends
             )
         else {
             self.remaining.since = nil
@@ -222,8 +305,8 @@ package struct ReplicationStep: Sendable {
                 situation.target == .empty
                 ? HybridTime(microseconds: 0) : min(since, situation.mark?.time.next ?? since)
             next =
-                pages.firstVersion(of: record, since: start, .oldestFirst) { [note] in
-                    note.sends($0) && !$0.needsCustomerKey
+                pages.firstVersion(of: record, since: start, .oldestFirst) { [self] in
+                    self.sends($0) && !$0.needsCustomerKey
                 } ?? last
         }
         if next.needsCustomerKey, next.id == record.current?.id { return self.fail(.customerKey) }
@@ -237,6 +320,7 @@ package struct ReplicationStep: Sendable {
     private mutating func fail(_ problem: ReplicationProblem) {
         self.action = nil
         self.arrived = nil
+        self.isConfirmed = false
         self.remaining = self.note
         self.remaining.problem = problem
         self.remaining.detail = ""
@@ -244,14 +328,5 @@ package struct ReplicationStep: Sendable {
 }
 
 extension Version {
-    /// Whether it is an object, and no replica: those are not sent on (rule REPL-4).
-    package var isOriginal: Bool { !self.isMarker && self.replica == nil }
-
     package var needsCustomerKey: Bool { self.encryption?.key.kind == .customer }
-}
-
-extension PendingReplication {
-    fileprivate func sends(_ version: Version) -> Bool {
-        version.isOriginal && !self.skips(version)
-    }
 }

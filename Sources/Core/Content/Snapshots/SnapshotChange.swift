@@ -66,7 +66,7 @@ package struct SnapshotChange: RegisterChange {
                 snapshot.generation + 1 == generation,
                 "A snapshot closes the paused generation."
             )
-            assert(record.snapshots.count < 2 * Limit.snapshots, "Only a pause adds a snapshot.")
+            assert(record.snapshots.count < 3 * Limit.snapshots, "Only a pause adds a snapshot.")
             record.snapshots.append(snapshot)
         case .seal(let generation), .startJob(let generation):
             guard let index = record.snapshots.firstIndex(where: { $0.generation == generation })

@@ -23,7 +23,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var generation: UInt64
     package var created: HybridTime
     package var settings: BucketSettings
-    /// Oldest first; at most ``Limit/snapshots`` protected ones, and as many others.
+    /// Oldest first; at most ``Limit/snapshots`` each of points, protected ones, and others.
     package var snapshots: [Snapshot] = []
     /// Counts deleted snapshots, so that nodes know when revisions can be pruned.
     package var deletedSnapshots: UInt64 = 0
@@ -64,7 +64,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         if version >= 2 {
             self.origin = try reader.readOptional(ForkOrigin.init(from:))
             self.deletedSnapshots = try reader.read()
-            self.snapshots = try reader.readList(limit: 2 * Limit.snapshots, Snapshot.init(from:))
+            self.snapshots = try reader.readList(limit: 3 * Limit.snapshots, Snapshot.init(from:))
         }
         if version == 3 { self.freeze = try WriteFreeze(from: &reader) }
         if version == 4 {

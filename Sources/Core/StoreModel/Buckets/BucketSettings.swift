@@ -36,9 +36,15 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case comparison = 14
         /// An ``AcceptedSource``.
         case acceptedSource = 15
+        /// A ``PointTarget``.
+        case pointTarget = 16
+        /// A ``RoundState``.
+        case rounds = 17
 
-        /// The kinds that a backup restores; moves and comparisons depend on the records of keys.
-        package static let restored = Self.allCases.filter { $0 != .upstream && $0 != .comparison }
+        /// The kinds that a backup restores; the others depend on the records of keys.
+        package static let restored = Self.allCases.filter {
+            ![.upstream, .comparison, .pointTarget, .rounds].contains($0)
+        }
 
         /// The list of these rules for all kinds; a new kind does not compile without its line.
         package var traits: Traits {
@@ -46,9 +52,9 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls:
                 Traits(format: .first, bindsWrites: false)
             case .lifecycle: Traits(format: .first, bindsWrites: true)
-            case .objectLock, .encryption, .upstream, .notification, .replication:
+            case .objectLock, .encryption, .upstream, .notification, .replication, .pointTarget:
                 Traits(format: .second, bindsWrites: true)
-            case .snapshotSchedule, .code, .comparison, .acceptedSource:
+            case .snapshotSchedule, .code, .comparison, .acceptedSource, .rounds:
                 Traits(format: .second, bindsWrites: false)
             }
         }

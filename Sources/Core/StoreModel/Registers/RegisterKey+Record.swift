@@ -37,6 +37,8 @@ extension BucketSettings {
             case .replication: _ = try ReplicationSettings(decoding: bytes)
             case .comparison: _ = try ComparisonProgress(decoding: bytes)
             case .acceptedSource: _ = try AcceptedSource(decoding: bytes)
+            case .pointTarget: _ = try PointTarget(decoding: bytes)
+            case .rounds: _ = try RoundState(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls: break
             }

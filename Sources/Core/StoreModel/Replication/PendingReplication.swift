@@ -3,12 +3,15 @@ package enum ReplicationEffect: Hashable, Sendable {
     /// A version or a delete marker was added, or offered by a rename.
     case addition(Version)
     /// Tags or lock have changed, of a version whose ``Version/modified`` is in the range.
-    case edit(ClosedRange<HybridTime>)
+    case edit(ClosedRange<HybridTime>, ofReplica: Bool = false)
     /// A client has removed versions; only in a bucket that never had versions is that a deletion.
     case removal
     /// A client has removed versions, and one of them may have been a delete marker.
     case markerRemoval
+    /// A lifecycle rule has removed or hidden the current version.
     case expiry
+    /// A lifecycle rule has removed only other versions.
+    case noncurrentExpiry
 }
 
 /// Why a key cannot be replicated.
@@ -35,9 +38,10 @@ package enum ReplicationStatus: String, Hashable, Sendable {
 
 /// The note in a key's record that says what the target may lack (rule REPL-1).
 ///
-///     created: ballot | changes u32 | generation u64 | time u64 | changed u64 | bytes u64
-///     | since u64? | edited: two u64? | deleted u64? | gap: two u64? | skipped: two u64?
-///     | compares u8 | copy: version id and origin? | failed u64? | problem u8? | detail text
+///     created: ballot | changes u32 | first u64 | generation u64 | time u64 | changed u64
+///     | bytes u64 | since u64? | edited: two u64? | deleted u64? | gap: two u64?
+///     | skipped: two u64? | compares u8 | confirms u8 | copy: version id and origin?
+///     | failed u64? | problem u8? | detail text
 ///
 /// Changes merge into the note, so its size is bounded and a dead target blocks no write.
 package struct PendingReplication: Hashable, Sendable, BinaryRecord {
@@ -55,6 +59,8 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package var created: Ballot
     /// Counts the merged changes, so that an acknowledgement notices each of them.
     package var changes: UInt32 = 0
+    /// The generation of the bucket at the first of them that a round needs; 0 after a comparison.
+    package var first: UInt64
     /// The generation of the bucket at the last of them.
     package var generation: UInt64
     /// When the oldest change that waits was made.
@@ -77,6 +83,8 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package var skipped: ClosedRange<HybridTime>?
     /// Whether the current version is to be sent if the target's is missing or stale.
     package var compares = false
+    /// Whether a late request could undo a change, so that a round has to confirm it (POINT-6).
+    package var confirms = false
     /// The last version that has come from a copy or a rename.
     package var copy: Copy?
     /// When the note has last got a ``problem``; nil if it never has.
@@ -88,6 +96,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
 
     package init(created: Ballot, generation: UInt64, at time: HybridTime) {
         self.created = created
+        self.first = generation
         self.generation = generation
         self.time = time
         self.changed = time
@@ -105,7 +114,13 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     /// Whether the target may need a request.
     package var hasWork: Bool { self.hasVersions || self.edited != nil || self.deleted != nil }
 
-    package var isEmpty: Bool { !self.hasWork && self.gap == nil && self.skipped == nil }
+    /// Whether the key may have changed since the newest recovery point.
+    package var isUnconfirmed: Bool { self.hasWork || self.confirms }
+
+    /// Whether the target may differ from a snapshot of generation ``first`` or later.
+    package var concernsRounds: Bool { self.isUnconfirmed || self.skipped != nil }
+
+    package var isEmpty: Bool { !self.concernsRounds && self.gap == nil }
 
     /// The deletion, or the end of the ``gap``, waits for all writes up to this time.
     package var barrier: HybridTime? {
@@ -125,6 +140,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.created = try Ballot(from: &reader)
         self.changes = try reader.read()
+        self.first = try reader.read()
         self.generation = try reader.read()
         self.time = try HybridTime(from: &reader)
         self.changed = try HybridTime(from: &reader)
@@ -135,6 +151,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         self.gap = try Self.times(from: &reader)
         self.skipped = try Self.times(from: &reader)
         self.compares = try reader.readBool()
+        self.confirms = try reader.readBool()
         if try reader.readBool() {
             self.copy = Copy(try VersionID(from: &reader), of: try CopyOrigin(from: &reader))
         }
@@ -164,6 +181,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         self.created.encode(into: &writer)
         writer.write(self.changes)
+        writer.write(self.first)
         writer.write(self.generation)
         self.time.encode(into: &writer)
         self.changed.encode(into: &writer)
@@ -174,6 +192,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         Self.write(self.gap, into: &writer)
         Self.write(self.skipped, into: &writer)
         writer.write(self.compares)
+        writer.write(self.confirms)
         writer.writeOptional(self.copy) {
             $1.version.encode(into: &$0)
             $1.origin.encode(into: &$0)
@@ -215,7 +234,9 @@ extension ObjectRecord {
         at key: ObjectKey,
         by settings: BucketSettings
     ) -> ReplicationStatus? {
-        guard let rules = settings.replication, rules.rule(for: key) != nil else { return nil }
+        guard let rules = settings.replication, rules.rule(for: key) != nil,
+            version.replica == nil || rules.scope != .originals
+        else { return nil }
         if version.encryption?.key.kind == .customer || self.replication?.skips(version) == true {
             return .failed
         }

@@ -64,15 +64,34 @@ package struct ReplicationRule: Hashable, Sendable, BinaryRecord {
     }
 }
 
+/// What a replication sends.
+package enum ReplicationScope: UInt8, Hashable, Sendable, BinaryRecord {
+    /// The objects of clients: the bucket is a target itself, and passes no replica on (REPL-4).
+    case originals = 1
+    /// All objects.
+    case objects
+    /// Every change of what a key shows, since the target gets recovery points (rule POINT-7).
+    case mirror
+
+    /// Whether a version is an object that the target gets.
+    package func includes(_ version: Version?) -> Bool {
+        guard let version, !version.isMarker else { return false }
+        return version.replica == nil || self != .originals
+    }
+}
+
 /// The replication of a bucket: the bytes of its document.
 ///
 ///     target | allows deletions u8 | delegated u8 | paused u8 | seconds between comparisons u32
 ///     | drops locks u8 | bytes per second u64 | released u64
-///     | role text | rules: u32 count, each | generation u64 | started u64
+///     | scope u8 | seconds between rounds u32 | role text | rules: u32 count, each
+///     | generation u64 | started u64
 ///
 /// Source: docs/protocol/replication.md.
 package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package static let rulesMax = 32
+    /// The valid values of the property of this name.
+    package static let pointSeconds = 1...86_400
 
     package let target: ReplicationTarget
     package let allowsDeletions: Bool
@@ -88,6 +107,9 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package var bytesPerSecond: UInt64 = 0
     /// By an operator's decision the writes that have failed up to this time hold no deletion.
     package var released = HybridTime(microseconds: 0)
+    package var scope = ReplicationScope.objects
+    /// The pause between two recovery points, if the replication has those.
+    package var pointSeconds: UInt32 = 60
     /// It has no meaning here, and is kept so that clients read back what they have sent.
     package var role = ""
     /// At most ``rulesMax``; none until the owner of a delegated bucket has put some.
@@ -115,6 +137,13 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.rules[0].passesDeletions = allowsDeletions
     }
 
+    package var hasPoints: Bool { self.scope == .mirror }
+
+    /// The ``Epoch/incarnation``; it changes whenever a first copy starts.
+    package var incarnation: UInt64 {
+        StableHash.value(ofWords: self.started.encoded) &+ self.generation
+    }
+
     /// The rule that applies to a key; nil if the key is not replicated.
     package func rule(for key: ObjectKey) -> ReplicationRule? {
         self.rules.lazy.filter { $0.isEnabled && key.bytes.starts(with: $0.prefix) }.max {
@@ -130,7 +159,9 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package mutating func succeed(_ old: ReplicationSettings?, at now: HybridTime) {
         self.generation = 0
         self.started = now
-        guard let old, old.target == self.target, old.prefixes == self.prefixes else { return }
+        guard let old, old.target == self.target, old.prefixes == self.prefixes,
+            old.scope == self.scope
+        else { return }
         self.generation = old.generation
         self.started = old.started
     }
@@ -146,6 +177,8 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.dropsLocks = try reader.readBool()
         self.bytesPerSecond = try reader.read()
         self.released = try HybridTime(from: &reader)
+        self.scope = try ReplicationScope(from: &reader)
+        self.pointSeconds = try reader.read()
         self.role = try reader.readText()
         self.rules = try reader.readList(limit: Self.rulesMax, ReplicationRule.init(from:))
         self.generation = try reader.read()
@@ -161,6 +194,8 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         writer.write(self.dropsLocks)
         writer.write(self.bytesPerSecond)
         self.released.encode(into: &writer)
+        self.scope.encode(into: &writer)
+        writer.write(self.pointSeconds)
         writer.writeString(self.role)
         writer.writeList(self.rules) { $1.encode(into: &$0) }
         writer.write(self.generation)
@@ -171,7 +206,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
 /// How far the comparison of a bucket with its target has come: the bytes of a document.
 ///
 ///     generation u64 | number u32 | position bytes? | finished u64? | target u64? | doubted u64?
-///     | witnesses: u32 count, each a key
+///     | doubts u32 | differed u64? | witnesses: u32 count, each a key
 package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
     package static let witnessesMax = 2
 
@@ -187,6 +222,12 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
     package var target: UInt64?
     /// Since when the target may lack what it once had; nil once a comparison has ended after that.
     package private(set) var doubted: HybridTime?
+    /// Counts the doubts.
+    package private(set) var doubts: UInt32 = 0
+    /// When a comparison has found that a target with recovery points differs (rule POINT-9).
+    ///
+    /// It is nil once a later comparison has found no difference.
+    package var differed: HybridTime?
     /// Keys that have lately been sent: a target that returns with older disks lacks them.
     package var witnesses: [ObjectKey] = []
 
@@ -201,14 +242,21 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
     /// Begins at the first key, since the target may have lost objects (rule REPL-10).
     package mutating func doubt(at now: HybridTime) {
         self.doubted = self.doubted ?? now
+        self.doubts &+= 1
         self.restart()
     }
 
     package mutating func finish(at now: HybridTime) {
+        if let differed = self.differed, let last = self.finished, differed <= last {
+            self.differed = nil
+        }
         self.position = nil
         self.finished = now
         self.doubted = nil
     }
+
+    /// Whether each key that the target may lack has a note.
+    package var isComplete: Bool { self.finished != nil && self.doubted == nil }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.generation = try reader.read()
@@ -219,6 +267,8 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
         self.finished = try reader.readOptional(HybridTime.init(from:))
         self.target = try reader.readOptional { reader throws(RecordError) in try reader.read() }
         self.doubted = try reader.readOptional(HybridTime.init(from:))
+        self.doubts = try reader.read()
+        self.differed = try reader.readOptional(HybridTime.init(from:))
         self.witnesses = try reader.readList(limit: Self.witnessesMax, ObjectKey.init(from:))
     }
 
@@ -229,6 +279,8 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.finished) { $1.encode(into: &$0) }
         writer.writeOptional(self.target) { $0.write($1) }
         writer.writeOptional(self.doubted) { $1.encode(into: &$0) }
+        writer.write(self.doubts)
+        writer.writeOptional(self.differed) { $1.encode(into: &$0) }
         writer.writeList(self.witnesses) { $1.encode(into: &$0) }
     }
 }
@@ -260,10 +312,11 @@ extension BucketSettings {
     ///
     /// A bucket that is a target gets a new identity, so that its source compares it.
     package mutating func pauseReplication(at now: HybridTime) {
-        self[.acceptedSource] = self.acceptedSource.map {
-            AcceptedSource(user: $0.user, since: now).encoded
-        }
+        var source = self.acceptedSource
+        source?.since = now
+        self[.acceptedSource] = source?.encoded
         self[.comparison] = nil
+        self[.rounds] = nil
         guard var replication = self.replication else { return }
         replication.isPaused = true
         replication.succeed(nil, at: now)

@@ -33,14 +33,15 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
 
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    /// Whether only the cluster gives such names: to the snapshots of schedules and of jobs.
+    /// Whether only the cluster gives such names: to points, and snapshots of schedules and jobs.
     package var isReserved: Bool {
-        ["auto-", "undo-", "fork-"].contains(where: self.text.hasPrefix)
+        ["auto-", "undo-", "fork-", RecoveryPoint.prefix].contains(where: self.text.hasPrefix)
     }
 
     /// Whether it has the form of the names that the cluster gives: reserved, with a date.
     package var isGenerated: Bool {
-        self.isReserved && self.text.utf8.dropFirst(5).prefix(8).count(where: Self.isDigit) == 8
+        let date = self.text.utf8.drop { $0 != UInt8(ascii: "-") }.dropFirst().prefix(8)
+        return self.isReserved && date.count(where: Self.isDigit) == 8
     }
 
     package var description: String { self.text }
@@ -50,8 +51,8 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
 
 /// A read-only view of the current versions of all keys of a bucket, at the end of a generation.
 ///
-///     generation u64 | created u64 | flags u8 (bit 0 sealed, bit 1 protected) | job starts u32
-///     | name text? | idempotency key?
+///     generation u64 | created u64 | flags u8 (bit 0 sealed, 1 protected, 2 round, 3 point)
+///     | job starts u32 | name text? | idempotency key? | with bit 3: recovery point
 ///
 /// Source: docs/protocol/snapshots.md.
 package struct Snapshot: Hashable, Sendable, BinaryRecord {
@@ -68,6 +69,10 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
     package var jobStarts: UInt32 = 0
     /// Identifies the request that has created it.
     package let request: IdempotencyKey?
+    /// Whether replication makes its target equal to it; no client sees such a snapshot.
+    package var isRound = false
+    /// Set if the snapshot is a recovery point.
+    package var point: RecoveryPoint?
 
     package init(
         closing generation: UInt64,
@@ -87,22 +92,29 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.created = try HybridTime(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 4 else { throw .unknownTag(flags) }
+        guard flags < 16 else { throw .unknownTag(flags) }
         self.isSealed = flags & 1 != 0
         self.isProtected = flags & 2 != 0
+        self.isRound = flags & 4 != 0
         self.jobStarts = try reader.read()
         self.name = try reader.readOptional(SnapshotName.init(from:))
         self.request = try reader.readOptional(IdempotencyKey.init(from:))
+        if flags & 8 != 0 { self.point = try RecoveryPoint(from: &reader) }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.generation)
         self.created.encode(into: &writer)
-        writer.write(UInt8(self.isSealed ? 1 : 0) | UInt8(self.isProtected ? 2 : 0))
+        let role: UInt8 = (self.isRound ? 4 : 0) | (self.point == nil ? 0 : 8)
+        writer.write(UInt8(self.isSealed ? 1 : 0) | UInt8(self.isProtected ? 2 : 0) | role)
         writer.write(self.jobStarts)
         writer.writeOptional(self.name) { $1.encode(into: &$0) }
         writer.writeOptional(self.request) { $1.encode(into: &$0) }
+        self.point?.encode(into: &writer)
     }
+
+    /// Whether clients and administrators see it.
+    package var isVisible: Bool { self.isSealed && !self.isRound }
 
     /// What identifies it for clients: its time in nanoseconds since 1970, as at Tigris.
     package var version: String { self.created.snapshotVersion }
@@ -143,9 +155,9 @@ extension BucketRecord {
     /// The generation that the newest snapshot closes, sealed or not; 0 without snapshots.
     package var closedGeneration: UInt64 { self.snapshots.last?.generation ?? 0 }
 
-    /// The sealed snapshot with this name or version.
+    /// The visible snapshot with this name or version.
     package func snapshot(labelled label: String) -> Snapshot? {
-        self.snapshots.first { $0.isSealed && ($0.name?.text == label || $0.version == label) }
+        self.snapshots.first { $0.isVisible && ($0.name?.text == label || $0.version == label) }
     }
 
     /// The snapshot that closes a generation, sealed or not.
