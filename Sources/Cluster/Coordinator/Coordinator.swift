@@ -122,7 +122,7 @@ package final class Coordinator: Sendable {
             logger: makeLogger("triolet.events")
         )
         self.replicator = Replicator(
-            operations: self.operations,
+            snapshots: self.snapshots,
             settings: settings.replicator,
             logger: makeLogger("triolet.replication")
         )

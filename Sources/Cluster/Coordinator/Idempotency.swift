@@ -171,7 +171,7 @@ extension ClusterError.Code {
             .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
             .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
             .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey, .snapshotNotFound,
-            .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked:
+            .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked, .replicaOnly:
             true
         case .needsUpstream, .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets,
             .versionGone,

@@ -11,6 +11,8 @@ package struct BucketReference: Hashable, Sendable, CustomStringConvertible, Buc
     /// Nil accepts any bucket of that name.
     private let id: BucketID?
     private let rights: (any RevocableRights)?
+    /// The `Epoch.ticket` of a request of the bucket's source; 0 for all others (rule POINT-2).
+    package var ticket: UInt64 = 0
 
     /// `id` is nil only for a new bucket, or for a caller with the rights to all buckets.
     package init(_ name: BucketName, id: BucketID?, rights: (any RevocableRights)? = nil) {

@@ -83,6 +83,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case forkInProgress
         /// A rollback has frozen the key: see ``ClusterError/detail``.
         case rollbackInProgress
+        /// The bucket gets recovery points, so only its source writes: see ``ClusterError/detail``.
+        case replicaOnly
         /// The request would see only those keys of a live move that have arrived.
         case bucketMovesLive
         /// The answer needs the source of a live move, and that has given none. Retry.
@@ -161,6 +163,15 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         )
     }
 
+    /// The refusal of a write to a bucket that has recovery points, and is not promoted.
+    package init(replicaOnly bucket: BucketName) {
+        self.init(
+            .replicaOnly,
+            "only its replication changes \(bucket). To fail over, an administrator runs: "
+                + "triolet replication promote \(bucket)"
+        )
+    }
+
     /// The error of an operation whose change was refused.
     package init(_ refusal: WriteRefusal) {
         switch refusal {
@@ -234,6 +245,7 @@ extension ClusterError.Code {
         case .snapshotUnavailable: "a snapshot needs all nodes"
         case .forkInProgress: "the fork is still being filled"
         case .rollbackInProgress: "a rollback restores the key"
+        case .replicaOnly: "only its replication changes the bucket"
         case .bucketMovesLive: "this has to wait for the finish of the bucket's live move"
         case .needsUpstream: "the bucket still moves in from another store"
         case .olderRelease: "a node has not run release 0.3.0 or later yet"

@@ -23,7 +23,7 @@ package struct BucketSummary: Hashable, Sendable {
     package let id: BucketID
     package let created: HybridTime
     package let settings: BucketSettings
-    /// The sealed ones, oldest first.
+    /// The visible ones, oldest first.
     package private(set) var snapshots: [Snapshot] = []
     package private(set) var origin: ForkOrigin?
     /// Whether it is a fork that does not have all its objects yet.
@@ -43,7 +43,7 @@ package struct BucketSummary: Hashable, Sendable {
 
     package init(_ name: BucketName, _ record: BucketRecord) {
         self.init(name: name, id: record.id, created: record.created, settings: record.settings)
-        self.snapshots = record.snapshots.filter(\.isSealed)
+        self.snapshots = record.snapshots.filter(\.isVisible)
         self.origin = record.origin
         self.isFilling = record.state == .filling
     }

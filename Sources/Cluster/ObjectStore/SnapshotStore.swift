@@ -16,6 +16,11 @@ package protocol SnapshotStore: Sendable {
         bucket: BucketName, snapshot: Snapshot
     )?
 
+    /// Executes a step of a round at a target.
+    ///
+    /// - Throws: `snapshotConflict` with the reason if the target refuses it; as ``create(_:)``.
+    func perform(_ request: RoundRequest, in bucket: BucketReference) async throws(ClusterError)
+
     /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
     ///
     /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
@@ -45,6 +50,10 @@ package struct SnapshotRequest: Sendable {
     package var token: ClientToken?
     /// The keys that a rollback freezes at the instant of the snapshot.
     package var freeze: WriteFreeze?
+    /// See `Snapshot.isRound`; a bucket has one such snapshot at a time.
+    package var isRound = false
+    /// Makes the snapshot a recovery point; the bucket has to be in that point's epoch.
+    package var point: RecoveryPoint?
 
     package init(
         of bucket: some BucketSelector,

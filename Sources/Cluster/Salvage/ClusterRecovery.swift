@@ -24,7 +24,7 @@ package final class ClusterRecovery: SalvageTarget {
 
     /// Settings that act on a bucket, and so wait until it is complete.
     private static let lastDocuments: [BucketDocument.Kind] = [
-        .lifecycle, .snapshotSchedule, .replication,
+        .pointTarget, .acceptedSource, .lifecycle, .snapshotSchedule, .replication,
     ]
 
     /// Equal for versions with the same chunks.
@@ -144,6 +144,8 @@ package final class ClusterRecovery: SalvageTarget {
             for kind in kinds where record.settings[kind] != nil {
                 // The move has ended with its cluster, so the bucket may be incomplete.
                 if kind == .lifecycle, record.settings.isMovingIn { continue }
+                // The points are not restored, so a promotion cannot need one any more.
+                settings.pointTarget?.promotion?.point = nil
                 try await self.retrying {
                     try await self.coordinator.set(.document(kind, settings[kind]), of: name)
                 }

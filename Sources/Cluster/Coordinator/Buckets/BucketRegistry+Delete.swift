@@ -164,6 +164,23 @@ extension BucketRegistry {
         return true
     }
 
+    /// Whether a bucket that refuses all writes has no current object, and cannot get one.
+    ///
+    /// It fences the older generations, and then decides as a deletion of the bucket does.
+    func hasNoObject(_ bucket: BucketRecord) async throws(ClusterError) -> Bool {
+        try await self.withStableLayout { layout throws(ClusterError) in
+            let fenced = try await self.fence(bucket, by: layout, outlastingCaches: true)
+            return try await self.metadata.listing().isEmpty(
+                .objects(bucket.id, prefix: [], delimiter: nil),
+                at: fenced,
+                by: layout
+            ) { key throws(ClusterError) in
+                let record = try await self.recommit(key, deleting: bucket, ObjectRecord.init(_:))
+                return record.current == nil && record.incoming == nil
+            }
+        }
+    }
+
     /// Decides a register, and returns whether it is a closed upload or a key without versions.
     private func isDeleted(
         _ key: RegisterKey,

@@ -140,6 +140,9 @@ final class BucketRegistry: Sendable {
         let outcome = try await self.changeActive(bucket) { .set($0.id, setting) }
         guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
         guard outcome != .refusedForMove else { throw ClusterError(.bucketMovesLive) }
+        if case .refusedForPoints(let reason) = outcome {
+            throw ClusterError(.snapshotConflict, reason)
+        }
         guard case .set(let record) = outcome else { throw ClusterError(.bucketNotFound) }
         self.metadata.buckets.remember(bucket.name, record: record, since: began)
         // Also if the setting had this value: the request that set it may have failed to fence.

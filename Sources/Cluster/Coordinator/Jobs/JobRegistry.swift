@@ -68,6 +68,12 @@ package final class JobRegistry: JobStore {
         where freeze.conflicts(with: definition) {
             throw ClusterError(freeze)
         }
+        if !definition.isDryRun {
+            if let name = definition.target?.bucket { try target.checkTakesClients(as: name) }
+            if definition.operation != .copy {
+                try source.checkTakesClients(as: definition.source.bucket)
+            }
+        }
         var definition = definition
         if source.settings.versioning == .never { definition.includesVersions = false }
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {

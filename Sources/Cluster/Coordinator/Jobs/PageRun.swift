@@ -119,6 +119,7 @@ extension JobProblem {
         case .noClusterKeys: self = .needsClusterKeys
         case .customerKeyBlocked: self = .customerKeyBlocked
         case .rollbackInProgress: self = .rollbackInProgress
+        case .replicaOnly: self = .accessDenied
         case .snapshotNotFound: self = .noSuchSnapshot
         // After a conflict the next try reads both keys again.
         case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable,

@@ -163,7 +163,9 @@ extension Version {
         )
         summary.listedMilliseconds = self.listedMilliseconds
         summary.replica = self.replica
-        summary.replicationStatus = self.replica == nil ? self.replicationStatus : .replica
+        // The marks mean nothing after a promotion (rule POINT-12).
+        let isReplica = self.replica != nil && bucket.settings.pointTarget?.state != .promoted
+        summary.replicationStatus = self.replicationStatus ?? (isReplica ? .replica : nil)
         return summary
     }
 

@@ -7,8 +7,9 @@ import Synchronization
 
 /// Anti-entropy between a bucket and its target: gives a note to each key that may be behind.
 ///
-/// The first copy is a comparison that takes all keys for behind. It walks the keys of this
-/// cluster only, so it never deletes. Each page may be repeated, and may run on two nodes at once.
+/// The first copy is a comparison that takes all keys for behind. Only with recovery points does it
+/// also walk the target's keys, and delete. Each page may be repeated, and may run on two nodes at
+/// once.
 final class BucketComparison: Sendable {
     private static let parallelKeys = 16
     /// A sample is the oldest few among this many keys at the start of the bucket.
@@ -121,7 +122,10 @@ final class BucketComparison: Sendable {
         if let position = old.position {
             let isFirst = old.finished == nil
             if isFirst, position.isEmpty { try await self.seal(bucket) }
-            progress.position = try await self.page(after: position, isFirst: isFirst)
+            let isDoubted = old.doubted != nil
+            let page = try await self.page(after: position, isFirst: isFirst, isDoubted: isDoubted)
+            progress.position = page.next
+            if page.differs, !isDoubted { progress.differed = self.link.wallTime }
             if progress.position == nil { progress.finish(at: self.link.wallTime) }
         } else {
             let now = self.link.wallTime.seconds
@@ -152,7 +156,7 @@ final class BucketComparison: Sendable {
             // A cluster that has lost a node needs its second site most, so the keys go ahead.
             var position: [UInt8]? = self.hasWalked ? nil : []
             while let after = position {
-                position = try await self.page(after: after, isFirst: true)
+                position = try await self.page(after: after, isFirst: true).next
             }
             self.hasWalkedUnsealed.store(true, ordering: .relaxed)
             throw WorkFailure(
@@ -162,8 +166,11 @@ final class BucketComparison: Sendable {
         }
     }
 
-    /// - Returns: the position of the next page; nil after the last one.
-    private func page(after position: [UInt8], isFirst: Bool) async throws -> [UInt8]? {
+    /// - Returns: the position of the next page, which is nil after the last one; and whether a
+    ///   target with recovery points has differed.
+    private func page(after position: [UInt8], isFirst: Bool, isDoubted: Bool = false) async throws
+        -> (next: [UInt8]?, differs: Bool)
+    {
         let bucket = try await self.link.bucket()
         let listing = self.operations.lister.listing(of: bucket, name: self.link.name) {
             $0.current == nil ? nil : []
@@ -173,24 +180,44 @@ final class BucketComparison: Sendable {
             in: listing,
             after: position.isEmpty ? nil : position
         )
-        let keys = page.rows.map(\.key).filter { self.link.rules.rule(for: $0) != nil }
+        var keys = page.rows.map(\.key).filter { self.link.rules.rule(for: $0) != nil }
+        var next = page.next
+        if self.walksTarget {
+            let other = try await self.link.store().keys(
+                of: self.link.rules.target.bucket,
+                after: ObjectKey(position),
+                limit: self.link.replicator.settings.pageEntries
+            )
+            // The page ends where the first of the two lists does.
+            let ends = [next, other.isTruncated ? other.keys.last?.bytes : nil].compactMap(\.self)
+            next = ends.min { $0.lexicographicallyPrecedes($1) }
+            keys = Set(keys + other.keys).filter {
+                next?.lexicographicallyPrecedes($0.bytes) != true
+            }.sorted()
+        }
         let results = await RequestBatcher.batching {
             await self.metadata.environment.background.map(
                 keys,
                 width: isFirst ? RequestBatcher.requestsMax : Self.parallelKeys
-            ) { key -> Result<Void, any Error> in
+            ) { key -> Result<Bool, any Error> in
                 let sender = KeyReplicator(key, link: self.link)
                 do {
-                    if isFirst {
-                        try await sender.requestComparison()
-                    } else {
-                        try await sender.compare()
+                    guard isFirst else {
+                        return .success(try await sender.compare(isDoubted: isDoubted))
                     }
-                    return .success(())
+                    try await sender.requestComparison()
+                    return .success(false)
                 } catch { return .failure(error) }
             }
         }
-        for result in results { try (result ?? .failure(ClusterError(.cancelled))).get() }
-        return page.next
+        let differences = try results.map { try ($0 ?? .failure(ClusterError(.cancelled))).get() }
+        return (next, differences.contains(true))
+    }
+
+    private var walksTarget: Bool {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.extraKeysStay) { return false }
+        #endif
+        return self.link.rules.hasPoints
     }
 }

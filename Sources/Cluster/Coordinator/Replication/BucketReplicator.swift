@@ -16,6 +16,10 @@ final class BucketReplicator: Sendable {
     struct Slots {
         let small = AsyncSemaphore(permits: 32)
         let large = AsyncSemaphore(permits: 4)
+
+        func of(_ note: PendingReplication) -> AsyncSemaphore {
+            note.isLarge ? self.large : self.small
+        }
     }
 
     /// The lane `changed` has the keys that have failed before, and have no problem now.
@@ -28,7 +32,7 @@ final class BucketReplicator: Sendable {
         var count = ReplicationBacklog.Count()
     }
 
-    private enum Loop: CaseIterable { case waiting, failed, comparison }
+    private enum Loop: CaseIterable { case waiting, failed, comparison, rounds }
 
     private struct State {
         var backlog: ReplicationBacklog
@@ -56,12 +60,15 @@ final class BucketReplicator: Sendable {
     let link: TargetLink
     let slots: Slots
     private let comparison: BucketComparison
+    /// Nil without recovery points.
+    private let rounds: RecoveryRounds?
     private let state: Mutex<State>
 
     init(_ link: TargetLink, slots: Slots) {
         self.link = link
         self.slots = slots
         self.comparison = BucketComparison(link)
+        self.rounds = link.rules.hasPoints ? RecoveryRounds(link, slots: slots) : nil
         self.state = Mutex(
             State(
                 backlog: ReplicationBacklog(of: link.name, by: link.rules),
@@ -79,15 +86,21 @@ final class BucketReplicator: Sendable {
             var backlog = state.backlog
             backlog.count = state.failed.flatMap { state.waiting?.count.adding($0.count) }
             backlog.contact = self.link.contact
+            backlog.rounds = self.rounds?.progress.rounds
             // A sender that has stopped for new rules has only the errors of its cancellation.
             guard !self.link.isStopped else { return backlog }
-            backlog.error = self.link.error ?? Loop.allCases.compactMap { state.errors[$0] }.first
+            backlog.pointObstacle = self.rounds?.progress.obstacle
+            backlog.error =
+                self.link.error ?? self.rounds?.progress.error
+                ?? Loop.allCases.compactMap { state.errors[$0] }.first
             return backlog
         }
     }
 
     func start() {
-        let loops = Loop.allCases.map { loop in self.background.runLong { await self.run(loop) } }
+        let loops = Loop.allCases.filter { $0 != .rounds || self.rounds != nil }.map { loop in
+            self.background.runLong { await self.run(loop) }
+        }
         self.state.withLock { $0.loops = loops }
     }
 
@@ -112,6 +125,7 @@ final class BucketReplicator: Sendable {
                 case .failed:
                     if self.isFailedCountDue { try await self.countFailed() }
                     pause = interval / 2
+                case .rounds: pause = try await self.advanceRound() ? .zero : interval
                 case .comparison: if try await self.compare() { pause = .zero }
                 }
             } catch { failure = "\(error)" }
@@ -121,12 +135,25 @@ final class BucketReplicator: Sendable {
         self.stop()
     }
 
+    /// - Returns: whether the round has a further step.
+    private func advanceRound() async throws -> Bool {
+        try await self.rounds?.step(
+            count: self.backlog.count,
+            isIdle: self.state.withLock { $0.active.isEmpty }
+        ) == true
+    }
+
     /// - Returns: whether the comparison has further keys.
     private func compare() async throws -> Bool {
         let bucket = try await self.link.bucket(isFresh: true)
         let progress = bucket.settings.comparison(of: self.link.rules)
         self.state.withLock { $0.backlog.comparison = progress }
         guard !self.link.rules.isPaused else { return false }
+        // Until a target with points has begun the epoch, it may take requests of an earlier one.
+        guard bucket.phase(of: self.link.rules) != .closed else {
+            await self.link.time.sleep(for: self.link.interval)
+            return true
+        }
         let now = self.link.time.now
         let readsSample = self.state.withLock { state in
             if self.link.error != nil { state.sampled = nil }
@@ -232,7 +259,7 @@ final class BucketReplicator: Sendable {
         let (heldFrom, obstacle, isInFlight) = self.state.withLock {
             ($0.heldFrom, $0.gate.obstacle(to: note, of: key), $0.active[key] != nil)
         }
-        count.add(note, heldFrom: heldFrom, obstacle: obstacle)
+        count.add(note, of: key, heldFrom: heldFrom, obstacle: obstacle)
         #if INJECTED_BUGS
         let settings = self.link.metadata.settings
         if settings.injects(.deletionOvertakesWrites), note.hasVersions { return }
@@ -242,7 +269,11 @@ final class BucketReplicator: Sendable {
     }
 
     private func isDue(_ note: PendingReplication, of key: ObjectKey) -> Bool {
-        self.state.withLock { $0.gate.isDue(note, of: key) }
+        guard let rounds = self.rounds else {
+            return note.confirms || self.state.withLock { $0.gate.isDue(note, of: key) }
+        }
+        return self.link.admits(note, in: rounds.phase)
+            && self.state.withLock { $0.gate.isDue(note, of: key) }
     }
 
     /// Starts a pass over the keys of a lane, unless one is running.
@@ -272,7 +303,7 @@ final class BucketReplicator: Sendable {
 
     /// Waits for a slot, and then sends the key in the background.
     private func send(_ key: ObjectKey, from note: PendingReplication) async {
-        let slots = note.isLarge ? self.slots.large : self.slots.small
+        let slots = self.slots.of(note)
         await slots.acquire()
         let isFree = self.state.withLock { state in
             guard state.active[key] == nil, !self.link.isStopped else { return false }

@@ -23,6 +23,8 @@ final class KeyReplicator {
     private var lastSent: VersionID?
     /// The step that is being executed.
     private var attempt: ReplicationStep?
+    /// The epoch whose ticket the writes carry; it is read before the target and the record.
+    private var epoch: Epoch?
 
     init(_ key: ObjectKey, link: TargetLink) {
         self.name = ObjectName(link.name, key)
@@ -42,6 +44,10 @@ final class KeyReplicator {
             try await self.change { .discard(through: $0.generation) }
             return
         }
+        guard !listed.confirms || self.link.rules.hasPoints else {
+            try await self.acknowledge(ReplicationStep(releasing: listed))
+            return
+        }
         guard listed.hasWork else {
             try await self.acknowledge(ReplicationStep(dropping: listed, closingGap: true))
             return
@@ -53,12 +59,80 @@ final class KeyReplicator {
             } catch let error as RemoteError {
                 guard try await self.mayRetry(after: error) else { return }
             } catch let error as ClusterError
-                where [.dataUnavailable, .keyUnavailable].contains(error.code)
+                where [.dataUnavailable, .keyUnavailable, .internalError].contains(error.code)
             {
                 guard try await self.mayRetry(after: RemoteError(.dataUnavailable, "\(error)"))
                 else { return }
             }
         }
+    }
+
+    /// Makes the target's key equal to the snapshot of a round (rule POINT-6).
+    ///
+    /// `listed` is the note as a list has shown it.
+    ///
+    /// - Throws: if that fails, or if the bucket does not confirm this snapshot any more.
+    func confirm(_ snapshot: Snapshot, in epoch: Epoch, from listed: PendingReplication)
+        async throws
+    {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.roundIgnoresFailedKey), listed.problem != nil { return }
+        if self.metadata.settings.injects(.arrivalNotConfirmed), !listed.hasWork {
+            try await self.acknowledge(ReplicationStep(releasing: listed))
+            return
+        }
+        #endif
+        self.epoch = epoch
+        // Each pass of the loop sends one of the versions from before the snapshot, or fails.
+        while self.failures < Self.attemptsMax {
+            do {
+                if try await self.confirmationStep(toward: snapshot) { return }
+            } catch let error as RemoteError {
+                self.failures += 1
+                guard [.sourceUnavailable, .targetChanged].contains(error.problem),
+                    self.failures < Self.attemptsMax
+                else {
+                    let key = self.name.key.description.debugDescription
+                    throw RemoteError(error.problem, "the key \(key) cannot be sent: \(error)")
+                }
+                try await self.link.store(after: self.link.time.now)
+                await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
+            }
+        }
+    }
+
+    /// - Returns: whether the key is confirmed.
+    private func confirmationStep(toward snapshot: Snapshot) async throws -> Bool {
+        let store = try await self.link.store()
+        let found = try await self.find(in: store)
+        let location = try await self.location()
+        var situation = self.situation(found, in: store, at: location)
+        let step = try await self.manifests.archive.read(location) { record, pages in
+            situation.target = found.state(beside: record.version(at: snapshot.generation))
+            return record.replication.map {
+                ReplicationStep(
+                    confirming: $0,
+                    of: record,
+                    at: snapshot.generation,
+                    in: situation,
+                    pages: &pages
+                )
+            }
+        }
+        // The revisions of a deleted snapshot are pruned, which looks like an absence (rule S6).
+        let bucket = try await self.link.bucket(isFresh: true)
+        guard bucket.phase(of: self.link.rules) == .confirming(snapshot) else {
+            throw ClusterError(.busy, "another sender has ended the round")
+        }
+        guard let step else { return true }
+        guard step.action != nil || step.isConfirmed else {
+            let isConflict = step.rest?.problem == .conflict
+            throw RemoteError(.differs, isConflict ? "the target has no replica there" : "SSE-C")
+        }
+        await self.metadata.environment.failpoint(.job)
+        try await self.execute(step, on: found, in: store)
+        if step.rest != step.note { try await self.acknowledge(step) }
+        return step.isConfirmed
     }
 
     /// Gives the key a note, so that its object is sent if the target lacks it.
@@ -67,13 +141,39 @@ final class KeyReplicator {
     @discardableResult
     func requestComparison(repairing stale: Version? = nil) async throws -> PendingReplication? {
         let now = self.link.wallTime
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.promotedMarksCount), self.link.rules.scope == .objects {
+            return try await self.change {
+                .compare(.originals, generation: $0.generation, at: now, edited: nil)
+            }.new
+        }
+        #endif
         return try await self.change {
-            .compare(generation: $0.generation, at: now, edited: stale?.modified)
+            .compare(
+                self.link.rules.scope,
+                generation: $0.generation,
+                at: now,
+                edited: stale?.modified
+            )
         }.new
     }
 
     /// Does the same only if the target is behind, so that equal keys cost no write.
-    func compare() async throws {
+    ///
+    /// If a target with recovery points `isDoubted`, each key that may differ gets the note.
+    ///
+    /// - Returns: whether such a target has differed.
+    func compare(isDoubted: Bool) async throws -> Bool {
+        guard self.link.rules.hasPoints else {
+            try await self.compareReplica()
+            return false
+        }
+        let isLost = try await self.isLost(judgesEdits: isDoubted)
+        if isLost ?? isDoubted { try await self.requestComparison() }
+        return isLost == true
+    }
+
+    private func compareReplica() async throws {
         let store = try await self.link.store()
         do {
             let found = try await self.find(in: store)
@@ -101,19 +201,34 @@ final class KeyReplicator {
     }
 
     /// Whether the target lacks the key's object, or has an older one; nil unless that has arrived.
-    func isLost() async throws -> Bool? {
+    ///
+    /// At a target with recovery points any other state counts, also for a key without an object.
+    /// With `judgesEdits` the result is nil for an object with tags or a lock, which are not read.
+    func isLost(judgesEdits: Bool = false) async throws -> Bool? {
+        let isMirror = self.link.rules.hasPoints
         let before = try await self.metadata.record(try await self.location())
-        guard before.replication == nil, let version = before.current, version.isOriginal,
-            !version.needsCustomerKey
+        let version = before.current
+        guard before.replication == nil, isMirror || self.link.rules.scope.includes(version),
+            version?.needsCustomerKey != true
         else { return nil }
-        switch try await self.find(in: try await self.link.store()).state(beside: version) {
-        case .replica(let mark) where mark.version == version.id || mark.time > version.modified:
-            return false
-        case .unmarked: return nil
-        case .replica, .empty, .deleted:
-            let after = try await self.metadata.record(try await self.location())
-            return after.replication == nil && after.modified == before.modified ? true : nil
+        if judgesEdits, let version, !version.tags.isEmpty || version.lock != ObjectLock() {
+            return nil
         }
+        let found = try await self.find(in: try await self.link.store())
+        switch (found.state(beside: version), version) {
+        case (.replica(let mark), let version?) where mark.version == version.id:
+            guard isMirror, found.mayHaveTags == version.tags.isEmpty else { return false }
+        case (.replica(let mark), let version?) where mark.time > version.modified && !isMirror:
+            return false
+        case (.unmarked, _) where !isMirror: return nil
+        case (.empty, nil), (.deleted, nil): return false
+        default: break
+        }
+        let after = try await self.metadata.record(try await self.location())
+        let isSame =
+            after.modified == before.modified && after.current?.id == version?.id
+            && after.current?.tags == version?.tags
+        return after.replication == nil && isSame ? true : nil
     }
 
     /// Gives up what has failed at the key.
@@ -124,7 +239,14 @@ final class KeyReplicator {
             record,
             pages in
             record.replication.flatMap {
-                $0.problem == nil ? nil : ReplicationStep(skipping: $0, of: record, pages: &pages)
+                $0.problem == nil
+                    ? nil
+                    : ReplicationStep(
+                        skipping: $0,
+                        of: record,
+                        in: self.link.rules.scope,
+                        pages: &pages
+                    )
             }
         }
         guard let step else { return false }
@@ -134,10 +256,13 @@ final class KeyReplicator {
     /// - Returns: the note afterwards.
     private func step(if isDue: (PendingReplication) -> Bool) async throws -> PendingReplication? {
         self.attempt = nil
+        if self.link.rules.hasPoints {
+            self.epoch = try await self.link.bucket().settings.rounds(of: self.link.rules).epoch
+        }
         let store = try await self.link.store()
         let found = try await self.find(in: store)
         guard let step = try await self.plan(for: found, in: store, note: { $0.replication }),
-            isDue(step.note)
+            isDue(step.note), try await self.isAdmitted(step.note)
         else { return nil }
         await self.metadata.environment.failpoint(.job)
         self.attempt = step
@@ -150,17 +275,31 @@ final class KeyReplicator {
         if step.rest == step.note { return step.note }
         let (old, new) = try await self.acknowledge(step)
         // Another sender has finished the note meanwhile, and this write may have replaced its own.
-        if step.action != nil, old?.created != step.note.created {
+        // With recovery points the next round confirms each key at which that can happen.
+        if step.action != nil, old?.created != step.note.created, self.epoch == nil {
             return try await self.requestComparison(repairing: step.written)
         }
         return new
+    }
+
+    /// Whether no round holds the note back, by a bucket record that is not older than the note.
+    private func isAdmitted(_ note: PendingReplication) async throws -> Bool {
+        guard let epoch = self.epoch else { return true }
+        var bucket = try await self.link.bucket()
+        if bucket.generation < note.generation {
+            bucket = try await self.link.bucket(isFresh: true)
+        }
+        return bucket.settings.rounds(of: self.link.rules).epoch == epoch
+            && self.link.admits(note, in: bucket.phase(of: self.link.rules))
     }
 
     /// Records the failure in the key's note, unless another try is worthwhile.
     ///
     /// - Throws: if the target is down; the key then waits like all others.
     private func mayRetry(after error: RemoteError) async throws -> Bool {
-        try await self.link.store(after: self.link.time.now)
+        let profile = try await self.link.store(after: self.link.time.now).profile
+        // The end of an epoch is no fault of the key.
+        if let epoch = self.epoch, profile.points?.target?.epoch != epoch { return false }
         self.failures += 1
         if [.sourceUnavailable, .targetChanged].contains(error.problem),
             self.failures < Self.attemptsMax
@@ -186,11 +325,28 @@ final class KeyReplicator {
 
     private func find(in store: any ReplicaStore) async throws -> TargetObject {
         guard
-            let name = ReplicaName(of: self.name.key, in: self.link.id, at: self.link.rules.target)
+            var name = ReplicaName(of: self.name.key, in: self.link.id, at: self.link.rules.target)
         else {
             throw RemoteError(.unsupportedKey, "the key is too long with the target's prefix")
         }
+        name.ticket = self.epoch?.ticket ?? 0
         return try await store.find(name, version: nil)
+    }
+
+    private func situation(
+        _ found: TargetObject,
+        in store: any ReplicaStore,
+        at location: ObjectLocation
+    )
+        -> ReplicationStep.Situation
+    {
+        ReplicationStep.Situation(
+            of: self.name.key,
+            by: self.link.rules,
+            versioning: location.bucket.settings.versioning,
+            target: found.state,
+            targetKeepsVersions: store.profile.keepsVersions
+        )
     }
 
     private func plan(
@@ -199,13 +355,7 @@ final class KeyReplicator {
         note: (ObjectRecord) -> PendingReplication?
     ) async throws -> ReplicationStep? {
         let location = try await self.location()
-        let situation = ReplicationStep.Situation(
-            of: self.name.key,
-            by: self.link.rules,
-            versioning: location.bucket.settings.versioning,
-            target: found.state,
-            targetKeepsVersions: store.profile.keepsVersions
-        )
+        let situation = self.situation(found, in: store, at: location)
         return try await self.manifests.archive.read(location) { record, pages in
             var situation = situation
             situation.target = found.state(beside: record.current)

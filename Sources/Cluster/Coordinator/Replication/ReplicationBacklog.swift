@@ -15,6 +15,12 @@ package struct ReplicationBacklog: Sendable {
         package private(set) var failed = 0
         /// The keys with versions that an operator has given up.
         package private(set) var skipped = 0
+        /// The first of the failed keys.
+        package private(set) var firstFailed: ObjectKey?
+        /// The keys that may have changed since the newest recovery point.
+        package private(set) var unconfirmed = 0
+        /// The keys that a comparison has found, and that have not arrived.
+        package private(set) var comparing = 0
         package private(set) var bytes: UInt64 = 0
         package private(set) var oldest: HybridTime?
 
@@ -23,13 +29,17 @@ package struct ReplicationBacklog: Sendable {
         /// `heldFrom` is that of the bucket's `DeletionOrder`.
         mutating func add(
             _ note: PendingReplication,
+            of key: ObjectKey,
             heldFrom: UInt64,
             obstacle: DeletionGate.Obstacle? = nil
         ) {
             if note.skipped != nil { self.skipped += 1 }
+            if note.isUnconfirmed { self.unconfirmed += 1 }
+            if note.compares, note.first == 0 { self.comparing += 1 }
             guard note.hasWork else { return }
             if note.problem != nil {
                 self.failed += 1
+                self.firstFailed = self.firstFailed ?? key
             } else {
                 self.waiting += 1
                 if !note.hasVersions, note.edited == nil, let barrier = note.barrier,
@@ -53,6 +63,9 @@ package struct ReplicationBacklog: Sendable {
             sum.awaitingGaps += other.awaitingGaps
             sum.failed += other.failed
             sum.skipped += other.skipped
+            sum.firstFailed = self.firstFailed ?? other.firstFailed
+            sum.unconfirmed += other.unconfirmed
+            sum.comparing += other.comparing
             sum.bytes &+= other.bytes
             sum.oldest = [self.oldest, other.oldest].compactMap(\.self).min()
             return sum
@@ -65,6 +78,10 @@ package struct ReplicationBacklog: Sendable {
     package var count: Count?
     /// Nil until the sender has read it.
     package var comparison: ComparisonProgress?
+    /// Nil without recovery points, and until the sender has read it.
+    package var rounds: RoundState?
+    /// Why there is no newer recovery point.
+    package var pointObstacle: String?
     /// When the target has last passed a probe; nil if it never has since the sender's start.
     package var contact: HybridTime?
     /// Why nothing is sent, or why the comparison stands still.

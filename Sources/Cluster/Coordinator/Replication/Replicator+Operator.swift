@@ -5,7 +5,7 @@ package import StoreModel
 
 /// What an operator asks of any node, which need not be the bucket's sender.
 ///
-/// Each function throws `cancelled` if the bucket's rules are not those of `bucket` any more.
+/// A function that changes something throws `cancelled` if the bucket has other rules by now.
 extension Replicator {
     /// A count reads further pages of an index only while it has found no work, and at most these.
     private static let pagesMax = 100
@@ -16,7 +16,7 @@ extension Replicator {
     package func count(in name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
         async throws -> (count: ReplicationBacklog.Count, isComplete: Bool)
     {
-        var notes: [PendingReplication] = []
+        var notes: [(key: ObjectKey, note: PendingReplication)] = []
         var isComplete = true
         for failed in [false, true] {
             var position: [UInt8]?
@@ -27,7 +27,7 @@ extension Replicator {
                     failed: failed,
                     after: position
                 )
-                notes += page.notes.map(\.note)
+                notes += page.notes
                 position = page.next
                 if position == nil || page.notes.contains(where: \.note.hasWork) { break }
             }
@@ -38,10 +38,10 @@ extension Replicator {
             hasWalked: false,
             progress: bucket.settings.comparison(of: rules)
         )
-        for note in notes { order.add(note) }
+        for (_, note) in notes { order.add(note) }
         let heldFrom = order.heldFrom
         var count = ReplicationBacklog.Count()
-        for note in notes { count.add(note, heldFrom: heldFrom) }
+        for (key, note) in notes { count.add(note, of: key, heldFrom: heldFrom) }
         return (count, isComplete)
     }
 
@@ -54,6 +54,27 @@ extension Replicator {
     {
         try await BucketComparison(self.link(name, bucket: bucket, by: rules))
             .verify(bucket, readsSample: true)
+    }
+
+    /// Asks the sender for a recovery point with all writes that were acknowledged before the call.
+    ///
+    /// - Returns: the request's number; the point exists once `RoundState.answered` reaches it.
+    package func requestPoint(
+        of name: BucketName,
+        bucket: BucketRecord,
+        by rules: ReplicationSettings
+    )
+        async throws -> UInt64
+    {
+        let edit = try await self.operations.buckets.edit(BucketReference(name, id: bucket.id)) {
+            record in
+            var state = record.settings.rounds(of: rules)
+            state.requested += 1
+            record.settings[.rounds] = state.encoded
+            return record.settings.replication == rules
+        }
+        guard edit.isApplied else { throw ClusterError(.cancelled) }
+        return edit.record.settings.rounds(of: rules).requested
     }
 
     /// Gives up what has failed at a key (rule REPL-11).

@@ -35,14 +35,17 @@ package struct ReplicatorSettings: Sendable {
 /// there being one sender. Source: docs/protocol/replication.md.
 package final class Replicator: Sendable {
     let operations: ClientOperations
+    let snapshots: SnapshotRegistry
     let settings: ReplicatorSettings
     let logger: Logger
     let unsentCopies = UnsentCopies()
     private let senders = Mutex<[BucketReplicator]>([])
     private let buckets = Mutex<[ReplicatedBucket]>([])
+    private let targets = Mutex<[BucketSummary]>([])
 
-    init(operations: ClientOperations, settings: ReplicatorSettings, logger: Logger) {
-        self.operations = operations
+    init(snapshots: SnapshotRegistry, settings: ReplicatorSettings, logger: Logger) {
+        self.operations = snapshots.jobs.operations
+        self.snapshots = snapshots
         self.settings = settings
         self.logger = logger
     }
@@ -75,6 +78,9 @@ package final class Replicator: Sendable {
         }.map(\.name)
     }
 
+    /// The buckets that get recovery points, by this node's rows of buckets.
+    package var pointTargets: [BucketSummary] { self.targets.withLock { $0 } }
+
     package func stop() {
         for sender in self.senders.withLock({ exchange(&$0, with: []) }) { sender.stop() }
     }
@@ -88,8 +94,11 @@ package final class Replicator: Sendable {
         guard let connector = self.settings.connector else { throw ClusterError(.notReady) }
         let remote = try await self.metadata.remote(target.remote)
         do { return try await connector.open(target, at: remote, throttle: throttle) } catch {
-            guard error.problem == .sourceDenied else { throw error }
-            let cure = "a Triolet needs: triolet replication accept \(target.bucket)"
+            guard error.problem == .sourceDenied,
+                !error.description.contains(PointTarget.promotedMessage)
+            else { throw error }
+            let cure =
+                "a Triolet needs: triolet replication accept \(target.bucket), for this key's user"
             throw RemoteError(.sourceDenied, "\(error) (\(cure))")
         }
     }
@@ -99,7 +108,8 @@ package final class Replicator: Sendable {
         in name: BucketName,
         bucket: BucketRecord,
         failed: Bool,
-        after position: [UInt8]?
+        after position: [UInt8]?,
+        skipsDamage: Bool = true
     ) async throws(ClusterError) -> NotePage {
         let listing = self.operations.lister.listing(of: bucket, name: name) { record in
             record.replication.flatMap { $0.hasFailed == failed ? $0.encoded : nil }
@@ -107,7 +117,8 @@ package final class Replicator: Sendable {
         let page = try await self.rows(
             of: .unreplicated(bucket.id, failed: failed),
             in: listing,
-            after: position
+            after: position,
+            skipsDamage: skipsDamage
         )
         return NotePage(
             notes: try decoding {
@@ -137,12 +148,13 @@ package final class Replicator: Sendable {
         } while position != nil
     }
 
-    /// A page of a listing; it skips a damaged record, which `triolet status` reports anyway.
+    /// A page of a listing; by default it skips a damaged record, which `triolet status` reports.
     func rows(
         of subject: ScanRequest.Subject,
         in listing: Listing,
         after position: [UInt8]?,
-        limit: Int = .max
+        limit: Int = .max,
+        skipsDamage: Bool = true
     ) async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?) {
         do throws(ClusterError) {
             let page = try await listing.entries(
@@ -156,7 +168,7 @@ package final class Replicator: Sendable {
             }
             return (rows, page.next)
         } catch {
-            guard let record = error.undecodable, record.endsListing,
+            guard skipsDamage, let record = error.undecodable, record.endsListing,
                 case .object(_, let key) = record.key
             else { throw error }
             return ([], key.bytes)
@@ -175,6 +187,7 @@ package final class Replicator: Sendable {
         func step() async throws -> NextStep {
             let metadata = self.replicator.metadata
             var buckets: [(name: BucketName, id: BucketID)] = []
+            var targets: [BucketSummary] = []
             var rows = 0
             var after: [UInt8]?
             repeat {
@@ -183,15 +196,16 @@ package final class Replicator: Sendable {
                 )
                 for row in page.rows {
                     guard case .bucket(let name) = row.key, case .live(let body) = row.content,
-                        let record = try? BucketRecord(decoding: body),
-                        record.settings.isReplicating
+                        let record = try? BucketRecord(decoding: body)
                     else { continue }
-                    buckets.append((name, record.id))
+                    if record.settings.isReplicating { buckets.append((name, record.id)) }
+                    if record.settings.isReplicaOnly { targets.append(BucketSummary(name, record)) }
                 }
                 rows += page.rows.count
                 after = page.next
             } while after != nil
             self.replicator.remember(buckets)
+            self.replicator.targets.withLock { [targets] in $0 = targets }
             let up = buckets.isEmpty ? [] : await metadata.nodesUp()
             let replicas = metadata.layouts.layout?.replicaSet(of: .system) ?? []
             let able = replicas.filter { up.contains($0) && metadata.local.hasRoom(on: [$0]) }

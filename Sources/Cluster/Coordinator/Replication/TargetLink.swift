@@ -82,6 +82,16 @@ final class TargetLink: Sendable {
         return try self.check(try await self.metadata.bucket(withID: self.id))
     }
 
+    /// See `RoundPhase.admits(_:)`.
+    func admits(_ note: PendingReplication, in phase: RoundPhase) -> Bool {
+        #if INJECTED_BUGS
+        if case .draining = phase, self.metadata.settings.injects(.roundSendsNewerChange) {
+            return true
+        }
+        #endif
+        return phase.admits(note)
+    }
+
     /// Stops the link, and throws `cancelled`, unless the bucket still has its rules.
     @discardableResult
     func check(_ bucket: BucketRecord?) throws(ClusterError) -> BucketRecord {

@@ -64,13 +64,15 @@ struct SnapshotBarrier: Sendable {
         let earliest = HybridTime(
             microseconds: (self.bucket.snapshots.last?.created.microseconds ?? 0) &+ 1
         )
-        let snapshot = Snapshot(
+        var snapshot = Snapshot(
             closing: self.bucket.generation,
             created: max(earliest, self.metadata.ballots.now()),
             name: request.name,
             isProtected: request.isProtected,
             request: key
         )
+        snapshot.isRound = request.isRound
+        snapshot.point = request.point
         await self.metadata.environment.failpoint(.snapshot)
         let resume = SnapshotChange.Step.resume(
             generation: paused.generation,

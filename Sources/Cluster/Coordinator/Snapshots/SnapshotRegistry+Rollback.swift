@@ -35,6 +35,7 @@ extension SnapshotRegistry {
     ///   - isSingleKey: Whether the prefix is a whole key.
     ///   - label: The name or version of the snapshot.
     ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
+    ///   - isPromotion: Whether the rollback is that of a promotion.
     /// - Returns: the job, and that snapshot.
     /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as
     ///   ``create(_:)``.
@@ -42,11 +43,13 @@ extension SnapshotRegistry {
         _ keys: KeyPrefix,
         isSingleKey: Bool = false,
         to label: String,
-        keepsUndo: Bool = true
+        keepsUndo: Bool = true,
+        isPromotion: Bool = false
     ) async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?) {
         try await self.thawIfOver(keys.bucket)
         let bucket = try await self.metadata.writableBucket(keys.bucket)
         let snapshot = try bucket.sealedSnapshot(label)
+        if !isPromotion { try bucket.checkTakesClients(as: keys.bucket) }
         if let other = try await self.jobs.jobs().restoring(bucket.id) {
             throw ClusterError(conflictWith: other.id)
         }
@@ -55,8 +58,7 @@ extension SnapshotRegistry {
         guard !bucket.settings.isMovingIn else {
             throw ClusterError(.snapshotConflict, "the bucket moves in: finish that import first")
         }
-        // On a full disk it would delete what the snapshot lacks, and restore nothing.
-        for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
+        try self.checkRoomForRollback()
 
         let id = JobID(value: self.metadata.environment.random.next())
         let freeze = WriteFreeze(
@@ -70,6 +72,8 @@ extension SnapshotRegistry {
             let through =
                 if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
             await self.metadata.environment.failpoint(.snapshot)
+            // The bucket may have been opened before the freeze, and cannot be opened under it.
+            if isPromotion { try await self.checkIsPromoting(keys.bucket, to: snapshot) }
             var definition = JobDefinition(.rollback, keys)
             definition.isSingleKey = isSingleKey
             definition.snapshot = JobSnapshot(snapshot, through: through)
@@ -87,6 +91,11 @@ extension SnapshotRegistry {
             }
             throw error
         }
+    }
+
+    /// On a full disk a rollback would delete what the snapshot lacks, and restore nothing.
+    func checkRoomForRollback() throws(ClusterError) {
+        for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
     }
 
     /// Ends the freeze of a bucket if its job has ended, is cancelled, or was never created.

@@ -105,16 +105,9 @@ package final class SnapshotRegistry: SnapshotStore {
         async throws(ClusterError)
     {
         try bucket.checkHasAllKeys()
-        if request.freeze != nil { try bucket.checkHasNoRollback() }
-        guard
-            bucket.snapshots.count(where: { $0.isProtected == request.isProtected })
-                < Limit.snapshots
-        else {
-            throw ClusterError(
-                .snapshotConflict,
-                "the bucket has \(Limit.snapshots) snapshots of this kind: delete one first"
-            )
-        }
+        if request.freeze != nil || request.isRound { try bucket.checkHasNoRollback() }
+        try bucket.checkAdmitsRole(of: request)
+        try bucket.checkHasRoom(for: request)
         if !request.isProtected { try self.metadata.checkRoom(in: .system) }
         guard let name = request.name else { return }
         if let other = bucket.snapshots.first(where: { $0.name == name }) {
@@ -141,6 +134,12 @@ package final class SnapshotRegistry: SnapshotStore {
             let snapshot = try bucket.sealedSnapshot(label)
             guard asAdministrator || !snapshot.isProtected else {
                 throw ClusterError(.snapshotProtected)
+            }
+            guard bucket.settings.pointTarget?.heldPoint != snapshot.generation else {
+                throw ClusterError(
+                    .snapshotConflict,
+                    "the promotion needs the point, until it has ended with all nodes up"
+                )
             }
             // A job that starts after this read changes the snapshot before it writes anything.
             let reader = try await self.jobs.jobs().first {
@@ -311,6 +310,19 @@ package final class SnapshotRegistry: SnapshotStore {
 }
 
 extension BucketRecord {
+    /// Recovery points, other protected snapshots, and the rest each have their own limit.
+    func checkHasRoom(for request: SnapshotRequest) throws(ClusterError) {
+        let count = self.snapshots.count {
+            $0.isProtected == request.isProtected && ($0.point == nil) == (request.point == nil)
+        }
+        guard count < Limit.snapshots else {
+            throw ClusterError(
+                .snapshotConflict,
+                "the bucket has \(Limit.snapshots) snapshots of this kind: delete one first"
+            )
+        }
+    }
+
     /// - Throws: `snapshotNotFound`.
     func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
         guard let snapshot = self.snapshot(labelled: label) else {

@@ -54,7 +54,9 @@ struct SnapshotScheduler: Worker {
                     )
                 else { continue }
                 // This work needs all nodes, so the first replica alone can do it.
-                if own.undecidedBelow != nil, self.metadata.turn(of: row.key) == 0 {
+                if own.undecidedBelow != nil || own.needsSettling,
+                    self.metadata.turn(of: row.key) == 0
+                {
                     marked.append(name)
                 }
                 guard self.hasWork(own, name) else { continue }
@@ -73,11 +75,16 @@ struct SnapshotScheduler: Worker {
         return .after(self.interval)
     }
 
-    /// Cleans up after an interrupted job (rule JOB-8), which may take seconds for a bucket.
+    /// Cleans up after an interrupted job (rule JOB-8), or a promotion that has lacked a node.
+    ///
+    /// That may take seconds for a bucket.
     private func decideWrites(inOneOf marked: [BucketName]) async throws(ClusterError) {
         guard !marked.isEmpty else { return }
         let name = marked[Int(self.metadata.environment.random.next() % UInt64(marked.count))]
-        do throws(ClusterError) { try await self.registry.buckets.decideWrites(in: name) } catch {
+        do throws(ClusterError) {
+            try await self.registry.buckets.decideWrites(in: name)
+            try await self.registry.settlePromotion(of: name)
+        } catch {
             guard error.code == .snapshotUnavailable else { throw error }
         }
     }
@@ -85,6 +92,7 @@ struct SnapshotScheduler: Worker {
     private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
         if bucket.state == .paused || bucket.state == .filling || bucket.freeze != nil
             || !self.abandoned(in: bucket).isEmpty
+            || bucket.settings.pointTarget?.state == .promoting
         {
             return true
         }
@@ -135,6 +143,9 @@ struct SnapshotScheduler: Worker {
             return
         }
         if stored.freeze != nil { try await self.registry.thawIfOver(name) }
+        if stored.settings.pointTarget?.state == .promoting {
+            try await self.registry.finishPromotion(of: name)
+        }
         let bucket = try await self.metadata.writableBucket(name)
         for snapshot in self.abandoned(in: bucket) {
             try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)

@@ -55,6 +55,7 @@ final class MultipartUploads: Sendable {
         var early = await staging
         defer { if let early { self.end(early, discarding: true) } }
         let (target, promised) = try located.get()
+        try await self.metadata.checkFreeze(at: target, ticketOnly: true)
         func open(_ id: UploadID) async throws(ClusterError) -> (
             summary: UploadSummary, isNew: Bool
         ) {

@@ -347,7 +347,9 @@ extension LifecycleExpiration {
     {
         let id = self.metadata.newVersion()
         let clock = await self.lifecycleClock(in: target.bucket)
-        return try await self.manifests.archive.change(target, WriteTerms(promised: promised)) {
+        var terms = WriteTerms(promised: promised)
+        terms.needsNoTicket = true
+        return try await self.manifests.archive.change(target, terms) {
             bucket in
             let marker = Version(
                 marker: id,
@@ -362,6 +364,7 @@ extension LifecycleExpiration {
                 behind: bucket.settings.versioning == .never ? nil : marker
             )
             change.start = start
+            change.sparesCurrent = bucket.settings.isReplicaOnly
             change.sparesUnsent = bucket.settings.replication?.rule(for: target.name.key) != nil
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.unsentVersionExpires) { change.sparesUnsent = false }

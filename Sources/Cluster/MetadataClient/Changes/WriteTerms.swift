@@ -20,6 +20,8 @@ package struct WriteTerms: Sendable {
     var ignoresFreeze: Bool
     /// Whether the change is not that of a client, and so leaves the `KeyOrigin` to an import.
     package var keepsOrigin: Bool
+    /// Whether a bucket with recovery points allows the change, since it ends no current version.
+    package var needsNoTicket = false
     /// Whether events call the new version a copy.
     package var isCopy = false
     /// The source of that copy, if the bucket replicates; a closure keeps the terms small.

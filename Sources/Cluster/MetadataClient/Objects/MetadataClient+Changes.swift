@@ -114,8 +114,8 @@ extension MetadataClient {
     ) async throws(ClusterError) -> Change.Outcome {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
-            if !terms.ignoresFreeze, self.refusal(at: target, byFreezeOf: retries.bucket) != nil {
-                let bucket = try await self.thawedBucket(of: target)
+            if self.refusal(at: target, by: retries.bucket, terms) != nil {
+                let bucket = try await self.thawedBucket(of: target, terms)
                 try retries.fenced(bucket, at: self.environment.time.now)
             }
             do {
@@ -176,6 +176,12 @@ extension MetadataClient {
         if self.settings.injects(.destructionPassedOn) {
             var context = ReplicationContext(of: key, in: bucket, origin: origin)
             context?.hasVersions = false
+            return context
+        }
+        if self.settings.injects(.destructionNotMirrored),
+            var context = ReplicationContext(of: key, in: bucket, origin: origin)
+        {
+            if context.scope == .mirror, context.hasVersions { context.scope = .objects }
             return context
         }
         if self.settings.injects(.unsentWriteLeavesNoGap) {

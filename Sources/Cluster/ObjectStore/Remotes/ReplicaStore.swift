@@ -20,6 +20,8 @@ package struct TargetProfile: Hashable, Sendable {
     package var takesSnapshots = false
     /// Changes when the bucket is replaced or restored; 0 at a store that does not tell.
     package var identity: UInt64 = 0
+    /// Nil at a store that has no recovery points.
+    package var points: PointProfile?
 
     package init() {}
 }
@@ -30,6 +32,8 @@ package struct ReplicaName: Hashable, Sendable {
     package let key: ObjectKey
     /// The `ReplicaMark.source` that its replicas have.
     package let source: UInt64
+    /// The `Epoch.ticket` that its writes carry; 0 without recovery points.
+    package var ticket: UInt64 = 0
 
     /// Nil if the key would be too long.
     package init?(of source: ObjectKey, in bucket: BucketID, at target: ReplicationTarget) {
@@ -113,4 +117,14 @@ package protocol ReplicaStore: Sendable {
 
     /// Deletes the current object, and never names a version; `time` is that of the client.
     func delete(_ replica: TargetObject, at time: HybridTime) async throws
+
+    /// The first keys after a position that have an object.
+    ///
+    /// - Precondition: the target has ``TargetProfile/points``.
+    func keys(of bucket: String, after position: ObjectKey?, limit: Int) async throws -> (
+        keys: [ObjectKey], isTruncated: Bool
+    )
+
+    /// Executes a step of a round, under the same precondition.
+    func perform(_ request: RoundRequest, in bucket: String) async throws
 }

@@ -1,0 +1,62 @@
+import Content
+import MetadataClient
+import ObjectStore
+import Placement
+import Register
+import Runtime
+import StoreModel
+
+extension BucketRegistry {
+    /// Applies a ``BucketEdit``; waits and repeats it if a snapshot has paused the bucket.
+    ///
+    /// - Returns: the record afterwards, and whether the function has accepted it.
+    @discardableResult
+    func edit(
+        _ bucket: BucketReference,
+        _ edit: @escaping @Sendable (inout BucketRecord) -> Bool
+    ) async throws(ClusterError) -> (record: BucketRecord, isApplied: Bool) {
+        for _ in 0..<Self.attemptsMax {
+            let active = try await self.metadata.writableBucket(bucket)
+            try await bucket.confirmRights()
+            let began = self.metadata.environment.time.now
+            let change = BucketEdit(of: active.id, edit)
+            switch try await self.metadata.writer.change(.bucket(bucket.name), change).outcome {
+            case .edited(let record):
+                self.metadata.buckets.remember(bucket.name, record: record, since: began)
+                return (record, true)
+            case .refused(let record): return (record, false)
+            case .inactive: continue
+            }
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
+    }
+
+    /// Throws `snapshotUnavailable` unless all nodes answer, as a snapshot or a seal needs it.
+    func checkAllNodesAnswer(for bucket: BucketRecord, name: BucketName) async throws(ClusterError)
+    {
+        let barrier = try SnapshotBarrier(of: bucket, name: name, registry: self)
+        _ = try await barrier.digests(of: nil, on: barrier.layout.members)
+    }
+}
+
+extension BucketRecord {
+    /// - Throws: `replicaOnly` if only its replication changes the bucket.
+    func checkTakesClients(as name: BucketName) throws(ClusterError) {
+        if self.settings.isReplicaOnly { throw ClusterError(replicaOnly: name) }
+    }
+
+    /// Refuses a round or a point that does not belong to the generation which the snapshot closes.
+    func checkAdmitsRole(of request: SnapshotRequest) throws(ClusterError) {
+        if request.isRound, self.round != nil || self.settings.replication?.hasPoints != true {
+            throw ClusterError(.snapshotConflict, "another round has begun")
+        }
+        guard let ticket = request.point?.ticket else { return }
+        let target = self.settings.pointTarget
+        guard target?.state == .following, target?.epoch.ticket == ticket else {
+            throw ClusterError(.snapshotConflict, "the epoch has ended")
+        }
+        guard !self.snapshots.contains(where: { $0.point?.ticket == ticket }) else {
+            throw ClusterError(.snapshotUnavailable, "another request takes the point")
+        }
+    }
+}
