@@ -52,6 +52,7 @@ final class AccessControl: StoreClient {
             credentials: self.credentials,
             mayReplicate: request.mayBeOfReplication(operation)
         )
+        try request.checkIsNoFormerSource(of: access.bucket)
         if request.snapshot != nil {
             let object = request.resource.key == nil ? nil : request.object
             access = try await self.access(toSnapshotOf: access, reading: object)

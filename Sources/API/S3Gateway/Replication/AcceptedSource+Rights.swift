@@ -27,7 +27,12 @@ extension AcceptedSource {
 
 extension GatewayRequest {
     /// Refuses the accepted source an edit of a client's object, unless it owns the bucket.
+    ///
+    /// It also refuses a late edit, which was meant for an earlier replica.
     func checkMayEdit(_ object: ObjectSummary) throws(S3Error) {
+        if let mark = ReplicaHeader.mark(in: self.headers), mark != object.replica {
+            throw .preconditionFailed(ReplicaHeader.name)
+        }
         guard let access = self.access, access.isReplicating, object.replica == nil,
             !access.isOwned(by: self.sender.user)
         else { return }

@@ -5,8 +5,13 @@ import S3Protocol
 import StoreModel
 
 /// The header between two Triolets, in Base64: `ReplicaAttributes` in a write, the mark in a read.
+///
+/// An edit has the mark of the replica for which it is meant. A step of a round has its
+/// `RoundRequest`.
 enum ReplicaHeader {
     static let name = "x-triolet-replica"
+    /// The `Epoch.ticket` of a write to a bucket with recovery points, as a decimal number.
+    static let ticket = "x-triolet-replica-ticket"
     /// It lets the sender choose times and ETags, so only an `AcceptedSource` may perform it.
     static let action = "s3:ReplicateObject"
 
@@ -43,6 +48,20 @@ extension GatewayRequest {
             throw .preconditionFailed("If-None-Match")
         }
         return attributes
+    }
+
+    /// 0 without the header.
+    var replicaTicket: UInt64 {
+        self.headers.first(ReplicaHeader.ticket).flatMap { UInt64($0) } ?? 0
+    }
+
+    /// Tells the former source of a promoted bucket why it is refused (rule POINT-10).
+    func checkIsNoFormerSource(of bucket: BucketSummary) throws(S3Error) {
+        guard let user = bucket.settings.pointTarget?.promotion?.user,
+            user == self.sender.user?.recordID,
+            self.target.contains(TargetProfile.subresource) || self.replicaTicket != 0
+        else { return }
+        throw S3Error(.accessDenied, PointTarget.promotedMessage + ", and takes no replicas.")
     }
 
     func authorizeReplica(at key: ObjectKey?) throws(S3Error) {

@@ -5,10 +5,10 @@ import Runtime
 import S3Protocol
 import StoreModel
 
-/// The rules of a bucket that replicates, and the probe of one that is a target.
+/// The rules of a bucket that replicates, and the probe and the rounds of one that is a target.
 extension S3Operation {
     static let ofReplication: [S3Operation] = [
-        .putBucketReplication, .deleteBucketReplication, .getReplicaTarget,
+        .putBucketReplication, .deleteBucketReplication, .getReplicaTarget, .postReplicaTarget,
         .reading(
             "replication",
             as: "ReplicationConfiguration",
@@ -57,6 +57,23 @@ extension S3Operation {
                 isAllowed: isAllowed
             )
         )
+    }
+
+    private static let postReplicaTarget = S3Operation(
+        "PutBucketConfiguration",
+        route: .bucket(.POST, TargetProfile.subresource),
+        action: ReplicaHeader.action,
+        authority: .bucketOwner,
+        effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        try request.authorizeReplica(at: nil)
+        guard let bytes = request.headers.first(ReplicaHeader.name).flatMap(Base64.bytes),
+            let step = try? RoundRequest(decoding: bytes)
+        else {
+            throw .invalidArgument("The step of the round is not valid.", ReplicaHeader.name, "")
+        }
+        try await gateway.snapshots.perform(step, for: request)
+        return .empty(.noContent)
     }
 }
 

@@ -82,7 +82,8 @@ final class S3Target: ReplicaStore {
             let mark = self.profile.isTriolet
                 ? ReplicaHeader.mark(in: headers)
                 : MetadataMark(in: headers)?.mark(confirmedBy: object),
-            mark.source == name.source
+            // Only its source writes a target with points, so a foreign mark is a stale replica.
+            mark.source == name.source || name.ticket != 0
         else { return TargetObject(name, state: .unmarked) }
         var found = TargetObject(name, state: .replica(mark), object: object)
         found.mayHaveTags = headers.first("x-amz-tagging-count") ?? "0" != "0"
@@ -121,6 +122,10 @@ final class S3Target: ReplicaStore {
         func put(_ subresource: String, _ document: [UInt8], headers: [HeaderField] = [])
             async throws
         {
+            var headers = headers
+            if self.profile.isTriolet, let mark = replica.mark {
+                headers.append(HeaderField(ReplicaHeader.name, Base64.text(mark.encoded)))
+            }
             try await self.write(
                 .put,
                 replica.name,
@@ -197,6 +202,30 @@ final class S3Target: ReplicaStore {
         }
     }
 
+    func keys(of bucket: String, after position: ObjectKey?, limit: Int) async throws -> (
+        keys: [ObjectKey], isTruncated: Bool
+    ) {
+        var query = RemoteQuery(includesVersions: false)
+        query.after = position
+        query.limit = limit
+        let page = try await RemoteBucket(bucket, client: self.client).list(query, from: nil)
+        let isAfter = page.keys.first.map { first in position.map { $0 < first.key } ?? true }
+        guard page.isInOrder, isAfter ?? (page.next == nil) else {
+            throw RemoteError(.sourceInvalid, "its list does not advance")
+        }
+        return (page.keys.map(\.key), page.next != nil)
+    }
+
+    func perform(_ request: RoundRequest, in bucket: String) async throws {
+        let response = try await self.client.send(
+            .post,
+            "/\(bucket)",
+            query: [(TargetProfile.subresource, "")],
+            headers: [HeaderField(ReplicaHeader.name, Base64.text(request.encoded))]
+        )
+        guard response.status == 204 else { throw await self.client.refusal(in: response).error }
+    }
+
     /// Runs a request with the headers that bind it to what the key had.
     func replace(
         _ old: TargetObject,
@@ -247,12 +276,13 @@ final class S3Target: ReplicaStore {
         headers: [HeaderField] = [],
         body: RemoteRequest.Body? = nil
     ) async throws -> (headers: [HeaderField], document: XMLNode?) {
+        let ticket = name.ticket == 0 ? [] : [HeaderField(ReplicaHeader.ticket, "\(name.ticket)")]
         func send(_ body: RemoteRequest.Body?) async throws -> RemoteResponse {
             try await self.client.send(
                 method,
                 name.path,
                 query: query,
-                headers: headers,
+                headers: headers + ticket,
                 body: body
             )
         }
@@ -284,10 +314,7 @@ extension RemoteClient.Refusal {
         let isRace = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"].contains(
             self.code
         )
-        // A full target has refused the object, so the operator has to see it as a failed key.
-        let problem =
-            isRace ? .targetChanged : self.status == 507 ? .storageFull : self.error.problem
-        return RemoteError(problem, self.error.description)
+        return RemoteError(isRace ? .targetChanged : self.error.problem, self.error.description)
     }
 }
 

@@ -18,6 +18,9 @@ extension TargetProfile {
             writer.element("Versioning", "\(settings.versioning == .enabled)")
             writer.element("ObjectLock", "\(settings.hasObjectLock)")
             writer.element("Snapshots", "\(settings.snapshotSchedule != nil)")
+            // A bucket with a target of its own or an import cannot be bound.
+            guard settings[.replication] ?? settings[.upstream] == nil else { return }
+            writer.element("Points", Base64.text(PointProfile(of: bucket).encoded))
         }
     }
 
@@ -43,6 +46,9 @@ extension TargetProfile {
             self.keepsVersions = document["Versioning"] == "true"
             self.hasObjectLock = document["ObjectLock"] == "true"
             self.takesSnapshots = document["Snapshots"] == "true"
+            self.points = document["Points"].flatMap(Base64.bytes).flatMap {
+                try? PointProfile(decoding: $0)
+            }
             return
         }
         // A listed key may have characters that XML lacks, so the list is not parsed.

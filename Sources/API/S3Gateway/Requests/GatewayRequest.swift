@@ -137,7 +137,9 @@ final class GatewayRequest: Sendable {
 
     /// The same for any bucket that the request has read, such as the source of a copy.
     func reference(to bucket: BucketName) -> BucketReference {
-        self.rights.reference(to: bucket, for: self.sender.user)
+        var reference = self.rights.reference(to: bucket, for: self.sender.user)
+        if self.access?.isReplicating == true { reference.ticket = self.replicaTicket }
+        return reference
     }
 
     /// The current time; the request arrived at ``received``.

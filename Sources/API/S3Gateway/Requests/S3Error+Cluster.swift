@@ -54,7 +54,7 @@ extension S3Error {
     /// The errors whose details are meant for clients.
     private static let explained: [ClusterError.Code] = [
         .quotaExceeded, .tooManyBuckets, .tooManyVersions, .bucketNotEmpty, .snapshotConflict,
-        .snapshotUnavailable, .rollbackInProgress,
+        .snapshotUnavailable, .rollbackInProgress, .replicaOnly,
     ]
 
     /// Headers that identify the delete marker that an operation found.
@@ -133,6 +133,7 @@ extension S3Error {
         case .snapshotUnavailable: (.serviceUnavailable, nil)
         case .forkInProgress: (.slowDown, "This fork is still being filled. Please try again.")
         case .rollbackInProgress: (.rollbackInProgress, nil)
+        case .replicaOnly: (.accessDenied, nil)
         case .bucketMovesLive:
             (
                 .invalidBucketState,

@@ -63,7 +63,7 @@ final class SnapshotOperations: StoreClient {
         guard text == "true" || name?.isReserved == false else {
             throw .invalidArgument(
                 "Expected true, or true; name=NAME. A name has \(SnapshotName.rule), and does not "
-                    + "begin with auto-, undo- or fork-.",
+                    + "begin with auto-, undo-, fork- or point-.",
                 SnapshotHeaders.snapshot,
                 text
             )
@@ -79,6 +79,14 @@ final class SnapshotOperations: StoreClient {
             try await snapshots.create(creation)
         }
         return .empty(.ok, headers: [SnapshotHeaders.version: created.snapshot.version])
+    }
+
+    /// Executes a step of a round; the caller has authorized the request as that of the source.
+    func perform(_ step: RoundRequest, for request: GatewayRequest) async throws(S3Error) {
+        guard let snapshots = self.snapshots else { throw .notImplemented("A recovery point") }
+        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await snapshots.perform(step, in: request.authorizedBucket)
+        }
     }
 
     /// Lists the snapshots as buckets, newest first.

@@ -304,12 +304,12 @@ package final class SignatureClaim: Sendable {
     /// Whether a header other than `host` has to be signed.
     ///
     /// Required for this server's own headers in presigned requests, to which a holder of the URL
-    /// could add them, and for that of replicas. Elsewhere it is optional, as for all headers
+    /// could add them, and for those of replicas. Elsewhere it is optional, as for all headers
     /// outside `x-amz-`.
     @inline(__always)
     private func needsSignature(_ header: HeaderField) -> Bool {
         header.prefix == .amazon
             || self.isPresigned && header.name.hasPrefix("x-triolet-")
-            || header.name.hasPrefix("x-tigris-") || header.name == "x-triolet-replica"
+            || header.name.hasPrefix("x-tigris-") || header.name.hasPrefix("x-triolet-replica")
     }
 }

@@ -18,7 +18,7 @@ struct OperationTableTests {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
                 .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification,
-                .replication, .comparison, .acceptedSource,
+                .replication, .comparison, .acceptedSource, .pointTarget, .rounds,
             ])
             .map(\.rawValue).sorted()
                 == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
