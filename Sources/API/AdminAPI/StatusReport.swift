@@ -154,6 +154,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var replications: [ReplicationReport]?
     /// The first 1,000 buckets that some node has to send; null if it knows of none.
     package var replicatedBuckets: [String]?
+    /// The 1,000 buckets with the oldest points among those that get some; null without any.
+    package var pointTargets: [PointTargetReport]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.

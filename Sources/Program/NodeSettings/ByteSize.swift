@@ -68,6 +68,12 @@ package enum DurationText {
         return "\(whole).\(fraction) s"
     }
 
+    /// For ages and estimates, rounded down: "40 s", "12 min", "30 h".
+    package static func rough(seconds: UInt64) -> String {
+        seconds < 120
+            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+    }
+
     /// For settings: "500ms", in the largest unit that gives an integer.
     package static func setting(_ duration: Duration) -> String {
         let milliseconds = UInt64(duration / .milliseconds(1))

@@ -45,6 +45,18 @@ struct ReplicationStatusTests {
         #expect(Self.isDegraded(by: [report]))
     }
 
+    @Test(
+        "A recovery point degrades the cluster after 15 minutes, or three intervals",
+        arguments: [(60, 900), (3_600, 10_800)]
+    )
+    func points(every seconds: UInt32, limit: UInt64) {
+        var report = Self.complete
+        for age in [limit, limit + 1] {
+            report.points = PointReport(everySeconds: seconds, time: 0, since: 0, now: age)
+            #expect(Self.isDegraded(by: [report]) == (age > limit))
+        }
+    }
+
     @Test("A bucket that no node sends degrades the cluster")
     func sender() {
         #expect(!Self.isDegraded(by: [Self.complete]))

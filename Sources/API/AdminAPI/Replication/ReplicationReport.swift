@@ -4,6 +4,8 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
         /// The rules are left to the bucket's owner, who has put none.
         case unused
         case paused
+        /// The target has been promoted, and takes nothing any more.
+        case promoted
         /// The first copy has not found all keys yet, so the counts are incomplete.
         case starting
         case comparing
@@ -16,6 +18,10 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     package var state: State
     package var deletions = false
     package var delegated = false
+    /// Whether replicas from the bucket's own source are left out.
+    package var omitsReplicas = false
+    /// Null without recovery points.
+    package var points: PointReport?
     /// The limit of the content that is sent.
     package var bytesPerSecond: UInt64?
     /// Whether the counts are known; otherwise they are 0, which then means nothing.
@@ -45,6 +51,8 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     /// When an operator has last released the deletions.
     package var released: UInt64?
     /// Whether nothing waits, and the target has just shown that it has not been replaced.
+    ///
+    /// With recovery points: whether one has every write from before ``PointReport/request``.
     package var verified = false
     /// The name of the node that sends.
     package var sender: String?

@@ -36,6 +36,7 @@ extension NodeAccess {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
             }
             settings[.upstream] = nil
+            settings[.pointTarget] = nil
             settings.pauseReplication(at: self.store.metadata.ballots.now())
             return (try Self.bucketName(bucket.name, kind: .invalid), settings)
         }
@@ -103,6 +104,8 @@ extension NodeAccess {
             settings.versioning = .enabled
             settings[.objectLock] = present[.objectLock]
         }
+        // No document undoes a promotion, or shortens the life of recovery points.
+        if present.pointTarget != nil { settings[.acceptedSource] = present[.acceptedSource] }
         var changes: [BucketSetting] =
             present.access == settings.access ? [] : [.access(settings.access)]
         // A bucket never returns to the time before versioning.

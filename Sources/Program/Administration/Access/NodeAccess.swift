@@ -112,7 +112,8 @@ extension AdminError {
             )
         case .snapshotUnavailable:
             self.init(.unavailable, "\(error.detail) (check with: triolet status)")
-        case .snapshotConflict, .quotaExceeded, .tooManyBuckets: self.init(.conflict, error.detail)
+        case .snapshotConflict, .quotaExceeded, .tooManyBuckets, .replicaOnly:
+            self.init(.conflict, error.detail)
         case .bucketNotEmpty where !error.detail.isEmpty: self.init(.conflict, error.detail)
         case .bucketNotEmpty:
             self.init(

@@ -9,7 +9,7 @@ extension Endpoints {
         Self.replications, Self.replication, Self.startReplication, Self.stopReplication,
         Self.pauseReplication, Self.resumeReplication, Self.compareReplication, Self.failedKeys,
         Self.verifyReplication, Self.releaseDeletions, Self.skipFailure, Self.acceptReplication,
-        Self.revokeReplication,
+        Self.revokeReplication, Self.planPromotion, Self.promote,
     ]
 
     package static let replications = Endpoint<EmptyBody, ReplicationList>(
@@ -36,8 +36,14 @@ extension Endpoints {
 
     package static let verifyReplication = Endpoint<EmptyBody, ReplicationReport>(
         .POST, "/v1/replication/{bucket}/verify", access: .token,
-        .init("verifyReplication", "Report it; if no key waits, ask the target for evidence, too.")
-    ) { admin, call in try await ReplicationAdmin(call.names[0], of: admin).verify() }
+        .init(
+            "verifyReplication", "Report it; ask the target for evidence, or for a recovery point.",
+            query: [.init("request", "The request for a point, from the report before.")]
+        )
+    ) { admin, call in
+        try await ReplicationAdmin(call.names[0], of: admin)
+            .verify(request: call.query["request"].flatMap { UInt64($0) })
+    }
 
     package static let stopReplication = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/replication/{bucket}", access: .token,
@@ -51,6 +57,10 @@ extension Endpoints {
             let report = try await replication.report()
             let keys = report.waiting + report.failed
             guard keys == 0 else { return "keys that are not sent yet: \(keys)" }
+            if report.state == .promoted { return nil }
+            if report.points != nil {
+                return "the target keeps its points, and a later start needs: accept --again"
+            }
             return report.doubted.map { _ in "the target may have lost objects" }
         }
         try await replication.stop()
@@ -108,6 +118,23 @@ extension Endpoints {
     ) { admin, call in
         try await admin.access.revokeSource(of: call.names[0])
         return EmptyBody()
+    }
+
+    package static let planPromotion = Endpoint<PromoteRequest, PromotionPlan>(
+        .POST, "/v1/replication/{bucket}/promotion-plan", access: .token,
+        .init("planPromotion", "Say what a promotion would do; change nothing.")
+    ) { admin, call in try await admin.access.plan(call.body, of: call.names[0]) }
+
+    package static let promote = Endpoint<PromoteRequest, StartedPromotion>(
+        .POST, "/v1/replication/{bucket}/promote", access: .token,
+        .init(
+            "promote", "Fail over: end the replication, and roll back to a recovery point.",
+            query: [.confirm]
+        )
+    ) { admin, call in
+        let plan = try await admin.access.plan(call.body, of: call.names[0])
+        try await call.confirm { plan.lines.joined(separator: " ") }
+        return try await admin.access.promote(call.names[0], by: call.body, plan: plan)
     }
 
     package static let failedKeys = Endpoint<EmptyBody, FailedKeyList>(

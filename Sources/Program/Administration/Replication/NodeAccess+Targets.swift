@@ -13,32 +13,55 @@ extension NodeAccess {
     func accept(_ request: AcceptRequest, in bucket: String) async throws -> AcceptedTarget {
         let name = try Self.bucketName(bucket, kind: .invalid)
         let roster = try await self.roster()
-        let present = try await self.existingBucket(name)?.settings.acceptedSource
+        let existing = try await self.existingBucket(name)?.settings
+        let present = existing?.acceptedSource
+        guard existing?.pointTarget?.promotion == nil else {
+            throw AdminError(.conflict, "\(name) was promoted for good: accept into a new bucket")
+        }
+        guard existing?.replication?.hasPoints != true else {
+            throw AdminError(
+                .conflict,
+                "\(name) sends recovery points, and so takes no replicas: accept into a new bucket"
+            )
+        }
+        guard request.again != true || existing?.pointTarget != nil else {
+            throw AdminError(.conflict, "\(name) has had no source with recovery points")
+        }
         let user = try Self.sourceUser(request.user, of: name, present: present, roster)
         var wanted = BucketSettings(versioning: request.versions == true ? .enabled : .never)
         if request.objectLock == true { wanted.enableObjectLock() }
         // A broken link leaves incomplete uploads behind.
         let cleanup = LifecycleRule(id: "abort-incomplete-uploads", abortDays: 7)
         wanted[.lifecycle] = LifecycleRules([cleanup]).encoded
-        wanted[.acceptedSource] =
-            (present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now()))
-            .encoded
-        let settings = try await self.prepare(name, as: wanted)
+        var source =
+            present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())
+        let retention = present?.retention ?? existing?.pointTarget?.formerRetention
+        source.retention = try request.retention(changing: retention ?? PointRetention())
+        wanted[.acceptedSource] = source.encoded
+        let bucket = try await self.prepare(name, as: wanted, replacing: present)
+        let settings = bucket.settings
         guard settings.acceptedSource?.user == user.id else {
             throw AdminError(.conflict, "\(name) has accepted another user meanwhile")
         }
+        let kept = request.again == true ? try await self.store.snapshots.acceptAgain(name) : nil
         var key: NewKey?
         if !roster.keys.contains(where: { $0.user.id == user.id }) {
             var made = KeyRequest(user: user.name, name: "replication", accessKey: nil)
             made.policy = AcceptedSource.keyPolicy
             key = try await self.createKey(made)
         }
-        let isBare = settings.versioning != .enabled && settings.snapshotSchedule == nil
+        let isBare =
+            settings.versioning != .enabled && settings.snapshotSchedule == nil
+            && settings.pointTarget == nil
         return AcceptedTarget(
-            target: TargetReport(name, settings, user: user.name),
+            target: TargetReport(bucket, user: user.name, at: self.store.metadata.ballots.now()),
             key: key,
+            kept: kept?.label,
             warnings: isBare
-                ? ["\(name) does not survive overwrites or deletions (add --versions)"] : []
+                ? [
+                    "unless its source sends recovery points, \(name) does not survive overwrites "
+                        + "or deletions (add --versions)"
+                ] : []
         )
     }
 
@@ -76,13 +99,17 @@ extension NodeAccess {
     ///
     /// That one gets no lifecycle rule, which could abort the uploads of its clients.
     ///
-    /// - Returns: its settings afterwards.
-    private func prepare(_ name: BucketName, as wanted: BucketSettings) async throws
-        -> BucketSettings
+    /// - Returns: the bucket afterwards.
+    private func prepare(
+        _ name: BucketName,
+        as wanted: BucketSettings,
+        replacing source: AcceptedSource?
+    ) async throws
+        -> BucketSummary
     {
         do throws(ClusterError) {
             try await self.store.createBucket(name, settings: wanted)
-            return wanted
+            return try await self.store.bucket(name)
         } catch {
             guard error.code == .bucketAlreadyOwned else { throw error }
         }
@@ -91,29 +118,61 @@ extension NodeAccess {
         if wanted.versioning == .enabled, existing.settings.versioning != .enabled {
             try await self.store.set(.versioning(.enabled), of: bucket)
         }
-        for kind in [BucketDocument.Kind.objectLock, .acceptedSource]
-        where wanted[kind] != nil && existing.settings[kind] == nil {
-            try await self.store.set(.replacement(kind, of: nil, by: wanted[kind]), of: bucket)
+        if wanted.hasObjectLock, !existing.settings.hasObjectLock {
+            try await self.store.set(
+                .replacement(.objectLock, of: nil, by: wanted[.objectLock]),
+                of: bucket
+            )
         }
-        return try await self.store.metadata.bucketRecord(bucket).settings
+        // Two buckets that are each other's target would send every replica back (rule REPL-4).
+        if let old = existing.settings.replication, old.scope == .objects {
+            var rules = old
+            rules.scope = .originals
+            rules.succeed(old, at: self.store.metadata.ballots.now())
+            try await self.store.set(
+                .replacement(.replication, of: old.encoded, by: rules.encoded),
+                of: bucket
+            )
+        }
+        try await self.store.set(
+            .replacement(.acceptedSource, of: source?.encoded, by: wanted[.acceptedSource]),
+            of: bucket
+        )
+        return BucketSummary(name, try await self.store.metadata.bucketRecord(bucket))
     }
 
     func revokeSource(of bucket: String) async throws {
-        let found = try await self.store.bucket(try Self.bucketName(bucket, kind: .unknown))
-        try await self.store.set(
-            .document(.acceptedSource, nil),
-            of: BucketReference(found.name, id: found.id)
-        )
+        try await self.store.snapshots.revokeSource(of: try Self.bucketName(bucket, kind: .unknown))
     }
 }
 
 extension TargetReport {
-    init(_ bucket: BucketName, _ settings: BucketSettings, user: String) {
+    init(_ bucket: BucketSummary, user: String, at now: HybridTime) {
         self.init(
-            bucket: bucket.text,
+            bucket: bucket.name.text,
             user: user,
-            versions: settings.versioning == .enabled,
-            objectLock: settings.hasObjectLock
+            versions: bucket.settings.versioning == .enabled,
+            objectLock: bucket.settings.hasObjectLock,
+            points: PointTargetReport(bucket, at: now)
         )
+    }
+}
+
+extension AcceptRequest {
+    fileprivate func retention(changing old: PointRetention) throws(AdminError) -> PointRetention {
+        guard
+            let retention = PointRetention(
+                last: self.keepLast ?? Int(old.last),
+                hourly: self.keepHourly ?? Int(old.hourly),
+                daily: self.keepDaily ?? Int(old.daily)
+            )
+        else {
+            throw AdminError(
+                .invalid,
+                "invalid numbers of points (valid: at least the last one, and at most "
+                    + "\(SnapshotSchedule.keptMax) in all)"
+            )
+        }
+        return retention
     }
 }

@@ -26,9 +26,10 @@ final class ReplicationAdmin {
     static func list(of admin: Administrator) async throws -> ReplicationList {
         let reported = await Self.reportsOfSenders(of: admin)
         let buckets = try await admin.access.store.metadata.listing().buckets(keeping: [
-            .replication, .comparison, .acceptedSource, .objectLock,
+            .replication, .comparison, .acceptedSource, .objectLock, .pointTarget, .rounds,
         ])
         let roster = try await admin.access.roster()
+        let now = admin.access.store.metadata.ballots.now()
         return ReplicationList(
             replications: buckets.compactMap { name, bucket in
                 bucket.settings.replication.map {
@@ -36,14 +37,17 @@ final class ReplicationAdmin {
                         of: name,
                         by: $0,
                         comparison: bucket.settings.comparison(of: $0),
-                        counts: reported[name.text]
+                        rounds: bucket.settings.rounds(of: $0),
+                        counts: reported[name.text],
+                        at: now
                     )
                 }
             },
             targets: buckets.compactMap { name, bucket in
-                bucket.settings.acceptedSource.map {
-                    TargetReport(name, bucket.settings, user: roster.user($0.user).name)
-                }
+                let source = bucket.settings.acceptedSource
+                guard source != nil || bucket.settings.pointTarget != nil else { return nil }
+                let user = source.map { roster.user($0.user).name } ?? ""
+                return TargetReport(BucketSummary(name, bucket), user: user, at: now)
             }
         )
     }
@@ -68,7 +72,9 @@ final class ReplicationAdmin {
             of: self.name,
             by: rules,
             comparison: bucket.settings.comparison(of: rules),
-            counts: await Self.reportsOfSenders(of: self.admin)[self.name.text]
+            rounds: bucket.settings.rounds(of: rules),
+            counts: await Self.reportsOfSenders(of: self.admin)[self.name.text],
+            at: self.store.metadata.ballots.now()
         )
         let sender = report
         let (count, isComplete) = try await self.store.replicator.count(
@@ -86,21 +92,43 @@ final class ReplicationAdmin {
     }
 
     /// Like ``report()``; an empty backlog counts only if the target has not been replaced.
-    func verify() async throws -> ReplicationReport {
+    ///
+    /// With recovery points it requests one. `request` is the number of an earlier call's request.
+    func verify(request: UInt64? = nil) async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
         var report = try await self.report(on: bucket, by: rules)
-        guard report.state == .active, report.counted, report.waiting == 0 else { return report }
+        if rules.hasPoints {
+            let rounds = bucket.settings.rounds(of: rules)
+            if let request, request > 0, request <= rounds.requested {
+                report.points?.request = request
+                report.verified = rounds.answered >= request && report.doubted == nil
+                return report
+            }
+            guard report.state != .paused else { return report }
+        } else {
+            guard report.state == .active, report.counted, report.waiting == 0 else {
+                return report
+            }
+        }
         do {
-            report.verified = try await self.store.replicator.verify(
-                self.name,
-                bucket: bucket,
-                by: rules
-            )
-            guard report.verified else { return try await self.report() }
+            guard try await self.store.replicator.verify(self.name, bucket: bucket, by: rules)
+            else {
+                return try await self.report()
+            }
+            if rules.hasPoints {
+                report.points?.request = try await self.store.replicator.requestPoint(
+                    of: self.name,
+                    bucket: bucket,
+                    by: rules
+                )
+                return report
+            }
+            report.verified = true
             report.error = nil
             report.contact = self.store.metadata.environment.time.wallMicroseconds / 1_000_000
         } catch let error as RemoteError {
             report.error = "\(error)"
+            report.markIfPromoted()
         } catch let error as ClusterError where error.code == .cancelled {
             // The rules have just changed, so the caller asks again.
         }
@@ -120,18 +148,42 @@ final class ReplicationAdmin {
             !(1..<RunRequest.rateMin).contains(request.bytesPerSecond ?? 0),
             "bandwidth (valid: 0 for no limit, or at least 64KiB a second)"
         )
-        let settings = try await self.store.bucket(self.name).settings
+        try AdminError.require(
+            ReplicationSettings.pointSeconds.contains(request.pointSeconds ?? 1)
+                && (request.points != false || request.pointSeconds == nil),
+            "pause between recovery points (valid: 1 second to 1 day, and only with points)"
+        )
+        let bucket = try await self.store.bucket(self.name)
+        let settings = bucket.settings
+        if settings.isReplicaOnly { throw ClusterError(replicaOnly: self.name) }
         let url = try await self.admin.access.remote(target.remote).url
-        let profile = try await self.profile(of: target)
+        let profile: TargetProfile
+        let lack: String?
+        do {
+            let store = try await self.store.replicator.open(target)
+            profile = store.profile
+            lack = try await self.lackOfPoints(for: request, from: bucket, to: target, in: store)
+        } catch let error as RemoteError {
+            throw RemoteError(error.problem, "\(target): \(error)")
+        }
+        let scope: ReplicationScope =
+            lack == nil ? .mirror : settings.acceptedSource == nil ? .objects : .originals
         let dropsLocks = settings.hasObjectLock && !profile.hasObjectLock
         let isConfirmed = settings.replication.map { $0.target == target && $0.dropsLocks } ?? false
+        var risks: [String] = []
         if dropsLocks, !isConfirmed {
-            try await confirm(
-                "\(self.name) has object lock and \(target) has none, "
-                    + "so replicas lose their locks"
+            risks.append(
+                "\(self.name) has object lock and \(target) has none, so replicas lose their locks"
             )
         }
-        let warnings = self.warnings(of: request, from: settings, to: profile, at: url)
+        if scope == .originals, settings.replication?.scope != .originals {
+            risks.append(
+                "\(self.name) takes replicas, and does not send those on; after a failover, first "
+                    + "run: triolet replication promote \(self.name) --current"
+            )
+        }
+        if !risks.isEmpty { try await confirm(risks.joined(separator: "; ")) }
+        var warnings = self.warnings(of: request, from: settings, to: profile, at: url, lack: lack)
         let now = self.store.metadata.ballots.now()
         try await self.change { old in
             if let old, old.target != target {
@@ -150,6 +202,8 @@ final class ReplicationAdmin {
             new.comparisonSeconds =
                 request.comparisonSeconds.map(UInt32.init) ?? (old ?? new).comparisonSeconds
             new.bytesPerSecond = request.bytesPerSecond ?? (old ?? new).bytesPerSecond
+            new.scope = scope
+            new.pointSeconds = request.pointSeconds.map(UInt32.init) ?? (old ?? new).pointSeconds
             new.dropsLocks = dropsLocks
             new.released = (old ?? new).released
             // A script that sets the cluster up must not end the pause after a recovery.
@@ -161,7 +215,58 @@ final class ReplicationAdmin {
             new.succeed(old, at: now)
             return new
         }
-        return StartedReplication(replication: try await self.verify(), warnings: warnings)
+        if let bound = profile.points?.target, !bound.mayRebind, bound.state != .binding,
+            bound.epoch.incarnation != (try await self.read().rules.incarnation)
+        {
+            warnings.append(
+                "nothing is sent yet: " + PointTarget.recoveredMessage(for: target.bucket)
+            )
+        }
+        let report = scope == .mirror ? try await self.report() : try await self.verify()
+        return StartedReplication(replication: report, warnings: warnings)
+    }
+
+    /// Why the target gets no recovery points; nil if it gets them.
+    ///
+    /// - Throws: if the request requires points and cannot have them, or the reverse.
+    private func lackOfPoints(
+        for request: ReplicationRequest,
+        from bucket: BucketSummary,
+        to target: ReplicationTarget,
+        in store: any ReplicaStore
+    ) async throws -> String? {
+        let bound = store.profile.points?.target
+        let conditions = [
+            (request.points != false, "they are turned off"),
+            (store.profile.isTriolet, "the target is no Triolet"),
+            (request.deletions, "deletions are not passed on"),
+            (
+                request.delegated != true && target.prefix.isEmpty,
+                "they need whole buckets, and no delegation"
+            ),
+            (bucket.settings.acceptedSource == nil, "\(self.name) takes replicas itself"),
+            (store.profile.points != nil, "the target has an import, or a target of its own"),
+        ]
+        var lack = conditions.first { !$0.0 }?.1
+        if lack == nil, bound == nil,
+            try await !store.keys(of: target.bucket, after: nil, limit: 1).keys.isEmpty
+        {
+            lack = "the target has objects already"
+        }
+        guard bound?.source ?? bucket.id == bucket.id else {
+            throw AdminError(
+                .conflict,
+                "\(target) has the recovery points of another bucket: use a new target"
+            )
+        }
+        guard let lack else { return nil }
+        guard bound == nil else {
+            throw AdminError(.conflict, "\(target) takes only recovery points, and \(lack)")
+        }
+        guard request.points != true, request.pointSeconds == nil else {
+            throw AdminError(.conflict, "there can be no recovery points, since \(lack)")
+        }
+        return lack
     }
 
     private static func target(_ text: String) throws(AdminError) -> ReplicationTarget {
@@ -180,30 +285,27 @@ final class ReplicationAdmin {
         return ReplicationTarget(remote: parts[0], bucket: parts[1], prefix: prefix)
     }
 
-    private func profile(of target: ReplicationTarget) async throws -> TargetProfile {
-        do { return try await self.store.replicator.open(target).profile } catch let error
-            as RemoteError
-        {
-            throw RemoteError(error.problem, "\(target): \(error)")
-        }
-    }
-
-    /// What a target does not protect against.
+    /// What a target does not protect against; `lack` says why it has no recovery points.
     private func warnings(
         of request: ReplicationRequest,
         from settings: BucketSettings,
         to profile: TargetProfile,
-        at url: String
+        at url: String,
+        lack: String?
     ) -> [String] {
         let target = request.target
-        var warnings = [
-            "keys arrive in any order, so after a failover tables and backups at \(target) may be "
-                + "damaged, not just behind (cures: docs/reference/tables.md)"
-        ]
+        var warnings: [String] = []
+        if let lack {
+            warnings.append(
+                "there are no recovery points, since \(lack): keys arrive in any order, so after a "
+                    + "failover tables and backups at \(target) may be damaged, not just behind "
+                    + "(cures: docs/reference/tables.md)"
+            )
+        }
         if settings.hasObjectLock, !profile.hasObjectLock {
             warnings.append("\(target) has no object lock, so replicas have no locks")
         }
-        if !profile.keepsVersions, !profile.takesSnapshots {
+        if !profile.keepsVersions, !profile.takesSnapshots, lack != nil {
             warnings.append(
                 "\(target) has neither versions nor scheduled snapshots, "
                     + "so it does not survive overwrites\(request.deletions ? " or deletions" : "")"

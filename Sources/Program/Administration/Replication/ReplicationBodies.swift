@@ -12,6 +12,10 @@ package struct ReplicationRequest: Codable, Sendable {
     package var comparisonSeconds: Int?
     /// The limit of the content that is sent: 0 for none, or at least 64 KiB; by default it stays.
     package var bytesPerSecond: UInt64?
+    /// Whether the target gets recovery points; by default it does if it can.
+    package var points: Bool?
+    /// The pause between two points, which it also requires; by default it stays, at first 60.
+    package var pointSeconds: Int?
 
     package init(target: String, deletions: Bool) {
         self.target = target
@@ -34,6 +38,14 @@ package struct AcceptRequest: Codable, Sendable {
     package var versions: Bool?
     /// Whether object lock is enabled, and with it versioning.
     package var objectLock: Bool?
+    /// Whether a source that was recovered, or set up again, may replace what the bucket has.
+    package var again: Bool?
+    /// The number of newest recovery points that stay; by default it stays, at first 10.
+    package var keepLast: Int?
+    /// The same for the first points of hours; at first 24.
+    package var keepHourly: Int?
+    /// The same for the first points of days; at first 30.
+    package var keepDaily: Int?
 
     package init() {}
 }
@@ -41,16 +53,20 @@ package struct AcceptRequest: Codable, Sendable {
 /// A bucket that takes replicas.
 package struct TargetReport: Codable, Sendable {
     package let bucket: String
-    /// The name of the only user that writes them.
+    /// The name of the only user that writes them; empty if there is none, or if it has no key.
     package let user: String
     package let versions: Bool
     package let objectLock: Bool
+    /// Null unless a source has begun to send recovery points.
+    package let points: PointTargetReport?
 }
 
 package struct AcceptedTarget: Codable, Sendable {
     package let target: TargetReport
     /// Null if the user has had a key.
     package let key: NewKey?
+    /// With `again`: the snapshot that keeps the present state.
+    package let kept: String?
     /// What this bucket does not protect against.
     package let warnings: [String]
 }

@@ -12,7 +12,9 @@ extension ReplicationReport {
         of name: BucketName,
         by rules: ReplicationSettings,
         comparison: ComparisonProgress?,
-        counts: ReplicationReport? = nil
+        rounds: RoundState?,
+        counts: ReplicationReport? = nil,
+        at now: HybridTime
     ) {
         self = counts ?? Self(bucket: name.text, target: "", state: .active)
         self.target = rules.target.description
@@ -21,6 +23,11 @@ extension ReplicationReport {
             ? .starting : comparison?.position == nil ? .active : .comparing
         if !rules.rules.contains(where: \.isEnabled) { self.state = .unused }
         if rules.isPaused { self.state = .paused }
+        self.markIfPromoted()
+        self.omitsReplicas = rules.scope == .originals
+        self.points = rules.hasPoints ? PointReport(of: rules, rounds: rounds, at: now) : nil
+        self.points?.obstacle = counts?.points?.obstacle
+        self.points?.differed = comparison?.differed?.seconds
         self.deletions = rules.allowsDeletions
         self.delegated = rules.isDelegated
         self.bytesPerSecond = rules.bytesPerSecond == 0 ? nil : rules.bytesPerSecond
@@ -30,6 +37,11 @@ extension ReplicationReport {
         // The sender may have counted before a release.
         if self.released != released { self.held = 0 }
         self.released = released
+    }
+
+    /// Only the answer to a probe says that the target has been promoted.
+    mutating func markIfPromoted() {
+        if self.error?.contains(PointTarget.promotedMessage) == true { self.state = .promoted }
     }
 
     /// A target that may have lost objects is behind from the moment of that doubt.
@@ -76,7 +88,7 @@ extension ReplicationReport {
 
 extension NodeStatus {
     /// The bound of ``replications`` and of ``replicatedBuckets``.
-    fileprivate static let replicationsMax = 1_000
+    static let replicationsMax = 1_000
 }
 
 extension Coordinator {
@@ -87,11 +99,17 @@ extension Coordinator {
             var report = ReplicationReport(
                 of: backlog.bucket,
                 by: backlog.rules,
-                comparison: backlog.comparison
+                comparison: backlog.comparison,
+                rounds: backlog.rounds,
+                at: self.metadata.ballots.now()
             )
             if let count = backlog.count { report.set(count, in: self) }
             report.contact = backlog.contact?.seconds
             report.error = backlog.error
+            report.markIfPromoted()
+            report.points?.obstacle = backlog.pointObstacle
+            // A sender that has only just started does not know the newest point.
+            if backlog.rounds == nil { report.points = nil }
             report.sender = name
             return report
         }
@@ -115,7 +133,9 @@ extension StatusReport {
         self.nodes.flatMap { $0.status?.replications ?? [] }.sorted { $0.bucket < $1.bucket }
     }
 
-    func replicationWarnings() -> [Warning] { self.senderWarnings() + self.lagWarnings() }
+    func replicationWarnings() -> [Warning] {
+        self.senderWarnings() + self.lagWarnings() + self.pointWarnings()
+    }
 
     /// Warns of the buckets that most of the nodes which store buckets know, and that none sends.
     ///
@@ -144,6 +164,16 @@ extension StatusReport {
             var warnings: [Warning] = []
             let subject = "the replication of \(report.bucket) to \(report.target)"
             let isLate = report.lagSeconds >= Self.replicationLagMax
+            guard report.state != .promoted else {
+                return [
+                    Warning(
+                        "\(report.target) was promoted, and gets no change of \(report.bucket)",
+                        cure:
+                            "move the clients there, then: "
+                            + "triolet replication stop \(report.bucket)"
+                    )
+                ]
+            }
             if report.state == .paused {
                 warnings.append(
                     Warning(

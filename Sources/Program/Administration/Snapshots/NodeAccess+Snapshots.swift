@@ -18,8 +18,8 @@ extension NodeAccess {
         guard request.name == nil || name?.isReserved == false else {
             throw AdminError(
                 .invalid,
-                "invalid name of a snapshot (valid: \(SnapshotName.rule); auto-, undo- and fork-"
-                    + " begin the names that the cluster gives)"
+                "invalid name of a snapshot (valid: \(SnapshotName.rule); auto-, undo-, fork-"
+                    + " and point- begin the names that the cluster gives)"
             )
         }
         let created = try await self.store.snapshots.create(
@@ -103,6 +103,9 @@ extension NodeAccess {
         var report = RestoreReport(cancels ? try await self.store.jobs.cancel(job.id) ?? job : job)
         // Clients may write as soon as this answer says that a rollback is over.
         if cancels || !job.state.isActive { try await self.store.snapshots.thawIfOver(name) }
+        if job.state == .done, job.definition.operation == .rollback {
+            try await self.store.snapshots.finishPromotion(of: name)
+        }
         if job.state == .done, (try? await self.store.bucket(name))?.isFilling == true {
             report.state = "running"
         }

@@ -54,6 +54,7 @@ struct ClusterGauges: Worker {
         self.setGauge("ready", value: status.notReady == nil ? 1 : 0)
         self.registry.record(status.subscriptions ?? [])
         self.registry.record(status.replications ?? [])
+        self.registry.recordPoints(of: status)
         self.setGauge("workers_failing", value: Double(status.failingWorkers?.count ?? 0))
         self.setGauge(
             "disk_full_in_seconds",

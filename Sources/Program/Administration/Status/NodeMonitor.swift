@@ -72,6 +72,7 @@ final class NodeMonitor: Sendable {
         }
         status.subscriptions = coordinator.subscriptionReports
         status.replications = coordinator.replicationReports
+        status.pointTargets = coordinator.pointTargetReports
         status.replicatedBuckets = coordinator.bucketsNeedingSender
         status.certificateExpires = self.certificateExpiry()?.timeIntervalSince1970
         status.differences = self.configuration.differences(

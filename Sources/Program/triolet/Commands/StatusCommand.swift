@@ -102,8 +102,10 @@ enum StatusText {
                 "target:    \(replication.bucket) to \(replication.target), lag: \(replication.lag)"
                     + ", contact: \(ReplicationReport.age(replication.contact)),"
                     + " compared: \(ReplicationReport.age(replication.compared))"
+                    + (replication.points.map { "; " + $0.summary } ?? "")
             )
         }
+        lines += report.pointTargets.map { "replica:   " + $0.line }
         if let keys = report.encryptionKeys {
             lines += keys.map { key in
                 let nodes = key.waitsFor.joined(separator: ", ")

@@ -87,7 +87,9 @@ extension RunReport {
                 + ", \(self.processedKeys) of \(self.totalKeys) keys,"
                 + " \(ByteSize.text(bytes: self.processedBytes))"
                 + " of \(ByteSize.text(bytes: self.totalBytes))"
-                + (self.secondsLeft.map { ", \(Self.text(seconds: Int($0))) left" } ?? "")
+                + (self.secondsLeft.map {
+                    ", \(DurationText.rough(seconds: UInt64(max(0, $0)))) left"
+                } ?? "")
         default:
             let counts = counted([
                 "copied (\(ByteSize.text(bytes: self.copiedBytes)))": self.copiedKeys,
@@ -103,11 +105,6 @@ extension RunReport {
                 (["\(self.mode) \(self.state) after \(DurationText.text(.seconds(self.seconds)))"]
                 + counts).joined(separator: ", ")
         }
-    }
-
-    static func text(seconds: Int) -> String {
-        seconds < 120
-            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
     }
 }
 

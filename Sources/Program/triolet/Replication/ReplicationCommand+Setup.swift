@@ -33,7 +33,17 @@ extension ReplicationCommand {
         @Option(help: "Send at most this much content a second, such as 50MB; 0 ends the limit.")
         var bandwidth: String?
 
-        @Flag(help: "Confirm a target without object lock for a bucket that has it.")
+        @Flag(
+            inversion: .prefixedNo,
+            exclusivity: .exclusive,
+            help: "Require or refuse recovery points. By default a target gets them if it can."
+        )
+        var points: Bool?
+
+        @Option(help: "The pause between two recovery points. Default: 1m.")
+        var pointsEvery: String?
+
+        @Flag(help: "Confirm that locks, or replicas from another site, are not sent.")
         var yes = false
 
         @OptionGroup var port: AdminOption
@@ -52,12 +62,15 @@ extension ReplicationCommand {
             request.bytesPerSecond = try self.bandwidth.map {
                 $0 == "0" ? 0 : try ByteSize.argument($0)
             }
-            request.comparisonSeconds = try self.compareEvery.map { text in
+            func seconds(_ text: String) throws -> Int {
                 guard let pause = DurationText.duration(text) else {
                     throw Failure("invalid duration \"\(text)\" (expected for example 12h)", .usage)
                 }
                 return Int(pause.components.seconds)
             }
+            request.comparisonSeconds = try self.compareEvery.map(seconds)
+            request.points = self.points
+            request.pointSeconds = try self.pointsEvery.map(seconds)
             let started = try await self.port.send(
                 request,
                 to: Endpoints.startReplication,
@@ -74,12 +87,17 @@ extension ReplicationCommand {
             let limit = report.bytesPerSecond.map {
                 "; at most \(ByteSize.text(bytes: $0)) a second"
             }
+            let points = report.points.map {
+                let pause = DurationText.rough(seconds: UInt64($0.everySeconds))
+                return "it gets a recovery point every \(pause), and its clients can only read"
+            }
             let summary =
                 "\(report.bucket) has the target \(report.target); deletions are "
                 + (report.deletions ? "passed on" : "not passed on") + (limit ?? "")
             try self.port.print(
                 started,
-                [summary, next] + started.warnings.map { "warning: " + $0 }
+                [summary, points, next].compactMap(\.self)
+                    + started.warnings.map { "warning: " + $0 }
             )
         }
     }
@@ -101,11 +119,27 @@ extension ReplicationCommand {
         @Flag(help: "Enable object lock and versioning, so that replicas keep their locks.")
         var objectLock = false
 
+        @Option(help: "Keep this many of the newest recovery points. Default: 10.")
+        var keepLast: Int?
+
+        @Option(help: "Keep the first point of this many hours. Default: 24.")
+        var keepHourly: Int?
+
+        @Option(help: "Keep the first point of this many days. Default: 30.")
+        var keepDaily: Int?
+
+        @Flag(help: "Let a recovered source go on. The present state and the newest point stay.")
+        var again = false
+
         func run() async throws {
             var request = AcceptRequest()
             request.user = self.user
             request.versions = self.versions
             request.objectLock = self.objectLock
+            request.keepLast = self.keepLast
+            request.keepHourly = self.keepHourly
+            request.keepDaily = self.keepDaily
+            request.again = self.again
             let port = self.selection.port
             let accepted = try await port.send(
                 request,
@@ -120,9 +154,13 @@ extension ReplicationCommand {
                         + " triolet replication add",
                 ]
             }
+            let kept = accepted.kept.map {
+                ["the snapshot \($0) and the newest point stay until you delete them"]
+            }
             try port.print(
                 accepted,
-                [target.line] + (key ?? ["The keys that \(target.user) has stay valid."])
+                [target.line] + (kept ?? [])
+                    + (key ?? ["The keys that \(target.user) has stay valid."])
                     + accepted.warnings.map { "warning: " + $0 }
             )
         }
@@ -131,7 +169,7 @@ extension ReplicationCommand {
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke",
-            abstract: "At the target: take no more replicas, as before a failover. All stay."
+            abstract: "At the target: take no more replicas. All stay; to fail over, use promote."
         )
 
         @OptionGroup var selection: Selection
@@ -151,6 +189,20 @@ extension TargetReport {
     var line: String {
         let kept = self.objectLock ? "object lock" : self.versions ? "versions" : "no versions"
         let user = self.user.isEmpty ? "a user without keys" : self.user
-        return "\(self.bucket) takes replicas from \(user), and has \(kept)"
+        let line = "\(self.bucket) takes replicas from \(user), and has \(kept)"
+        guard let report = self.points else { return line }
+        return self.user.isEmpty ? report.line : "\(line); \(report.points.summary)"
+    }
+}
+
+extension PointTargetReport {
+    var line: String {
+        switch self.state {
+        case .following: "\(self.bucket) is a replica; \(self.points.summary)"
+        case .promoting:
+            "\(self.bucket) is being promoted, and refuses writes until that is complete"
+        case .settling: "\(self.bucket) was promoted, and keeps its point until all nodes are up"
+        case .promoted: "\(self.bucket) was promoted"
+        }
     }
 }

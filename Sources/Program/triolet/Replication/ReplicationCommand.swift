@@ -10,7 +10,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         abstract: "Send buckets to another S3 store, or take replicas; show the lag.",
         subcommands: [
             Status.self, Add.self, Failed.self, Skip.self, Release.self, Compare.self, Pause.self,
-            Resume.self, Stop.self, Accept.self, Revoke.self,
+            Resume.self, Stop.self, Accept.self, Revoke.self, Promote.self,
         ],
         defaultSubcommand: Status.self
     )
@@ -35,7 +35,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         @Argument(help: "Only this bucket.")
         var bucket: String?
 
-        @Flag(help: "Return when the target has everything; fail if some keys cannot be sent.")
+        @Flag(help: "Return when the target, or a recovery point there, has every earlier write.")
         var wait = false
 
         @OptionGroup var port: AdminOption
@@ -50,16 +50,19 @@ struct ReplicationCommand: AsyncParsableCommand {
                 if !self.port.json { for target in list.targets { Terminal.print(target.line) } }
                 return try ExitCode.degraded(if: list.replications.contains(where: \.hasFailed))
             }
+            if !self.wait, let target = try await self.onlyTarget(bucket) {
+                return try self.port.print(target, [target.line])
+            }
             let report =
                 self.wait
                 ? try await self.lastReport(of: bucket)
                 : try await self.port.call(Endpoints.replication, of: bucket)
             try self.port.print([report])
             guard self.wait else { return try ExitCode.degraded(if: report.hasFailed) }
-            guard ![.paused, .unused].contains(report.state) else {
+            guard ![.paused, .unused, .promoted].contains(report.state) else {
                 throw Failure("the replication is \(report.state)", .degraded)
             }
-            guard report.failed == 0 else {
+            guard report.failed == 0 || report.verified && report.points != nil else {
                 throw Failure(
                     "some keys cannot be sent (see: triolet replication failed \(bucket))",
                     .degraded
@@ -73,6 +76,13 @@ struct ReplicationCommand: AsyncParsableCommand {
             }
         }
 
+        /// Nil unless the bucket is a target, and has no target of its own.
+        private func onlyTarget(_ bucket: String) async throws -> TargetReport? {
+            let list = try await self.port.call(Endpoints.replications)
+            guard !list.replications.contains(where: { $0.bucket == bucket }) else { return nil }
+            return list.targets.first { $0.bucket == bucket }
+        }
+
         /// Polls until the target has everything, or until only an operator can change that.
         private func lastReport(of bucket: String) async throws -> ReplicationReport {
             let progress = ProgressLine()
@@ -80,7 +90,9 @@ struct ReplicationCommand: AsyncParsableCommand {
             var shown: String?
             var report = try await self.port.call(Endpoints.verifyReplication, of: bucket)
             while !report.isFinal {
-                let reason = report.error ?? report.obstacle
+                let reason =
+                    report.error ?? report.obstacle
+                    ?? (report.state == .starting ? nil : report.points?.obstacle)
                 if let reason, reason != shown {
                     progress.clear()
                     Terminal.printError("triolet: waiting: \(reason)")
@@ -89,8 +101,9 @@ struct ReplicationCommand: AsyncParsableCommand {
                 progress.show("\(report.state), lag: \(report.lag)")
                 let isNear = report.waiting < 1_000 && report.error == nil
                 try await Task.sleep(for: .milliseconds(isNear ? 300 : 2_000))
+                let query = report.points?.request.map { "?request=\($0)" } ?? ""
                 report = try await self.port.outlasting {
-                    try await self.port.call(Endpoints.verifyReplication, of: bucket)
+                    try await self.port.call(Endpoints.verifyReplication, of: bucket, query: query)
                 }
             }
             return report
@@ -176,7 +189,7 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Compare: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "compare",
-            abstract: "Start a comparison that sends what is missing or stale; it never deletes."
+            abstract: "Start a comparison that sends what is missing or stale at the target."
         )
 
         @OptionGroup var selection: Selection
@@ -232,13 +245,15 @@ struct ReplicationCommand: AsyncParsableCommand {
 extension AdminOption {
     fileprivate func print(_ reports: [ReplicationReport]) throws {
         let header = [
-            "bucket", "target", "deletions", "state", "lag", "waiting", "failed", "contact",
+            "bucket", "target", "deletions", "state", "lag", "point", "waiting", "failed",
+            "contact",
             "compared", "sender", "error",
         ]
         let rows = reports.map { report -> [String] in
             [
                 report.bucket, report.target, report.deletions ? "yes" : "no",
-                report.state.rawValue, report.lag, "\(report.waiting)", "\(report.failed)",
+                report.state.rawValue, report.lag, report.pointAge, "\(report.waiting)",
+                "\(report.failed)",
                 ReplicationReport.age(report.contact), ReplicationReport.age(report.compared),
                 report.sender ?? "none", report.error ?? "",
             ]
@@ -256,20 +271,38 @@ extension ReplicationReport {
     static func age(_ time: UInt64?) -> String {
         guard let time else { return "not yet" }
         let seconds = max(0, Int(Date().timeIntervalSince1970) - Int(clamping: time))
-        return RunReport.text(seconds: seconds) + " ago"
+        return DurationText.rough(seconds: UInt64(seconds)) + " ago"
+    }
+
+    fileprivate var pointAge: String {
+        guard let points = self.points else { return "off" }
+        return points.ageSeconds.map { DurationText.rough(seconds: $0) + " ago" } ?? "not yet"
     }
 
     fileprivate var hasFailed: Bool { self.failed + self.held > 0 || self.error != nil }
 
     /// Whether waiting cannot change the result.
     fileprivate var isFinal: Bool {
-        self.verified || [.paused, .unused].contains(self.state)
-            || self.state == .active && self.failed + self.held > 0 && self.waiting == self.held
+        self.verified || [.paused, .unused, .promoted].contains(self.state)
+            || self.state == .active && self.failed + self.held > 0
+                && (self.waiting == self.held || self.points != nil)
     }
 
     fileprivate var remarks: [String] {
         let cure = " (mend the cause, or: triolet replication release \(self.bucket))"
+        guard self.state != .promoted else {
+            return [
+                "the target was promoted, so nothing is sent "
+                    + "(end this with: triolet replication stop \(self.bucket))"
+            ]
+        }
         return [
+            self.points?.obstacle.flatMap {
+                $0 == self.error ? nil : "no new recovery point: " + $0
+            },
+            self.points?.differed.map { _ in "the target has differed, so older points may be wrong"
+            },
+            self.omitsReplicas ? "replicas from another site are not sent on" : nil,
             self.obstacle.map { $0 + cure },
             self.doubted.map { _ in "the target may have lost objects, so a comparison is due" },
             self.skipped > 0 ? "keys with versions that were given up: \(self.skipped)" : nil,

@@ -50,7 +50,7 @@ extension Salvage {
             let parts = text.split(separator: "/").map(String.init)
             guard parts.count == 2, self.select(snapshot: parts[1], of: parts[0]) else {
                 let known = self.buckets.flatMap { name, record in
-                    record.snapshots.filter(\.isSealed).map { "\(name)/\($0.label)" }
+                    record.snapshots.filter(\.isVisible).map { "\(name)/\($0.label)" }
                 }
                 throw Failure(
                     "no such snapshot: \(text) (valid: \(known.joined(separator: ", ")))",
@@ -177,8 +177,8 @@ extension Salvage {
                 "- Missing, because they are encrypted: \(self.encryptedAccessKeys) access keys."
             )
         }
-        for (name, record) in self.buckets where !record.snapshots.isEmpty {
-            let labels = record.snapshots.filter(\.isSealed).map(\.label)
+        for (name, record) in self.buckets where record.snapshots.contains(where: \.isVisible) {
+            let labels = record.snapshots.filter(\.isVisible).map(\.label)
             let chosen = self.snapshots[record.id].flatMap(record.snapshot(closing:))?.label
             if let chosen {
                 lines.append(

@@ -14,9 +14,6 @@ struct RollbackCommand: AsyncParsableCommand {
             """
     )
 
-    /// Folders that the text of a plan names; its JSON has all.
-    private static let shownFolders = 40
-
     @Argument(help: "The bucket.")
     var bucket: String
     @Argument(help: "The name or version of the snapshot.")
@@ -40,7 +37,7 @@ struct RollbackCommand: AsyncParsableCommand {
         request.undo = !self.noUndo
         let starts = self.yes && !self.dryRun
         do {
-            let plan = try await self.plan(request)
+            let plan = try await self.port.plan(request, of: self.bucket)
             // The JSON of a command is one object.
             if !starts || !self.port.json { try self.port.print(plan, Self.lines(plan)) }
             plan.warnings.forEach(Terminal.warn)
@@ -60,19 +57,25 @@ struct RollbackCommand: AsyncParsableCommand {
         try await self.port.watch(job, writingTo: self.bucket)
     }
 
-    /// Requests all pages of the plan, and adds them up.
-    private func plan(_ request: RollbackRequest) async throws -> RollbackPlan {
+    private static func lines(_ plan: RollbackPlan) -> [String] {
+        guard !plan.folders.isEmpty else { return plan.table }
+        return plan.table + [
+            "The newest write to these keys is from \(KeyText.time(plan.newestWrite)).",
+            "Stop the clients of these keys first, and start them anew afterwards.",
+        ]
+    }
+}
+
+extension AdminOption {
+    /// Requests all pages of the plan of a rollback, and adds them up.
+    func plan(_ request: RollbackRequest, of bucket: String) async throws -> RollbackPlan {
         let line = ProgressLine()
         defer { line.clear() }
         var request = request
         var plan = RollbackPlan()
         var places: [ExactText: Int] = [:]
         repeat {
-            let page = try await self.port.send(
-                request,
-                to: Endpoints.planRollback,
-                of: self.bucket
-            ).response
+            let page = try await self.send(request, to: Endpoints.planRollback, of: bucket).response
             for folder in page.folders {
                 guard let place = places[ExactText(folder.name)] else {
                     places[ExactText(folder.name)] = plan.folders.count
@@ -89,24 +92,27 @@ struct RollbackCommand: AsyncParsableCommand {
         } while request.after != nil
         return plan
     }
+}
 
-    private static func lines(_ plan: RollbackPlan) -> [String] {
-        guard !plan.folders.isEmpty else { return ["no key differs from the snapshot"] }
+extension RollbackPlan {
+    /// Folders that the text of a plan names; its JSON has all.
+    private static let shownFolders = 40
+
+    /// The numbers of keys in each folder.
+    var table: [String] {
+        guard !self.folders.isEmpty else { return ["no key differs from the snapshot"] }
         func row(_ title: String, of folders: some Sequence<RollbackPlan.Folder>) -> [String] {
             let restored = folders.reduce(0) { $0 + $1.restoredKeys }
             let deleted = folders.reduce(0) { $0 + $1.deletedKeys }
             return [LogRecord.printable(title), "\(restored)", "\(deleted)"]
         }
         var rows = [["folder", "keys to restore", "keys to delete"]]
-        rows += plan.folders.prefix(Self.shownFolders).map {
+        rows += self.folders.prefix(Self.shownFolders).map {
             row($0.name.isEmpty ? "(no folder)" : $0.name, of: [$0])
         }
-        let others = plan.folders.dropFirst(Self.shownFolders)
+        let others = self.folders.dropFirst(Self.shownFolders)
         if !others.isEmpty { rows.append(row("(\(others.count) more folders)", of: others)) }
-        if plan.folders.count > 1 { rows.append(row("(all)", of: plan.folders)) }
-        return TextTable.lines(rows) + [
-            "The newest write to these keys is from \(KeyText.time(plan.newestWrite)).",
-            "Stop the clients of these keys first, and start them anew afterwards.",
-        ]
+        if self.folders.count > 1 { rows.append(row("(all)", of: self.folders)) }
+        return TextTable.lines(rows)
     }
 }
