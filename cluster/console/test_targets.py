@@ -1,5 +1,6 @@
 """The page Replication."""
 
+from lib.cluster import code, wait_until
 from lib.moves import add_remote
 from lib.sites import accept
 
@@ -39,5 +40,26 @@ def test_a_replication_shows_its_conflicts_and_its_lag(admin, cluster):
     admin.click("Go on anyway")
     admin.expect_refusals(428)
     admin.sees("No bucket has a target")
+    cluster.command("remote", "delete", remote)
+    cluster.wait_until_healthy()
+
+
+def test_a_target_shows_its_point_and_is_promoted(admin, cluster):
+    s3 = cluster.s3(1)
+    s3.create_bucket(Bucket="first")
+    s3.put_object(Bucket="first", Key="kept")
+    remote = add_remote(cluster, cluster.endpoint(1), accept(cluster, "second"))
+    cluster.command("replication", "add", "first", "--to", f"{remote}/second", "--deletions")
+    cluster.command("replication", "status", "first", "--wait")
+    admin.open("replication")
+    admin.sees("newest recovery point")
+    admin.click("Promote: second")
+    admin.click("Show the plan")
+    admin.sees("ends for good")
+    admin.click("Go on anyway")
+    admin.expect_refusals(428)
+    wait_until(lambda: not code(s3.put_object, Bucket="second", Key="new"), "the bucket stays closed")
+    admin.sees("promoted")
+    cluster.command("replication", "stop", "first", "--yes")
     cluster.command("remote", "delete", remote)
     cluster.wait_until_healthy()

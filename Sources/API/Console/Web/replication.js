@@ -25,13 +25,17 @@ const age = (seconds) => seconds ? `${duration(Math.max(0, Math.round(Date.now()
 
 /** An empty backlog is no lag only if the target is known to have everything. */
 function lag(report) {
-    if (!report.counted || report.doubted) return "unknown";
+    if (!report.counted || report.doubted && !report.waiting) return "unknown";
     if (report.waiting + report.lag_seconds + report.lag_bytes) {
-        return `${duration(report.lag_seconds)}, ${bytes(report.lag_bytes)}`;
+        return `${duration(report.lag_seconds)}, ${bytes(report.lag_bytes)}${report.doubted ? " or more" : ""}`;
     }
     if (report.failed) return "only failed keys";
     return report.compared && report.contact && !report.error ? "none" : "unknown";
 }
+
+/** A failover loses the changes of this time. */
+const pointAge = (points) =>
+    points.age_seconds == null ? "no recovery point yet" : `newest recovery point: ${duration(points.age_seconds)} old`;
 
 async function start() {
     let warnings = [];
@@ -46,7 +50,7 @@ async function start() {
             name: "deletions",
             required: true,
             options: [["", "Choose"], ["yes", "Pass them on"], ["no", "Keep deleted objects there"]],
-            hint: "Without deletions, tables at the target return old and new rows together.",
+            hint: "With them an empty Triolet gets recovery points. Without them, tables there mix old and new rows.",
         }),
         field("Bandwidth", { name: "rate", hint: "Optional: at most this much a second, such as 50 MB." }),
         checkbox("Leave the rules to the bucket’s owner", { name: "delegated" }),
@@ -94,14 +98,15 @@ function line(report) {
         name(bucket),
         [name(report.target), report.deletions && muted("with deletions")],
         row(
-            badge(report.state, report.state === "paused" ? "warn" : "plain"),
+            badge(report.state, ["paused", "promoted"].includes(report.state) ? "warn" : "plain"),
             report.failed > 0 && badge(count(report.failed, "failed key"), "warn"),
             report.held > 0 && badge(count(report.held, "held deletion"), "warn"),
         ),
         [
             lag(report),
             muted(`contact: ${age(report.contact)}, compared: ${age(report.compared)}`),
-            report.error && muted(report.error),
+            muted(report.points ? pointAge(report.points) : "no recovery points: the replica may be damaged"),
+            (report.error ?? report.points?.obstacle) && muted(report.error ?? report.points.obstacle),
         ],
         row(
             report.failed > 0 && action("Show", showFailed),
@@ -112,6 +117,31 @@ function line(report) {
                 : action("Pause", () => call("POST", `/v1/replication/${bucket}/pause`)),
             action("Stop", stop),
         ),
+    ];
+}
+
+/** The server shows the plan of a promotion as its request for a confirmation. */
+function targetLine({ bucket, user, points: target }) {
+    const promote = () =>
+        dialog(`Promote ${bucket}`, [
+            muted("Fail over to this site. The plan follows before anything changes."),
+            checkbox("Keep no snapshot of the present state, as a node is down", { name: "noUndo" }),
+        ], {
+            action: "Show the plan",
+            submit: (values) =>
+                call("POST", `/v1/replication/${bucket}/promote`, {
+                    current: !target?.count,
+                    undo: !("noUndo" in values),
+                }),
+        });
+    const isOpen = ["settling", "promoted"].includes(target?.state);
+    return [
+        name(bucket),
+        name(user),
+        target
+            ? [badge(target.state, "plain"), !isOpen && muted(pointAge(target.points))]
+            : muted("no recovery points"),
+        !isOpen && button("Promote", promote, { label: `Promote: ${bucket}` }),
     ];
 }
 
@@ -130,7 +160,7 @@ export async function replication(page) {
             ),
             targets.length > 0 && card(
                 "Buckets that take replicas",
-                table(["Bucket|name", "From the user|name"], targets.map((it) => [name(it.bucket), name(it.user)])),
+                table(["Bucket|name", "From the user|name", "State|name", ""], targets.map(targetLine)),
             ),
         );
     });
