@@ -258,6 +258,29 @@ tests:
             exp_annotations: { summary: A replication is paused or has an error }
   - interval: 1m
     input_series:
+      - { series: 'triolet_replication_point_age_seconds{instance="n1",bucket="photos"}', values: 900x12 901x20 }
+      - { series: 'triolet_replication_point_interval_seconds{instance="n1",bucket="photos"}', values: 60x33 }
+      - { series: 'triolet_replication_point_age_seconds{instance="n1",bucket="hourly"}', values: 4000x33 }
+      - { series: 'triolet_replication_point_interval_seconds{instance="n1",bucket="hourly"}', values: 3600x33 }
+    alert_rule_test:
+      - { alertname: TrioletRecoveryPointOld, eval_time: 12m }
+      - alertname: TrioletRecoveryPointOld
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { bucket: photos, severity: warning }
+            exp_annotations: { summary: The newest recovery point is too old }
+  - interval: 1m
+    input_series:
+      - { series: 'triolet_replication_points_differed{instance="n1",bucket="photos"}', values: 0x12 1x20 }
+    alert_rule_test:
+      - { alertname: TrioletRecoveryPointsDiffered, eval_time: 12m }
+      - alertname: TrioletRecoveryPointsDiffered
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { bucket: photos, severity: warning }
+            exp_annotations: { summary: A comparison has repaired a target with recovery points }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_replication_failed_keys{instance="n1",bucket="photos"}', values: 0x12 1x20 }
     alert_rule_test:
       - { alertname: TrioletReplicationFailed, eval_time: 12m }

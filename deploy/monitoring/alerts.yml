@@ -125,6 +125,18 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: A replication is paused or has an error }
+      - alert: TrioletRecoveryPointOld
+        expr: >-
+          min by (job, bucket) (triolet_replication_point_age_seconds) > 900
+          and min by (job, bucket) (triolet_replication_point_age_seconds / triolet_replication_point_interval_seconds) > 3
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: The newest recovery point is too old }
+      - alert: TrioletRecoveryPointsDiffered
+        expr: max by (bucket) (triolet_replication_points_differed) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: A comparison has repaired a target with recovery points }
       - alert: TrioletReplicationFailed
         expr: max by (bucket) (triolet_replication_failed_keys) > 0
         for: 10m
