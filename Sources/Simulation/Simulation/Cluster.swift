@@ -21,6 +21,8 @@ final class Cluster: Sendable {
     let settings: CoordinatorSettings
     /// Delays for machines that are added later.
     private let delays = Mutex<InjectedDelays?>(nil)
+    /// Whether the buckets of all features have a target.
+    let replicates: Bool
     private let runsJobs: Bool
     private let furtherDisks: Int
     private let zones: Int?
@@ -29,18 +31,20 @@ final class Cluster: Sendable {
     /// Whether only every other node encrypts, so that objects and parts are plain and encrypted.
     private let mixesEncryption: Bool
 
+    /// The names of the first machines begin with `prefix`.
     init(
         _ simulator: Simulator,
         _ scenario: Scenario,
         settings: CoordinatorSettings,
-        log: EventLog
+        log: EventLog,
+        prefix: String = "n"
     ) {
         self.simulator = simulator
         self.network = SimulatedNetwork(simulator)
         self.joined = Mutex(
             (1...scenario.nodes).map { number in
                 Member(
-                    simulator.machine("n\(number)"),
+                    simulator.machine("\(prefix)\(number)"),
                     zone: "z\(number % (scenario.zones ?? .max))",
                     disks: scenario.furtherDisks
                 )
@@ -57,6 +61,7 @@ final class Cluster: Sendable {
             return key
         }
         self.settings = settings
+        self.replicates = scenario.replicates
         self.runsJobs =
             scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots || scenario.hasImports
             || !scenario.frozenJobs.isEmpty
@@ -149,10 +154,11 @@ final class Cluster: Sendable {
     ///
     /// - Precondition: The run is over.
     /// - Returns: Reports objects still in memory, once the caller has released the cluster.
-    func end() -> LeakReport {
-        for member in self.all { member.detach() }
+    func end(with other: Cluster? = nil) -> LeakReport {
+        for member in self.all + (other?.all ?? []) { member.detach() }
         let report = LeakReport(of: self, tasks: self.simulator.unwind())
         self.network.drop()
+        other?.network.drop()
         self.setInjectedDelays(nil)
         return report
     }
@@ -171,6 +177,18 @@ struct InjectedDelays: Sendable {
 }
 
 extension Cluster {
+    /// Like ``execute(_:_:)``, for work that may throw any error.
+    func attempt<Value: Sendable>(
+        _ what: String,
+        _ work: @escaping @Sendable (Coordinator) async throws -> Value
+    ) async -> Result<Value, ClusterError>? {
+        await self.execute(what) { coordinator throws(ClusterError) in
+            do { return try await work(coordinator) } catch {
+                throw error as? ClusterError ?? ClusterError(.internalError, cause: error)
+            }
+        }
+    }
+
     /// Runs an operation on any ready node; nil if there is none, or if it crashes.
     func execute<Value: Sendable>(
         _ what: String,

@@ -33,6 +33,7 @@ package struct World: Sendable {
     private let imports: ImportClient?
     private let events: EventClient?
     private let replication: ReplicationClient?
+    private let points: PointClient?
     private let locks: LockClient?
     private let snapshots: SnapshotClient?
     private let drill: Drill
@@ -49,8 +50,21 @@ package struct World: Sendable {
             isTriolet: !scenario.seed.isMultiple(of: 3),
             keepsVersions: scenario.seed % 5 < 3
         )
-        if scenario.replicates {
-            settings.replicator.connector = target
+        let thirdSite = SimulatedTarget(simulator, isTriolet: true, keepsVersions: false)
+        let secondSite =
+            scenario.hasPoints
+            ? ClusterTarget(
+                PointClient.secondSite(
+                    simulator,
+                    scenario,
+                    settings: settings,
+                    thirdSite: thirdSite,
+                    log: log
+                ),
+                others: target
+            ) : nil
+        if scenario.replicates || scenario.hasPoints {
+            settings.replicator.connector = secondSite ?? target
             settings.replicator.retryPauseMax = .seconds(10)
             settings.replicator.pageEntries = 10
         }
@@ -89,6 +103,15 @@ package struct World: Sendable {
         self.replication =
             scenario.replicates
             ? ReplicationClient(cluster, history: history, scenario: scenario, target: target) : nil
+        self.points = secondSite.map {
+            PointClient(
+                cluster,
+                target: $0,
+                thirdSite: thirdSite,
+                history: history,
+                seed: scenario.seed
+            )
+        }
         self.locks =
             scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
         self.snapshots =
@@ -238,7 +261,7 @@ package struct World: Sendable {
             traceHash: simulator.traceHash,
             events: log.lines
         )
-        return (report, world.cluster.end())
+        return (report, world.cluster.end(with: world.points?.site2))
     }
 
     private var simulator: Simulator { self.cluster.simulator }
@@ -279,7 +302,9 @@ package struct World: Sendable {
         )
         self.keyOperator?.install()
         if self.scenario.formsUnderFaults { self.faults.disturbFormation() }
-        for member in self.cluster.members { self.cluster.start(member) }
+        for site in [self.cluster, self.points?.site2].compactMap(\.self) {
+            for member in site.members { site.start(member) }
+        }
         guard await self.cluster.waitUntilReady(within: Self.timeout) else {
             self.history.report(Violation(.noProgress, "the cluster does not form"))
             return
@@ -300,6 +325,7 @@ package struct World: Sendable {
         await self.locks?.check()
         await self.snapshots?.check()
         await self.events?.check(self.inspection)
+        await self.points?.check()
         await self.replication?.check()
         guard self.scenario.checksCleanup else { return await self.finishLayoutChanges() }
         // A member that is lost for good keeps the old key active, and allows no further failure.
@@ -389,6 +415,7 @@ package struct World: Sendable {
                 if await self.imports?.begin() == false { continue }
                 if await self.events?.createBucket() == false { continue }
                 if await self.replication?.createBucket() == false { continue }
+                if await self.points?.createBuckets() == false { continue }
                 if await self.locks?.createBucket() == false { continue }
                 if await self.snapshots?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
@@ -408,7 +435,7 @@ package struct World: Sendable {
             self.workload.clients + self.workload.versions.clients
                 + [
                     self.jobs != nil, self.imports != nil, self.snapshots != nil,
-                    self.events != nil, self.replication != nil,
+                    self.events != nil, self.replication != nil, self.points != nil,
                 ].count { $0 }
         )
         if let imports = self.imports {
@@ -420,6 +447,12 @@ package struct World: Sendable {
         if let replication = self.replication {
             environment.background.run {
                 await replication.run(until: start + 3 * phase)
+                finished.add()
+            }
+        }
+        if let points = self.points {
+            environment.background.run {
+                await points.run(until: start + 3 * phase)
                 finished.add()
             }
         }

@@ -66,6 +66,9 @@ struct TrioletSim: AsyncParsableCommand {
     @Flag(help: "Replication to a second site in every run.")
     var replication = false
 
+    @Flag(help: "Add a bucket that sends recovery points to a second cluster, and promote that.")
+    var points = false
+
     @Flag(help: "Attacks on object lock in every run.")
     var locks = false
 
@@ -176,6 +179,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.imports { scenario.hasImports = true }
         if self.events { scenario.hasEvents = true }
         if self.replication { scenario.replicates = true }
+        if self.points { scenario.hasPoints = true }
         if self.locks { scenario.lockVersions() }
         if self.encryption { scenario.encrypts = true }
         if self.snapshots { scenario.takeSnapshots() }

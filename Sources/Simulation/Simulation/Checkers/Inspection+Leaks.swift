@@ -64,7 +64,7 @@ extension Inspection {
         ]
         for name in JobClient.buckets + SnapshotClient.buckets + [
             LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket,
-            ReplicationClient.bucket, ReplicationClient.otherBucket,
+            ReplicationClient.bucket, ReplicationClient.otherBucket, PointClient.bucket,
         ] {
             existing.append(await self.bucket(name))
         }

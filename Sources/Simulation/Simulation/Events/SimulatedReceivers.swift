@@ -81,7 +81,7 @@ extension Cluster {
     /// The settings of a new bucket, with a subscription and a target if the run has those.
     func subscribing(_ settings: BucketSettings = BucketSettings()) -> BucketSettings {
         var settings = settings
-        if self.settings.replicator.connector != nil {
+        if self.replicates {
             settings[.replication] = SimulatedTarget.rules.encoded
         }
         if self.settings.feed.connect != nil {

@@ -20,6 +20,7 @@ extension Scenario {
         self.hasImports = false
         self.hasEvents = false
         self.replicates = false
+        self.hasPoints = false
         self.hasSnapshots = false
         self.codesContent = false
         self.workload.hasStripes = false
@@ -42,7 +43,7 @@ extension Scenario {
             || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
             || self.exposeImportBug(bug) || self.exposeJobBug(bug) || self.exposeLockBug(bug)
             || self.exposeEncryptionBug(bug) || self.exposeEventBug(bug)
-            || self.exposeReplicationBug(bug)
+            || self.exposeReplicationBug(bug) || self.exposePointBug(bug)
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }

@@ -277,12 +277,7 @@ final class ReplicationClient: Sendable {
         _ title: String,
         work: @escaping @Sendable (Coordinator) async throws -> Value
     ) async -> Value? {
-        try? await self.cluster.execute("replication: " + title) {
-            coordinator throws(ClusterError) in
-            do { return try await work(coordinator) } catch {
-                throw error as? ClusterError ?? ClusterError(.internalError, cause: error)
-            }
-        }?.get()
+        try? await self.cluster.attempt("replication: " + title, work)?.get()
     }
 }
 

@@ -54,6 +54,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
             isDelegated: true,
             at: HybridTime(microseconds: 0)
         )
+        rules.scope = .originals
         rules.rules = [ReplicationRule(id: "all")]
         rules.rules[0].passesDeletions = true
         return rules
@@ -155,6 +156,16 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
 
     package func delete(_ replica: TargetObject, at time: HybridTime) async throws {
         try await self.append(Entry(state: .deleted), after: replica)
+    }
+
+    package func keys(of bucket: String, after position: ObjectKey?, limit: Int) -> (
+        keys: [ObjectKey], isTruncated: Bool
+    ) {
+        preconditionFailure("The profile has no points.")
+    }
+
+    package func perform(_ request: RoundRequest, in bucket: String) {
+        preconditionFailure("The profile has no points.")
     }
 
     private static func index(of replica: TargetObject) -> Int {

@@ -6,7 +6,7 @@ import StoreModel
 package enum Feature: String, Hashable, Sendable, CaseIterable {
     case codes, disks, zones, encryption, snapshots, locks, jobs, lifecycle
     case longTransfers = "long"
-    case imports, events, replication
+    case imports, events, replication, points
 }
 
 extension Scenario {
@@ -31,6 +31,7 @@ extension Scenario {
             case .imports: self.hasImports
             case .events: self.hasEvents
             case .replication: self.replicates
+            case .points: self.hasPoints
             case .lifecycle: self.expiresObjects
             case .longTransfers: self.hasLongTransfers
             }
@@ -41,7 +42,7 @@ extension Scenario {
     mutating func drawFeatures() {
         var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
         let drawn = Feature.allCases.filter {
-            ![.imports, .events, .replication].contains($0)
+            ![.imports, .events, .replication, .points].contains($0)
                 && random.chance(permille: Self.featurePermille)
         }
         for feature in drawn
@@ -60,6 +61,8 @@ extension Scenario {
         if self.hasJobs || self.hasSnapshots || self.hasImports, random.chance(permille: 500) {
             self.frozenJobs = [random.pick(Self.jobOperations)]
         }
+        // A second cluster doubles the cost of a run.
+        if random.chance(permille: Self.featurePermille / 2) { self.add(.points) }
     }
 
     /// Adds a feature to any seed.
@@ -77,6 +80,7 @@ extension Scenario {
         case .imports: self.hasImports = true
         case .events: self.hasEvents = true
         case .replication: self.replicates = true
+        case .points: self.hasPoints = true
         case .lifecycle: self.expiresObjects = true
         case .longTransfers: self.hasLongTransfers = true
         }

@@ -62,6 +62,8 @@ package struct Scenario: Sendable {
     package var hasEvents = false
     /// Whether the buckets have a second site: see ``ReplicationClient``.
     package var replicates = false
+    /// Whether a further bucket sends recovery points to a second cluster: see ``PointClient``.
+    package var hasPoints = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.

@@ -204,6 +204,7 @@ extension Scenario {
             "scenario.hasJobs = \(self.hasJobs)",
             "scenario.hasEvents = \(self.hasEvents)",
             "scenario.replicates = \(self.replicates)",
+            "scenario.hasPoints = \(self.hasPoints)",
             "scenario.hasImports = \(self.hasImports)",
             "scenario.movesLive = \(self.movesLive)",
             "scenario.hasLocks = \(self.hasLocks)",
