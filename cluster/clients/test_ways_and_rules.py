@@ -577,6 +577,8 @@ NO_RULES = {
     "tagging": "the tags of a bucket decide nothing",
     "comparison": "it only says how far a replication has come",
     "acceptedSource": "it gives one user the right to write replicas: replication/test_target.py",
+    "pointTarget": "it refuses every way alike, inside the change: replication/test_points.py",
+    "rounds": "it only says how far a replication has come",
     "snapshotSchedule": "it only creates snapshots",
     "code": "it decides how new chunks are stored, and refuses nothing",
 }

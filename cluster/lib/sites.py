@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import random
+import re
 import socket
 import socketserver
 import subprocess
@@ -19,7 +20,10 @@ from .relay import forward
 
 
 class Link(socketserver.ThreadingTCPServer):
-    """A TCP relay that counts the `bytes` of both directions. `inspect` gets all that goes to the target."""
+    """A TCP relay that counts the `bytes` of both directions. `inspect` gets all that goes to the target.
+
+    Each connection carries at most `rate` bytes a second to the target, and each request takes `delay` seconds longer.
+    """
 
     daemon_threads = True
     request_queue_size = 128
@@ -28,6 +32,7 @@ class Link(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), None)
         self.target, self.origin = origin, f"http://127.0.0.1:{self.server_address[1]}"
         self.bytes, self.is_cut, self.inspect, self.lock = 0, False, lambda data: None, threading.Lock()
+        self.rate, self.delay = None, 0
 
     def __enter__(self):
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
@@ -45,7 +50,13 @@ class Link(socketserver.ThreadingTCPServer):
         return lambda: self.copy(dialer, store, is_request=True), lambda: self.copy(store, dialer, is_request=False)
 
     def copy(self, source, target, is_request):
-        while (data := source.recv(1 << 18)) and not self.is_cut:
+        while data := source.recv(1 << 14 if self.rate else 1 << 18):
+            if is_request and self.rate:
+                time.sleep(len(data) / self.rate)
+            if not is_request and self.delay and data.startswith(b"HTTP/1.1 "):
+                time.sleep(self.delay)
+            if self.is_cut:
+                return
             if is_request:
                 self.inspect(data)
             with self.lock:
@@ -72,6 +83,7 @@ class Pair:
 
     def __init__(self, cluster, link, target, bucket=None):
         self.cluster, self.link, self.bucket, self.user = cluster, link, bucket or unique("sent"), unique("source")
+        self.target = target
         self.key = target if isinstance(target, tuple) else root_key(target)
         self.here, self.there = cluster.s3(1), client(link.target, self.key)
         for s3 in self.here, self.there:
@@ -102,9 +114,10 @@ class Pair:
         self.here.copy_object(**self.at(key), CopySource=self.at(source), **more)
 
     def start(self, *options, folder="", check=True):
-        """Returns all output of the command."""
+        """Returns all output of the command; there are recovery points only with an option that asks for them."""
         target = f"{self.remote}/{self.bucket}{folder}"
         choice = [] if "--deletions" in options else ["--no-deletions"]
+        choice += [] if any(option.startswith("--points") for option in options) else ["--no-points"]
         result = self.cluster.command("replication", "add", self.bucket, "--to", target, *choice, *options, check=check)
         return result.stdout + result.stderr
 
@@ -125,6 +138,13 @@ class Pair:
         assert self.command("status", "--wait", check=False)[0].state == "active"
         return {entry.key: entry.problem for entry in self.command("failed")}
 
+    def points(self):
+        """The names of the target's recovery points, oldest first."""
+        return re.findall(r"point-\S+", self.target.command("snapshot", "list", self.bucket).stdout)
+
+    def promote(self, *options, **keywords):
+        return self.target.command("replication", "promote", self.bucket, *options, **keywords)
+
     def compare(self):
         self.command("compare")
         return self.settle()
@@ -136,8 +156,11 @@ class Pair:
         pages = s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
         return [entry["Key"] for page in pages for entry in page.get("Contents", [])]
 
-    def replicas(self):
-        return {key: self.there.get_object(**self.at(key))["Body"].read().decode() for key in self.keys(self.there)}
+    def replicas(self, snapshot=None):
+        """The bodies at the target, or in one of its snapshots."""
+        bucket = f"{self.bucket}--{snapshot}" if snapshot else self.bucket
+        listed = self.there.list_objects_v2(Bucket=bucket).get("Contents", [])
+        return {it["Key"]: self.there.get_object(Bucket=bucket, Key=it["Key"])["Body"].read().decode() for it in listed}
 
     def versions(self, key):
         """The bodies of a key at the target, oldest first."""

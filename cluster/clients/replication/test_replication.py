@@ -3,15 +3,14 @@
 import contextlib
 import datetime
 import os
+import random
 import re
 import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 from lib.cluster import BINARY, REPOSITORY, code, content, started, wait_until
 from lib.moves import MIB, history
-from lib.sites import root_key
+from lib.sites import Link
 
 CUSTOMER = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
 
@@ -297,36 +296,40 @@ def test_a_cut_link_and_a_killed_sender_lose_nothing(pair):
     pair.survive_outage(3)
 
 
-def test_the_tutorial_restores_a_backup_after_the_first_site_is_destroyed(second, tmp_path):
+def test_the_tutorial_fails_over_in_the_middle_of_a_backup_and_goes_back(second, tmp_path):
     page = (REPOSITORY / "docs/tutorials/second-site.md").read_text()
-    prepare, replicate, back_up, fail_over, restore, go_back = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    prepare, replicate, back_up, fail_over, restore, *way_back = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
     (tmp_path / "Documents").write_bytes(content(1, 3 * MIB))
-    (tmp_path / "root.secret").touch(0o600)
-    (tmp_path / "root.secret").write_text(root_key(second)[1])
+    addresses = {"site2": second.endpoint(1)}
 
     def run(cluster, script, **more):
-        script = script.replace("https://site1:7330", cluster.endpoint(1)).replace(
-            "https://site2:7330", second.endpoint(1)
-        )
-        variables = cluster.keys() | {
-            "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
-            "HOME": str(tmp_path),
-            "AWS_ENDPOINT_URL": cluster.endpoint(1),
-            "RESTIC_PASSWORD": "correct horse",
-            "ROOT_KEY": root_key(second)[0],
-            **more,
-        }
+        variables = cluster.keys() | {"PATH": os.defpath, "HOME": str(tmp_path), "RESTIC_PASSWORD": "horse", **more}
+        script = re.sub(r"https://(site\d):7330", lambda match: addresses[match[1]], script)
         alias = f'triolet() {{ {BINARY} "$@" --directory {cluster.directory}; }}\n'
         return subprocess.check_output(["bash", "-ec", alias + script], cwd=tmp_path, env=variables, text=True)
 
-    key, secret = re.findall(r"key: +(\S+)", run(second, prepare))
-    (tmp_path / "site2.secret").touch(0o600)
-    (tmp_path / "site2.secret").write_text(secret)
-    with contextlib.contextmanager(started)(tmp_path / "lost", nodes=1) as lost:
+    def new_key(output, site):
+        key, secret = re.findall(r"key: +(\S+)", output)
+        (tmp_path / f"{site}.secret").touch(0o600)
+        (tmp_path / f"{site}.secret").write_text(secret)
+        return key
+
+    key = new_key(run(second, prepare), "site2")
+    with Link(second.endpoint(1)) as link, contextlib.contextmanager(started)(tmp_path / "lost", nodes=1) as lost:
+        addresses |= {"site1": lost.endpoint(1), "site2": link.origin}
         run(lost, replicate + back_up, KEY=key)
+        # The small files of the next backup arrive, and its data does not.
+        link.rate = 100_000
+        (tmp_path / "Documents").write_bytes(random.Random(2).randbytes(8 * MIB))
+        run(lost, back_up.splitlines()[1])
+        listed = {"Bucket": "backups", "Prefix": "laptop/snapshots/"}
+        wait_until(lambda: second.s3(1).list_objects_v2(**listed)["KeyCount"] == 2, "nothing of the backup arrives")
         lost.kill(1)
-    assert not lost.data(1).exists()
+    addresses["site2"] = second.endpoint(1)
     run(second, fail_over + restore)
     assert (tmp_path / "restored/Documents").read_bytes() == content(1, 3 * MIB)
     with contextlib.contextmanager(started)(tmp_path / "rebuilt", nodes=1) as rebuilt:
-        run(rebuilt, go_back)
+        addresses["site1"] = rebuilt.endpoint(1)
+        run(second, way_back[1], KEY=new_key(run(rebuilt, way_back[0]), "site1"))
+        assert "2 / 2 snapshots" in run(rebuilt, way_back[2])
+        run(second, "triolet replication stop backups --yes")
