@@ -159,9 +159,9 @@ final class RecoveryRounds: Sendable {
             }
             try await self.takePoint(of: bucket, at: snapshot.created, answering: requested ?? 0)
         case .resting where isComplete:
-            // The count may be from before the point, so only a new list ends the rest.
+            // The count may be missing or from before the point, so only a new list ends the rest.
             let isDue = self.isDue(rounds)
-            guard isDue || count?.unconfirmed ?? 0 > 0 else { return false }
+            guard isDue || count?.unconfirmed != 0 else { return false }
             let now = self.link.wallTime
             if try await self.isUnchanged(bucket) {
                 guard isDue else { return false }

@@ -137,10 +137,18 @@ final class BucketReplicator: Sendable {
 
     /// - Returns: whether the round has a further step.
     private func advanceRound() async throws -> Bool {
-        try await self.rounds?.step(
+        guard let rounds = self.rounds else { return false }
+        let wasFlowing = rounds.phase == .flowing
+        let hasAdvanced = try await rounds.step(
             count: self.backlog.count,
             isIdle: self.state.withLock { $0.active.isEmpty }
-        ) == true
+        )
+        // A long list is counted seldom, so the keys that a round has held do not wait for a count.
+        if !wasFlowing, rounds.phase == .flowing {
+            self.open(.small)
+            self.open(.large)
+        }
+        return hasAdvanced
     }
 
     /// - Returns: whether the comparison has further keys.
