@@ -14,7 +14,7 @@ final class BucketReplicator: Sendable {
     ///
     /// A bucket with a limit of bandwidth has its own, since its keys wait in them.
     struct Slots {
-        let small = AsyncSemaphore(permits: 32)
+        let small = AsyncSemaphore(permits: 40)
         let large = AsyncSemaphore(permits: 4)
 
         func of(_ note: PendingReplication) -> AsyncSemaphore {
