@@ -18,7 +18,7 @@ import numpy
 import pyarrow
 import pytest
 import zarr
-from lib.cluster import started
+from lib.cluster import started, wait_until
 from lib.sites import Link, Pair, root_key
 from obstore.store import S3Store
 
@@ -179,6 +179,12 @@ def use(program):
     return len(found)
 
 
+def is_whole(site):
+    """After ten minutes of writes the nodes forecast a full disk, and that warning does not count."""
+    warnings = [warning for node in (1, 2, 3) for warning in site.status(node)["warnings"]]
+    return all(warning.get("is_advice") or " is full on " in warning["text"] for warning in warnings)
+
+
 def cut(sites, folder, number, has_points):
     """Cuts one link for each program, and returns what `use` does. Every third time site 2 lacks a node."""
     first, second = sites
@@ -195,7 +201,7 @@ def cut(sites, folder, number, has_points):
             writer.result()
         if lacks_node:
             second.kill(3)
-            stack.callback(second.wait_until_healthy)
+            stack.callback(wait_until, lambda: is_whole(second), "the node does not return")
             stack.callback(second.restart, 3)
 
         def fail_over(kind):
