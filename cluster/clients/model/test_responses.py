@@ -133,7 +133,7 @@ def visit_replication(node, s3):
     name = {"Bucket": "sent"}
     s3.create_bucket(**name)
     target = add_remote(node, node.endpoint(1), accept(node, "sent")) + "/sent/copy"
-    node.command("replication", "add", "sent", "--to", target, "--no-deletions", "--delegate")
+    node.command("replication", "add", "sent", "--to", target, "--no-deletions", "--delegate", "--yes")
     rule = {
         "ID": "r",
         "Priority": 1,

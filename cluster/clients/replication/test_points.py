@@ -139,6 +139,8 @@ def test_both_sites_show_the_age_of_the_newest_point(pair, first, second):
     for site in first, second:
         lines = site.command("status", check=False).stdout.splitlines()
         assert any(pair.bucket in line and "recovery point is" in line for line in lines)
+        assert site.total("triolet_replication_point_interval_seconds", bucket=pair.bucket) >= 1
+    assert "triolet_replication_points_differed" in {name for name, _, _ in first.metrics([1, 2, 3])}
     assert "recovery point is" in second.command("replication", "status", pair.bucket).stdout
 
 
