@@ -1,6 +1,7 @@
 """The table of ways and rules in time: each request with a body is held, while its right ends (docs/protocol/authorization.md)."""
 
 import re
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -220,7 +221,13 @@ def test_no_held_request_passes_a_new_policy_of_its_bucket(node):
 def test_no_held_request_acts_on_a_later_bucket_of_its_name(node, is_root):
     """The sender has all rights to the new bucket, too, so only the id can refuse it."""
     sender = node.root if is_root else user_with_all_rights(node)
-    found = outcomes(node, sender, lambda scenes: in_each(Scene.replace, scenes))
+
+    def replace(scenes):
+        in_each(Scene.replace, scenes)
+        # A short put of root that has taken less than a second is repeated in the new bucket.
+        time.sleep(0.4)
+
+    found = outcomes(node, sender, replace)
     if is_root:
         # A short put of root has relied on a cached bucket, which may have been gone before it began.
         found = {line: outcome.replace("SlowDown", "NoSuchBucket") for line, outcome in found.items()}
