@@ -152,15 +152,15 @@ class Pair:
     def header(self, key):
         return self.here.head_object(**self.at(key)).get("ReplicationStatus")
 
-    def keys(self, s3):
-        pages = s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
+    def keys(self, s3, bucket=None):
+        pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket or self.bucket)
         return [entry["Key"] for page in pages for entry in page.get("Contents", [])]
 
     def replicas(self, snapshot=None):
         """The bodies at the target, or in one of its snapshots."""
         bucket = f"{self.bucket}--{snapshot}" if snapshot else self.bucket
-        listed = self.there.list_objects_v2(Bucket=bucket).get("Contents", [])
-        return {it["Key"]: self.there.get_object(Bucket=bucket, Key=it["Key"])["Body"].read().decode() for it in listed}
+        keys = self.keys(self.there, bucket)
+        return {key: self.there.get_object(Bucket=bucket, Key=key)["Body"].read().decode() for key in keys}
 
     def versions(self, key):
         """The bodies of a key at the target, oldest first."""
