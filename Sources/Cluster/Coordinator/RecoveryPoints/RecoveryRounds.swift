@@ -408,18 +408,14 @@ final class RecoveryRounds: Sendable {
         _ visit: ([(key: ObjectKey, note: PendingReplication)]) async throws -> Bool
     ) async throws {
         for failed in [false, true] {
-            var position: [UInt8]?
-            repeat {
-                let page = try await self.link.replicator.notes(
-                    in: self.link.name,
-                    bucket: try await self.link.bucket(),
-                    failed: failed,
-                    after: position,
-                    skipsDamage: false
-                )
-                guard try await visit(page.notes) else { return }
-                position = page.next
-            } while position != nil
+            let goesOn = try await self.link.replicator.forEachPage(
+                in: self.link.name,
+                failed: failed,
+                skipsDamage: false,
+                bucket: { try await self.link.bucket() },
+                visit: visit
+            )
+            guard goesOn else { return }
         }
     }
 

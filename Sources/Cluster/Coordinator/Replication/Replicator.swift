@@ -135,17 +135,36 @@ package final class Replicator: Sendable {
         bucket: () async throws -> BucketRecord,
         visit: (ObjectKey, PendingReplication) async throws -> Void
     ) async throws {
+        try await self.forEachPage(in: name, failed: failed, bucket: bucket) { notes in
+            for (key, note) in notes { try await visit(key, note) }
+            return true
+        }
+    }
+
+    /// Lists the same notes by pages, until `visit` returns false.
+    ///
+    /// - Returns: whether `visit` has always returned true.
+    @discardableResult
+    func forEachPage(
+        in name: BucketName,
+        failed: Bool,
+        skipsDamage: Bool = true,
+        bucket: () async throws -> BucketRecord,
+        visit: ([(key: ObjectKey, note: PendingReplication)]) async throws -> Bool
+    ) async throws -> Bool {
         var position: [UInt8]?
         repeat {
             let page = try await self.notes(
                 in: name,
                 bucket: try await bucket(),
                 failed: failed,
-                after: position
+                after: position,
+                skipsDamage: skipsDamage
             )
-            for (key, note) in page.notes { try await visit(key, note) }
+            guard try await visit(page.notes) else { return false }
             position = page.next
         } while position != nil
+        return true
     }
 
     /// A page of a listing; by default it skips a damaged record, which `triolet status` reports.
