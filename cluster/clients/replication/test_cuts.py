@@ -170,9 +170,12 @@ def use(program):
     try:
         program.take_over()
         found = program.read()
-        assert found and found == [piece(number) for number in range(len(found))]
+        # A bad state is an expected result. For a failed `assert`, `pytest -v` would compute a diff of all pieces.
+        if not found or found != [piece(number) for number in range(len(found))]:
+            raise ValueError("the writer never had these pieces")
         program.append(len(found))
-        assert program.read() == [*found, piece(len(found))]
+        if program.read() != [*found, piece(len(found))]:
+            raise ValueError("the further piece is not read back")
     except Exception as error:
         print(f"{type(program).__name__} in {program.bucket}: {error!r:.200} {getattr(error, 'stderr', b'')[-200:]}")
         return 0
