@@ -11,6 +11,10 @@ from lib.cluster import HANG_SECONDS, started
 for name in ("AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE"):
     os.environ.pop(name, None)
 
+# With one of these variables pytest explains a failed comparison by a full diff, which takes hours for large bodies.
+for name in ("CI", "BUILD_NUMBER"):
+    os.environ.pop(name, None)
+
 # Some tests open more connections than the common soft limit of 1,024 files allows.
 files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 16_384), files_max))
