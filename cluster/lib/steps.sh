@@ -15,6 +15,8 @@ venv=.build-clients/venv
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/triolet
 client_packages=(curl netbase openssl procps rclone restic s3cmd)
 container_packages=(build-essential buildah debhelper fakeroot lintian mmdebstrap podman runc)
+# With these options of pytest a test fails after ten minutes, and the stacks of its threads are printed.
+hang_limit=(-o faulthandler_timeout=600 -o faulthandler_exit_on_timeout=true --max-worker-restart 0)
 
 refuse() {
     echo "test: $*" >&2
