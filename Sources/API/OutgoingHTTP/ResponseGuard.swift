@@ -58,6 +58,11 @@ final class ResponseGuard: ChannelDuplexHandler {
     private var state = State.idle
     private var undecodedBytes = 0
     private var refusal = ByteBuffer()
+    /// The head of an early refusal, until its body has ended.
+    ///
+    /// After such a head the library discards the parts of the upload, and at its end reports a
+    /// wrong length in place of the refusal.
+    private var refusalHead: HTTPResponseHead?
     /// Whether the socket has taken all of the last request.
     private var isRequestSent = true
     /// Why the guard has closed the connection.
@@ -99,6 +104,7 @@ final class ResponseGuard: ChannelDuplexHandler {
             if !self.isRequestSent {
                 head.headers.replaceOrAdd(name: "Connection", value: "close")
             }
+            guard !isRefusal else { return self.refusalHead = head }
             context.fireChannelRead(Self.wrapInboundOut(.head(head)))
         case (.awaitingHead(let count), .head(let head)):
             guard (100...199).contains(head.status.code), head.status.code != 101,
@@ -181,7 +187,18 @@ final class ResponseGuard: ChannelDuplexHandler {
 
     func channelInactive(context: ChannelHandlerContext) {
         self.state = .closed
+        self.passRefusalHead(context: context)
         context.fireChannelInactive()
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        self.passRefusalHead(context: context)
+        context.fireErrorCaught(error)
+    }
+
+    private func passRefusalHead(context: ChannelHandlerContext) {
+        guard let head = self.refusalHead.take() else { return }
+        context.fireChannelRead(Self.wrapInboundOut(.head(head)))
     }
 
     /// A connection that closes before it has become active has only this event.
@@ -197,6 +214,7 @@ final class ResponseGuard: ChannelDuplexHandler {
         guard self.state != .closed, let context = self.context else { return }
         self.state = .closed
         self.failure = error
+        self.passRefusalHead(context: context)
         context.fireErrorCaught(error)
         context.close(promise: nil)
     }
