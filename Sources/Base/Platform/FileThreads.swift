@@ -23,7 +23,7 @@ package final class FileThreads: Sendable {
     /// Runs `work` on one of the threads.
     ///
     /// Work that is still queued at the shutdown runs all the same, so that every caller returns.
-    func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+    package func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         await suspended { (wakeup: Wakeup<Value>) in
             self.pool.submit { _ in wakeup.resume(returning: work()) }
         }

@@ -129,7 +129,8 @@ final class OpenFile: DiskFile {
         }
     }
 
-    func close() async { self.descriptor.withLock { $0 = nil } }
+    /// The system call runs on a file thread, because it may wait for the disk.
+    func close() async { await self.threads.run { self.descriptor.withLock { $0 = nil } } }
 
     /// Runs one operation on a thread, which keeps the descriptor open.
     private func run<Value: Sendable>(

@@ -87,7 +87,7 @@ extension DiskError {
         case .failed(let operation, let number):
             let names: [Int32: String] = [
                 5: "input/output error", 13: "permission denied", 16: "in use", 20: "no directory",
-                30: "read-only file system",
+                30: "read-only file system", 110: "no answer",
             ]
             return "\(operation) failed: \(names[number] ?? "errno \(number)")"
         }

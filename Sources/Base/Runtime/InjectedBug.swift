@@ -161,6 +161,18 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case olderDiskTrusted = "a disk in an earlier state counts as complete (F3)"
     case copysetsIgnored = "a survey forgets where incomplete content is (F1)"
 
+    // Disks that hang, and disks that are being scanned.
+    case ownReadNotHedged = "a coordinator waits for its own disk, however long it takes (DISK-1)"
+    case stalledDiskCounted = "a node whose disk hangs counts for may-stop (DISK-5)"
+    case unscannedReportedLost = "content on a disk that is being scanned counts as lost (DISK-8)"
+    case surveyOutlastsScan = "a survey from the time of a scan stays in force after it (DISK-8)"
+    case unscannedVolumeRemoved = "a volume counts as empty before it is scanned (DISK-6)"
+    case dropOvertakesScan = "a scan inserts a record that was dropped after it was read (DISK-6)"
+    case scanPositionBeforeRows =
+        "a scan stores its position before the rows that it found (DISK-7)"
+    case redoLogLeftToScan =
+        "a node votes before the redo log of a reset volume is replayed (DISK-9)"
+
     // Layout changes.
     case fenceIgnored = "replicas accept requests of an older layout"
     case migrationBeforeSwitch = "rows are migrated as they were before the joint layout"

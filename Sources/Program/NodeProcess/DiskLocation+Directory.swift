@@ -11,7 +11,7 @@ extension DiskLocation {
         let threads = FileThreads(threads: FileThreads.sharedThreads)
         self.init(path: path) { isNew throws(DiskError) in
             // Opening creates a lock file, which must not land below a missing mount.
-            let opened = await WorkerThreads.shared.run { () -> Result<FileDirectory, DiskError> in
+            let opened = await threads.run { () -> Result<FileDirectory, DiskError> in
                 let name = isNew ? path : path + "/" + Self.markName
                 guard unsafe access(name, F_OK) == 0 else {
                     return .failure(
