@@ -15,11 +15,15 @@ struct ChunkIndex: Sendable {
 
     struct Page: Sendable {
         var rows: [(name: ChunkName, row: IndexRow)] = []
-        /// A row is damaged.
-        var isDamaged = false
+        /// The keys of the damaged rows.
+        var damaged: [[UInt8]] = []
         /// The key of the last row.
         var last: [UInt8]?
+
+        var isDamaged: Bool { !self.damaged.isEmpty }
     }
+
+    private static let pageTombstones = 1_000
 
     let engine: any KeyValueEngine
 
@@ -64,7 +68,7 @@ struct ChunkIndex: Sendable {
                 let name = try? ChunkName(decoding: key),
                 let row = try? IndexRow(sealed: value, under: key)
             else {
-                page.isDamaged = true
+                page.damaged.append(key)
                 continue
             }
             page.rows.append((name: name, row: row))
@@ -94,10 +98,13 @@ struct ChunkIndex: Sendable {
         try await self.commit(batch, durable: old != nil)
     }
 
+    /// Inserts the row of a new volume.
+    ///
+    /// It is synced for a further disk, where a volume without a row counts as one that returns.
     func insert(_ number: UInt32, _ row: VolumeRow) async throws(ChunkStoreError) {
         var batch = RowBatch()
         batch.put(number, row)
-        try await self.commit(batch, durable: false)
+        try await self.commit(batch, durable: VolumeDisk.number(ofVolume: number) > 0)
     }
 
     /// Records how far volumes are indexed, and makes all earlier batches durable.
@@ -115,6 +122,32 @@ struct ChunkIndex: Sendable {
             batch.writeTombstone(row)
         }
         try await self.commit(batch, durable: true)
+    }
+
+    /// Calls `body` with the place and the length of each dropped record in a range of keys.
+    func forEachTombstone(
+        from first: [UInt8],
+        to end: [UInt8],
+        _ body: (RecordPlace, UInt64) -> Void
+    )
+        async throws(ChunkStoreError)
+    {
+        var start = first
+        while start.lexicographicallyPrecedes(end) {
+            let page = try await onEngine { () async throws(EngineError) in
+                try await self.engine.scan(.node, from: start, to: end, limit: Self.pageTombstones)
+            }
+            for (key, value) in page {
+                guard let place = try? ChunkKey.place(ofTombstone: key) else {
+                    throw .failed("the key of a tombstone is damaged")
+                }
+                // Without its first sector a record is not found; the rest goes with the volume.
+                let tombstone = try? Tombstone(sealed: value, under: key)
+                body(place, tombstone?.bytes ?? UInt64(RecordShape.sectorBytes))
+            }
+            guard page.count == Self.pageTombstones, let last = page.last else { return }
+            start = last.key + [0]
+        }
     }
 
     func eraseTombstones(_ places: [RecordPlace]) async throws(ChunkStoreError) {

@@ -12,13 +12,13 @@ extension ChunkStore {
     /// `old` is the record that the new one replaces: a damaged one, or an intact one that
     /// compaction moves. A move of a chunk that is dropped meanwhile has no effect.
     func append(
-        _ record: PendingRecord,
+        _ pending: PendingRecord,
         replacing old: IndexRow?,
         _ cache: CacheUse,
         isMove: Bool = false
     ) async throws(ChunkStoreError) {
-        defer { self.diskSet.endPlacement(of: record.name) }
-        let volume = try await self.write(record, cache: cache)
+        defer { self.diskSet.endPlacement(of: pending.name) }
+        let (record, volume) = try await self.write(pending, cache: cache)
         defer { volume.users.leave() }
         do throws(ChunkStoreError) {
             try await self.insert(record, in: volume, replacing: old, isMove: isMove)
@@ -31,36 +31,58 @@ extension ChunkStore {
         try await self.checkpointIfDue(volume)
     }
 
-    /// Writes a record durably; tries the next disk if one is full or fails.
+    /// Writes a record durably; tries the next disk if one is full, fails or stalls.
     ///
-    /// The caller must release the record, and leave the returned volume's ``Volume/users``.
-    private func write(_ record: PendingRecord, cache: CacheUse) async throws(ChunkStoreError)
-        -> Volume
+    /// The caller must release the returned record, and leave the volume's ``Volume/users``.
+    private func write(_ pending: PendingRecord, cache: CacheUse) async throws(ChunkStoreError)
+        -> (PendingRecord, Volume)
     {
         var tried: [UInt8] = []
+        var refusal = ChunkStoreError.full
         while let disk = try await self.diskSet.place(
-            record,
+            pending,
             excluding: tried,
             random: self.environment.random
         ) {
-            var allocated: Volume?
+            // A disk that has stalled may still write the record of the last attempt.
+            let record = tried.isEmpty ? pending : pending.repeated
+            tried.append(disk.number)
             do throws(ChunkStoreError) {
-                let volume = try await self.allocate(for: record, on: disk)
-                allocated = volume
-                try await self.write(record, to: volume, cache: cache)
-                return volume
-            } catch {
-                if let volume = allocated {
-                    await self.abandon(record, in: volume)
-                    volume.release(record)
-                    volume.users.leave()
-                    record.offset.withLock { $0 = nil }
+                let volume = try await disk.writes.run(
+                    bytes: record.chunk.header.storedBytes,
+                    patience: self.diskSet.hasFastDisk(besides: tried) ? .short : .long
+                ) { () async throws(ChunkStoreError) in
+                    try await self.write(record, on: disk, cache: cache)
+                } abandoned: {
+                    await self.giveUp(record, in: $0)
                 }
-                guard error == .full else { throw error }
-                tried.append(disk.number)
+                return (record, volume)
+            } catch {
+                guard error == .full || error == .busy else { throw error }
+                if error == .busy { refusal = .busy }
             }
         }
-        throw .full
+        throw refusal
+    }
+
+    private func write(_ record: PendingRecord, on disk: VolumeDisk, cache: CacheUse)
+        async throws(ChunkStoreError) -> Volume
+    {
+        let volume = try await self.allocate(for: record, on: disk)
+        do throws(ChunkStoreError) {
+            try await self.write(record, to: volume, cache: cache)
+            return volume
+        } catch {
+            await self.giveUp(record, in: volume)
+            throw error
+        }
+    }
+
+    /// Undoes the allocation of a record that does not enter the index.
+    private func giveUp(_ record: PendingRecord, in volume: Volume) async {
+        await self.abandon(record, in: volume)
+        volume.release(record)
+        volume.users.leave()
     }
 
     /// Inserts the record into the index and the statistics.
@@ -75,14 +97,14 @@ extension ChunkStore {
         }
         guard let old else {
             try await self.index.insert(record.name, row, with: record.attachment)
-            return self.count(row, in: volume)
+            return self.countWrite(row, in: volume)
         }
         // A concurrent drop may have erased the old record, which must not be erased twice.
         try await self.dropping.run { () async throws(ChunkStoreError) in
             let isThere = try await self.row(record.name) == old
             guard isThere || !isMove else { return try await self.discard(row, in: volume) }
             try await self.index.insert(record.name, row, replacing: isThere ? old : nil)
-            self.count(row, in: volume)
+            self.countWrite(row, in: volume)
             guard isThere else { return }
             try await self.erase([old])
             if !isMove { self.reportRepair(record.name, row: row) }
@@ -96,17 +118,22 @@ extension ChunkStore {
         var batch = RowBatch()
         batch.writeTombstone(row)
         try await self.index.commit(batch, durable: true)
-        self.count(row, in: volume)
+        self.countWrite(row, in: volume)
         try await self.erase([row])
     }
 
-    private func count(_ row: IndexRow, in volume: Volume) {
+    private func countWrite(_ row: IndexRow, in volume: Volume) {
+        self.count(row, in: volume)
+        self.state.withLock { $0.statistics.chunksWritten += 1 }
+    }
+
+    /// Counts a record as live in its volume and on its disk.
+    func count(_ row: IndexRow, in volume: Volume) {
         volume.added(records: 1, bytes: Int64(row.recordBytes))
         volume.disk.state.withLock { disk in
             disk.chunks += 1
             disk.recordBytes += row.recordBytes
         }
-        self.state.withLock { $0.statistics.chunksWritten += 1 }
     }
 
     /// Writes a record durably.
@@ -145,6 +172,8 @@ extension ChunkStore {
             found != .row(row)
         else { return }
         try? await volume.file.erase(row.extent)
+        // The record of a write that its caller has left is durable, so its hole must be, too.
+        if volume.disk.number > 0 { try? await self.sync(volume) }
     }
 
     /// Writes a checkpoint every ``ChunkStoreSettings/checkpointBytes``.

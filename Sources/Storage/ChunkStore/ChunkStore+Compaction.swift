@@ -21,8 +21,8 @@ extension ChunkStore {
 
     /// Moves live chunks out of sparse volumes, and removes their files.
     ///
-    /// Stops without an error when the disk is full. Damaged chunks stay where they are, and their
-    /// volume with them, until they have been replaced.
+    /// Stops without an error when a disk is full or stalled. Damaged chunks stay where they are,
+    /// and their volume with them, until they have been replaced.
     ///
     /// - Returns: the number of volumes removed.
     package func compactSparseVolumes() async throws(ChunkStoreError) -> Int {
@@ -33,10 +33,10 @@ extension ChunkStore {
                 do throws(ChunkStoreError) {
                     try await self.moveRecords(of: volume)
                 } catch {
-                    guard error == .full else { throw error }
+                    guard error == .full || error == .busy else { throw error }
                     return compacted
                 }
-                try await self.removeEmptyVolumes()
+                try await self.freeSpace()
                 // The records left are damaged: compaction is tried again when there are fewer.
                 if volume.didCompact() > 0 { continue }
                 compacted += 1
@@ -49,7 +49,7 @@ extension ChunkStore {
     private func nextSparse() -> UInt32? {
         self.state.withLock { state in
             let sparse = state.volumes.values.filter {
-                $0.disk.isInService && $0.number != $0.disk.active
+                $0.disk.isInService && !$0.disk.isStalled && $0.number != $0.disk.active
                     && $0.isSparse(divisor: $0.disk.isDraining ? 0 : Self.sparseDivisor)
             }
             return sparse.map(\.number).min()
@@ -63,7 +63,8 @@ extension ChunkStore {
         var position = UInt64(VolumeHeader.byteCount)
         while position < volume.end {
             let count = min(Self.windowBytes, Int(volume.end - position))
-            guard let window = await self.read(count, at: position, of: volume) else { return }
+            guard let window = try await self.read(count, at: position, of: volume, .kept, .long)
+            else { return }
             position = try await self.moveRecords(in: window, at: position, of: volume)
         }
     }
@@ -101,14 +102,12 @@ extension ChunkStore {
     ///
     /// The new record needs no attachment: the move syncs the engine.
     func move(_ name: ChunkName, from row: IndexRow) async throws(ChunkStoreError) {
-        let bytes = row.chunk.storedBytes
-        await self.budget.take(bytes)
-        defer { self.budget.release(bytes) }
+        let blocks = 0..<row.chunk.table.count
         await self.beginWriting(name)
         defer { self.endWriting(name) }
         guard
             try await self.row(name) == row,
-            let slice = await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing),
+            let slice = try await self.slice(row, blocks: blocks, cache: .passing, .long),
             let chunk = try? StoredChunk(header: row.chunk, blocks: slice.blocks)
         else { return }
         try await self.append(PendingRecord(name, chunk), replacing: row, .passing, isMove: true)

@@ -41,6 +41,6 @@ extension ChunkStore {
     package func isIntact(_ name: ChunkName) async throws(ChunkStoreError) -> Bool {
         try self.checkService()
         guard let row = try await self.row(name) else { return false }
-        return await self.isIntact(name, row: row)
+        return try await self.isIntact(name, row: row, .short)
     }
 }

@@ -6,7 +6,8 @@ extension ChunkStore {
     /// Opens the store of a directory, or creates it.
     ///
     /// Recovery inserts into the index what the last process had written but not yet made durable
-    /// there, erases unfinished writes, and punches dropped records again.
+    /// there, erases unfinished writes, and punches dropped records again. Volumes that have to be
+    /// read whole are left to ``NodeDisks/scan(_:)``.
     ///
     /// - Parameters:
     ///   - disk: the directory of the volumes, on the disk of the engine.
@@ -40,6 +41,7 @@ extension ChunkStore {
             further: further,
             index: index,
             losses: LossLog(index: index, incarnation: incarnation),
+            environment: environment,
             settings: settings,
             logger: logger
         )
@@ -63,9 +65,19 @@ extension ChunkStore {
             onSync: onSync,
             state: state
         )
-        try await store.removeEmptyVolumes()
+        #if INJECTED_BUGS
+        if settings.injectedBugs.contains(.unscannedVolumeRemoved) { store.forgetScans() }
+        #endif
+        try await store.freeSpace()
         return store
     }
+
+    #if INJECTED_BUGS
+    private func forgetScans() {
+        for volume in self.state.withLock({ $0.volumes.values }) { volume.scanPosition = nil }
+        for disk in self.diskSet.inService { disk.state.withLock { $0.unscanned = [] } }
+    }
+    #endif
 }
 
 extension ChunkStore.State {
@@ -87,13 +99,15 @@ extension ChunkStore.State {
                 background: background
             )
             volume.added(records: recovered.liveRecords, bytes: Int64(recovered.liveBytes))
+            if recovered.isScanning { volume.scanPosition = recovered.checkpoint }
             self.volumes[number] = volume
             // The last volume of a disk stays active while it has space for a small record.
             let hasSpace =
                 recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
             recovered.disk.state.withLock { disk in
                 disk.nextNumber = number + 1
-                disk.active = hasSpace ? number : nil
+                disk.active = hasSpace && !recovered.isScanning ? number : nil
+                if recovered.isScanning { disk.unscanned.append(number) }
                 disk.chunks += recovered.liveRecords
                 disk.recordBytes += recovered.liveBytes
             }

@@ -16,16 +16,22 @@ extension ChunkStore {
 
     /// Reads some blocks, each verified; nil reads all.
     ///
+    /// A caller that `hasOtherSources` does not wait for a stalled disk.
+    ///
     /// - Throws: ``ChunkStoreError/damaged`` if the bytes are not those that were written.
     package func read(
         _ name: ChunkName,
         blocks: Range<Int>?,
-        _ cache: CacheUse = .kept
+        _ cache: CacheUse = .kept,
+        hasOtherSources: Bool = false
     ) async throws(ChunkStoreError) -> ChunkSlice {
+        // A scan that ends after the lookup may have found the chunk.
+        let absence: ChunkStoreError = self.isScanning ? .unscanned : .notFound
+        let patience: DiskQueue.Patience = hasOtherSources ? .short : .long
         var seen: IndexRow?
         for _ in 0..<Self.readAttempts {
             try self.checkService()
-            guard let row = try await self.row(name) else { throw .notFound }
+            guard let row = try await self.row(name) else { throw absence }
             if row == seen { break }
             seen = row
             let all = 0..<row.chunk.table.count
@@ -33,7 +39,9 @@ extension ChunkStore {
             guard !blocks.isEmpty, blocks.clamped(to: all) == blocks else {
                 throw .noSuchBlocks(blocks)
             }
-            if let slice = await self.slice(row, blocks: blocks, cache: cache) { return slice }
+            if let slice = try await self.slice(row, blocks: blocks, cache: cache, patience) {
+                return slice
+            }
             // The record is damaged, or was just dropped or replaced; the next lookup tells which.
         }
         self.state.withLock { $0.statistics.damagedReads += 1 }
@@ -56,20 +64,23 @@ extension ChunkStore {
     }
 
     /// - Returns: nil unless every block is what was written.
+    /// - Throws: ``ChunkStoreError/busy``.
     func slice(
         _ row: IndexRow,
         blocks: Range<Int>,
-        cache: CacheUse
-    ) async -> ChunkSlice? {
+        cache: CacheUse,
+        _ patience: DiskQueue.Patience
+    ) async throws(ChunkStoreError) -> ChunkSlice? {
         guard let volume = self.acquire(row.place.volume) else { return nil }
         defer { volume.users.leave() }
         let stored = row.chunk.storedRange(ofBlocks: blocks)
         let start = row.shape.headerBytes + stored.lowerBound
-        let bytes = await self.read(
+        let bytes = try await self.read(
             stored.count,
             at: row.place.offset + UInt64(start),
             of: volume,
-            Self.cacheUse(cache, bytes: stored.count)
+            Self.cacheUse(cache, bytes: stored.count),
+            patience
         )
         guard let bytes else { return nil }
         do throws(BlockError) {
@@ -83,17 +94,21 @@ extension ChunkStore {
     /// Reads bytes of a volume.
     ///
     /// - Returns: nil if the disk fails, which is logged.
+    /// - Throws: ``ChunkStoreError/busy``, which is no evidence of damage.
     func read(
         _ count: Int,
         at offset: UInt64,
         of volume: Volume,
-        _ cache: CacheUse = .kept
-    ) async -> ByteBuffer? {
-        do throws(DiskError) {
-            return try await volume.file.read(count, at: offset, cache)
-        } catch {
-            self.reportReadError(error, in: volume, at: offset)
-            return nil
+        _ cache: CacheUse,
+        _ patience: DiskQueue.Patience
+    ) async throws(ChunkStoreError) -> ByteBuffer? {
+        try await volume.disk.reads.run(bytes: count, patience: patience) {
+            do throws(DiskError) {
+                return try await volume.file.read(count, at: offset, cache)
+            } catch {
+                if volume.disk.isInService { self.reportReadError(error, in: volume, at: offset) }
+                return nil
+            }
         }
     }
 
@@ -118,12 +133,20 @@ extension ChunkStore {
     ///
     /// Reading a chunk does not need the header, but rebuilding a lost index does. A parity chunk
     /// must also agree with its stripe table (rule E11).
-    func isIntact(_ name: ChunkName, row: IndexRow) async -> Bool {
+    func isIntact(_ name: ChunkName, row: IndexRow, _ patience: DiskQueue.Patience)
+        async throws(ChunkStoreError) -> Bool
+    {
         guard let volume = self.acquire(row.place.volume) else { return false }
         defer { volume.users.leave() }
         let bytes = row.shape.headerBytes
         guard
-            let header = await self.read(bytes, at: row.place.offset, of: volume),
+            let header = try await self.read(
+                bytes,
+                at: row.place.offset,
+                of: volume,
+                .kept,
+                patience
+            ),
             let found = try? RecordHeader(
                 Array(header.readableBytesView),
                 nonce: volume.nonce,
@@ -131,7 +154,8 @@ extension ChunkStore {
             ),
             found.name == name, found.shape == row.shape
         else { return false }
-        guard let slice = await self.slice(row, blocks: 0..<row.chunk.table.count, cache: .passing)
+        let blocks = 0..<row.chunk.table.count
+        guard let slice = try await self.slice(row, blocks: blocks, cache: .passing, patience)
         else { return false }
         if name.isParity, let stripe = name.coded?.stripe,
             StripeTable(in: slice, of: stripe)?.agrees(withParity: row.chunk) != true

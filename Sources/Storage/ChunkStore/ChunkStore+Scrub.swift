@@ -49,7 +49,8 @@ extension ChunkStore {
     ///
     /// Continues where the last step ended, after a restart, too. Ends with the record that reaches
     /// `bytes`, at the end of a pass, or when ``Limit/chunkNames`` chunks are damaged. Chunks
-    /// dropped or moved meanwhile do not count as damaged.
+    /// dropped or moved meanwhile do not count as damaged. A step also ends before a chunk whose
+    /// disk is stalled.
     package func scrub(
         bytes: UInt64,
         startsOver: Bool = false
@@ -58,6 +59,7 @@ extension ChunkStore {
         return try await self.scrubbing.run { () async throws(ChunkStoreError) in
             var mark = startsOver ? ScrubMark() : try await self.index.scrubMark()
             var step = ScrubStep()
+            var isBlocked = false
             repeat {
                 let start = mark.last.map { $0.encoded + [0] } ?? []
                 let page = try await self.index.page(from: start, to: nil, limit: Self.pageRows)
@@ -65,7 +67,11 @@ extension ChunkStore {
                     throw self.fail("a row of the chunk index is damaged")
                 }
                 for (name, row) in page.rows where !step.isFull(bytes) {
-                    if try await self.isDamaged(name, row: row) {
+                    guard let isDamaged = try await self.isDamaged(name, row: row) else {
+                        isBlocked = true
+                        break
+                    }
+                    if isDamaged {
                         self.reportDamage(name, row: row)
                         await self.diskSet.losses.recordDamage(at: row.place)
                         step.damaged.append(name)
@@ -80,7 +86,7 @@ extension ChunkStore {
                 step.isLast =
                     page.rows.count < Self.pageRows && page.rows.last?.name == mark.last
                     || page.rows.isEmpty
-            } while !step.isLast && !step.isFull(bytes)
+            } while !step.isLast && !step.isFull(bytes) && !isBlocked
             step.passBytes = mark.passBytes
             self.state.withLock { $0.statistics.damagedReads += step.damaged.count }
             try await self.index.move(step.isLast ? ScrubMark() : mark)
@@ -88,14 +94,20 @@ extension ChunkStore {
         }
     }
 
+    /// - Returns: nil if the disk of the chunk is stalled.
     private func isDamaged(
         _ name: ChunkName,
         row: IndexRow
-    ) async throws(ChunkStoreError) -> Bool {
-        if await self.isIntact(name, row: row) { return false }
-        // Dropped or replaced since the page was read?
-        guard try await self.row(name) == row else { return false }
-        return await !self.isIntact(name, row: row)
+    ) async throws(ChunkStoreError) -> Bool? {
+        do throws(ChunkStoreError) {
+            if try await self.isIntact(name, row: row, .short) { return false }
+            // Dropped or replaced since the page was read?
+            guard try await self.row(name) == row else { return false }
+            return try await !self.isIntact(name, row: row, .short)
+        } catch {
+            guard error == .busy else { throw error }
+            return nil
+        }
     }
 }
 

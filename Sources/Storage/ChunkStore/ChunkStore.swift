@@ -33,7 +33,8 @@ package final class ChunkStore: Sendable {
     let environment: Environment
     let settings: ChunkStoreSettings
     let index: ChunkIndex
-    let budget: MemoryLimiter
+    /// The disks that had unscanned volumes at the opening.
+    let scannedDisks: [VolumeDisk]
     let logger: Logger
     let damageLog: LogLimiter
     let repairLog: LogLimiter
@@ -69,7 +70,7 @@ package final class ChunkStore: Sendable {
         self.repairLog = LogLimiter(environment.time)
         self.readErrorLog = LogLimiter(environment.time)
         self.onSync = onSync
-        self.budget = MemoryLimiter(bytes: settings.waitingBytesMax)
+        self.scannedDisks = diskSet.inService.filter(\.isScanning)
         self.state = Mutex(state)
     }
 
@@ -95,6 +96,11 @@ package final class ChunkStore: Sendable {
     /// They are 0 without one. A later loss has a higher number, also across restarts.
     package var losses: (diskLoss: UInt64, damage: UInt64) { self.diskSet.losses.numbers }
 
+    /// Whether some volumes are not scanned yet, so that the index may lack chunks of the store.
+    ///
+    /// It only ever turns false, and ``losses`` has a new number before it does.
+    package var isScanning: Bool { self.scannedDisks.contains(where: \.isScanning) }
+
     /// Writes a chunk; it is durable on return.
     ///
     /// Every block is verified first. Writing the same chunk again is harmless, and replaces a
@@ -117,13 +123,10 @@ package final class ChunkStore: Sendable {
         } catch {
             throw .refused(error)
         }
-        let bytes = chunk.header.storedBytes
-        await self.budget.take(bytes)
-        defer { self.budget.release(bytes) }
         await self.beginWriting(name)
         defer { self.endWriting(name) }
         let existing = try await self.row(name)
-        if let existing, await self.isIntact(name, row: existing) { return false }
+        if let existing, try await self.isIntact(name, row: existing, .long) { return false }
         let attaches = existing == nil && self.diskSet.takesAttachments
         let record = PendingRecord(name, chunk, attachment: attaches ? attachment : nil)
         try await self.append(record, replacing: existing, cache)

@@ -12,6 +12,10 @@ package enum ChunkStoreError: Error, Hashable, Sendable {
     /// The chunk may or may not be on disk.
     case failed(String)
     case notFound
+    /// The index lacks the chunk, and some volumes are not scanned yet.
+    case unscanned
+    /// The disk does not answer at the moment; that says nothing about its chunks.
+    case busy
     /// The bytes on disk are not those that were written; none of them is returned.
     case damaged
     /// The chunk has no such blocks.

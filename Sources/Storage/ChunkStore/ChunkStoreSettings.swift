@@ -18,7 +18,9 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     package var preallocationBytes: UInt64
     /// Free space that new data never takes, in bytes; deletions and garbage collection need it.
     package var reserveBytes: UInt64
-    /// Memory of chunks being written, in bytes; further writers wait.
+    /// Memory of the chunks that the disk of the data directory writes, and of those that it reads.
+    ///
+    /// In bytes; further requests wait. Each further disk has half as much.
     package var waitingBytesMax: Int
     /// Bytes appended to a volume between two checkpoints: what recovery after a crash reads again.
     package var checkpointBytes: UInt64

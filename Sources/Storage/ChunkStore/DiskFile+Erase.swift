@@ -30,7 +30,7 @@ extension DiskFile {
 
 extension DiskError {
     /// `EIO` of Linux.
-    fileprivate var isMediaError: Bool {
+    var isMediaError: Bool {
         if case .failed(_, errno: 5) = self { true } else { false }
     }
 }

@@ -67,25 +67,30 @@ struct IndexRow: Hashable, Sendable, BinaryRecord {
 
 /// Checkpoint of a volume, in the column family `node` under 0x80 and the volume's number; sealed.
 ///
-///     nonce u64 | checkpoint u64
+///     nonce u64 | checkpoint u64 | only during a background scan: u8 = 1
 struct VolumeRow: Hashable, Sendable, BinaryRecord {
     let nonce: UInt64
     /// The index rows of all records before this offset are durable.
     let checkpoint: UInt64
+    /// Whether a ``BackgroundScan`` reads the rest, which has no redo log that rows depend on.
+    let isScanning: Bool
 
-    init(nonce: UInt64, checkpoint: UInt64) {
+    init(nonce: UInt64, checkpoint: UInt64, isScanning: Bool = false) {
         self.nonce = nonce
         self.checkpoint = checkpoint
+        self.isScanning = isScanning
     }
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.nonce = try reader.read()
         self.checkpoint = try reader.read()
+        self.isScanning = reader.left > 0 ? try reader.readBool() : false
     }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.nonce)
         writer.write(self.checkpoint)
+        if self.isScanning { writer.write(true) }
     }
 }
 

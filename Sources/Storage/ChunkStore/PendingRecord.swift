@@ -31,6 +31,11 @@ final class PendingRecord: Sendable {
         )
     }
 
+    /// The same record without an offset, for an attempt on another disk.
+    var repeated: PendingRecord {
+        PendingRecord(self.name, self.chunk, attachment: self.attachment)
+    }
+
     /// Whether the leader of its group commit writes it.
     var isCoalesced: Bool { self.chunk.blocks.readableBytes <= Self.coalescedBytesMax }
 

@@ -4,7 +4,9 @@ import Runtime
 import StoreModel
 import Wire
 
-/// Crash recovery: completes the index from the volumes, and erases torn writes.
+/// Crash recovery: completes the index from the ends of the volumes, and erases torn writes.
+///
+/// Volumes that have to be read from their beginning are left to a ``BackgroundScan``.
 struct Recovery {
     struct RecoveredVolume {
         let header: VolumeHeader
@@ -15,6 +17,8 @@ struct Recovery {
         var checkpoint: UInt64
         /// Offset of the next record.
         var end: UInt64
+        /// Whether a background scan goes on from the checkpoint.
+        var isScanning: Bool
         var liveRecords = 0
         var liveBytes: UInt64 = 0
         /// Bytes of extents behind the checkpoint that need no scan, by offset.
@@ -23,6 +27,14 @@ struct Recovery {
         var holes: [Volume.Extent] = []
         /// The records of the index with the highest offsets, ascending.
         var newest: [(name: ChunkName, row: IndexRow)] = []
+
+        var row: VolumeRow {
+            VolumeRow(
+                nonce: self.header.nonce,
+                checkpoint: self.checkpoint,
+                isScanning: self.isScanning
+            )
+        }
     }
 
     private static let pageRows = 1_000
@@ -92,18 +104,17 @@ struct Recovery {
 
     private mutating func run() async throws(ChunkStoreError) {
         try await self.openVolumes()
+        let isIndexIntact = try await self.readIndex()
+        try await self.resetVolumes(isIndexIntact: isIndexIntact)
         try await self.readTombstones()
-        if try await !self.readIndex() {
-            self.logger.warning("chunk index damaged: rebuilding it from all volumes")
-            try await self.clearIndex()
-        }
-        try await self.resetOlderVolumes()
         await self.losses.forgetDamage { [volumes = self.volumes] in
             volumes[$0]?.newest.isEmpty ?? true
         }
         for number in self.volumes.keys.sorted() { try await self.scan(number) }
         for number in self.volumes.keys.sorted() { try await self.punch(number) }
-        self.current = nil
+        // A disk may have hung in a read whose error proves nothing.
+        self.current = self.disks.first { !$0.isInService }
+        guard self.current == nil else { throw .full }
         try await self.index.commit(self.changes, durable: true)
         self.report()
     }
@@ -204,20 +215,23 @@ struct Recovery {
             return (file, size, try await file.read(count, at: 0))
         }
         let first = UInt64(VolumeHeader.byteCount)
-        func opened(_ header: VolumeHeader, checkpoint: UInt64?) -> RecoveredVolume {
-            let start = max(first, checkpoint ?? first)
+        func opened(_ header: VolumeHeader, row: VolumeRow?) -> RecoveredVolume {
+            let start = max(first, row?.checkpoint ?? first)
+            // Without its row a volume of disk 0 may be a redo log, which has to be read now.
+            let hasReturned = disk.number > 0 && size > first
             return RecoveredVolume(
                 header: header,
                 disk: disk,
                 file: file,
                 size: size,
                 checkpoint: start,
-                end: start
+                end: start,
+                isScanning: row?.isScanning ?? hasReturned
             )
         }
         if let header = try? VolumeHeader(Array(bytes.readableBytesView)), header.number == number {
             // A row with another nonce belongs to an earlier volume of that number.
-            return opened(header, checkpoint: row?.nonce == header.nonce ? row?.checkpoint : nil)
+            return opened(header, row: row?.nonce == header.nonce ? row : nil)
         }
         if let row {
             self.logger.warning(
@@ -229,7 +243,7 @@ struct Recovery {
                 try await file.write([ByteBuffer(bytes: header.encoded)], at: 0)
                 try await file.sync()
             }
-            return opened(header, checkpoint: row.checkpoint)
+            return opened(header, row: row)
         }
         // The header is durable before space for records is preallocated.
         guard size <= first else { throw .failed("\(name) has no readable header") }
@@ -244,30 +258,16 @@ struct Recovery {
 
     /// Marks dropped records as known, and to be punched again.
     private mutating func readTombstones() async throws(ChunkStoreError) {
-        var start = ChunkKey.tombstones
-        while true {
-            let page = try await onEngine { () async throws(EngineError) in
-                try await self.index.engine.scan(
-                    .node,
-                    from: start,
-                    to: ChunkKey.tombstonesEnd,
-                    limit: Self.pageRows
-                )
+        try await self.index.forEachTombstone(from: ChunkKey.tombstones, to: ChunkKey.tombstonesEnd)
+        { place, bytes in
+            // The background scan needs the tombstones behind its position.
+            if let volume = self.volumes[place.volume], volume.isScanning,
+                place.offset >= volume.checkpoint
+            {
+                return
             }
-            for (key, value) in page {
-                guard let place = try? ChunkKey.place(ofTombstone: key) else {
-                    throw .failed("the key of a tombstone is damaged")
-                }
-                // Without its first sector a record is not found; the rest goes with the volume.
-                let tombstone = try? Tombstone(sealed: value, under: key)
-                self.addHole(
-                    place,
-                    bytes: tombstone?.bytes ?? UInt64(RecordShape.sectorBytes)
-                )
-                self.changes.delete(.node, key)
-            }
-            guard page.count == Self.pageRows, let last = page.last else { return }
-            start = last.key + [0]
+            self.addHole(place, bytes: bytes)
+            self.changes.delete(.node, ChunkKey.tombstone(place))
         }
     }
 
@@ -278,12 +278,13 @@ struct Recovery {
 
     /// Counts the chunks of the index, and marks those behind checkpoints as known.
     ///
-    /// - Returns: false if a row is damaged: the whole index is then rebuilt.
+    /// - Returns: false if a row is damaged.
     private mutating func readIndex() async throws(ChunkStoreError) -> Bool {
+        var isIntact = true
         var start: [UInt8] = []
         while true {
             let page = try await self.index.page(from: start, to: nil, limit: Self.pageRows)
-            if page.isDamaged { return false }
+            if page.isDamaged { isIntact = false }
             // Rows of missing volumes go at once: a scan may find their chunks on a disk that is
             // back.
             var missing = RowBatch()
@@ -294,7 +295,7 @@ struct Recovery {
                 self.recordLoss(in: &missing)
                 try await self.index.commit(missing, durable: false)
             }
-            guard let last = page.last else { return true }
+            guard let last = page.last else { return isIntact }
             start = last + [0]
         }
     }
@@ -315,7 +316,7 @@ struct Recovery {
             )
             self.volumes[place.volume]?.newest = newest.suffix(Self.provingRecords)
         }
-        if place.offset >= volume.checkpoint {
+        if place.offset >= volume.checkpoint, !volume.isScanning {
             self.volumes[place.volume]?.known[place.offset] = UInt64(row.shape.length)
         }
         return true
@@ -326,53 +327,45 @@ struct Recovery {
         self.volumes[row.place.volume]?.liveBytes += row.recordBytes
     }
 
-    /// Deletes the index; the scans then rebuild it from all records of all volumes.
-    private mutating func clearIndex() async throws(ChunkStoreError) {
-        // Checkpoints first: after a crash in between, the next recovery continues.
-        var batch = RowBatch()
-        // The scans drop damaged records.
-        self.recordLoss(in: &batch)
-        for number in self.volumes.keys.sorted() { self.resetCheckpoint(number, into: &batch) }
-        try await self.index.commit(batch, durable: true)
-        while true {
-            let page = try await onEngine { () async throws(EngineError) in
-                try await self.index.engine.scan(.chunks, from: [], to: nil, limit: Self.pageRows)
-            }
-            if page.isEmpty { break }
-            var batch = RowBatch()
-            for (key, _) in page { batch.delete(.chunks, key) }
-            try await self.index.commit(batch, durable: false)
-        }
-        self.statistics = ChunkStatistics()
-        self.changes = RowBatch()
-        self.missing = [:]
-        try await self.readTombstones()
-    }
+    // MARK: Volumes that the index does not match
 
-    /// Has the whole volume scanned.
-    private mutating func resetCheckpoint(_ number: UInt32, into batch: inout RowBatch) {
-        guard var volume = self.volumes[number] else { return }
-        volume.checkpoint = UInt64(VolumeHeader.byteCount)
-        volume.end = volume.checkpoint
-        volume.liveRecords = 0
-        volume.liveBytes = 0
-        volume.known = [:]
-        volume.holes = []
-        volume.newest = []
-        self.volumes[number] = volume
-        batch.put(number, VolumeRow(nonce: volume.header.nonce, checkpoint: volume.checkpoint))
-    }
-
-    // MARK: Older volumes
-
-    /// Has the volumes scanned again that lack acknowledged records, and deletes their index rows.
+    /// Leaves volumes to the background scan, and deletes the index rows that cannot be trusted.
     ///
-    /// That happens if a disk returns in an earlier state, for example from a snapshot.
-    private mutating func resetOlderVolumes() async throws(ChunkStoreError) {
+    /// A damaged row may have named any volume. A volume lacks acknowledged records if its disk
+    /// has returned in an earlier state, for example from a snapshot.
+    private mutating func resetVolumes(isIndexIntact: Bool) async throws(ChunkStoreError) {
+        var older = await self.olderVolumes()
         #if INJECTED_BUGS
-        if self.settings.injectedBugs.contains(.olderDiskTrusted) { return }
+        if self.settings.injectedBugs.contains(.olderDiskTrusted) { older = [] }
         #endif
-        let older = await self.olderVolumes()
+        guard !isIndexIntact || !older.isEmpty else { return }
+        self.report(older: older, isIndexIntact: isIndexIntact)
+        var batch = RowBatch()
+        self.recordLoss(in: &batch)
+        for number in isIndexIntact ? older : self.volumes.keys.sorted() {
+            try await self.reset(number, keepingRows: !older.contains(number), into: &batch)
+        }
+        self.current = nil
+        // After a crash before the last deletion, the rows that are left fail the same checks.
+        try await self.index.commit(batch, durable: true)
+        let rowless = Set(older)
+        var start: [UInt8]? = []
+        while let from = start {
+            let page = try await self.index.page(from: from, to: nil, limit: Self.pageRows)
+            var batch = RowBatch()
+            for key in page.damaged { batch.delete(.chunks, key) }
+            for (name, row) in page.rows where rowless.contains(row.place.volume) {
+                batch.delete(.chunks, name.encoded)
+            }
+            if !batch.changes.isEmpty { try await self.index.commit(batch, durable: false) }
+            start = page.last.map { $0 + [0] }
+        }
+    }
+
+    private func report(older: [UInt32], isIndexIntact: Bool) {
+        if !isIndexIntact {
+            self.logger.warning("chunk index damaged: rebuilding it from all volumes")
+        }
         guard !older.isEmpty else { return }
         self.logger.warning(
             "volumes lack chunks that they had: these are replaced from other nodes",
@@ -380,21 +373,35 @@ struct Recovery {
                 "volume.files": "\(older.prefix(Self.loggedVolumes).map(VolumeHeader.fileName))"
             ]
         )
-        // After a crash in between, the rows that are left fail the same check.
-        var batch = RowBatch()
-        self.recordLoss(in: &batch)
-        for number in older { self.resetCheckpoint(number, into: &batch) }
-        try await self.index.commit(batch, durable: true)
-        var start: [UInt8]? = []
-        while let from = start {
-            let page = try await self.index.page(from: from, to: nil, limit: Self.pageRows)
-            var batch = RowBatch()
-            for (name, row) in page.rows where older.contains(row.place.volume) {
-                batch.delete(.chunks, name.encoded)
+    }
+
+    /// Has the whole volume scanned in the background, which replays nothing.
+    ///
+    /// So the redo logs behind its checkpoint are replayed first, before the node votes.
+    private mutating func reset(_ number: UInt32, keepingRows: Bool, into batch: inout RowBatch)
+        async throws(ChunkStoreError)
+    {
+        guard var volume = self.volumes[number] else { return }
+        self.current = volume.disk
+        var hasRedoLog = volume.disk.number == 0 && !volume.isScanning
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.redoLogLeftToScan) { hasRedoLog = false }
+        #endif
+        if hasRedoLog {
+            for (name, entry) in try await Self.scanEnd(of: volume).attached {
+                try await self.replay(name, entry)
             }
-            try await self.index.commit(batch, durable: false)
-            start = page.last.map { $0 + [0] }
         }
+        volume.checkpoint = UInt64(VolumeHeader.byteCount)
+        volume.isScanning = true
+        volume.known = [:]
+        if !keepingRows {
+            volume.liveRecords = 0
+            volume.liveBytes = 0
+            volume.newest = []
+        }
+        self.volumes[number] = volume
+        batch.put(number, volume.row)
     }
 
     /// The volumes that lack one of their newest records, sorted.
@@ -439,9 +446,9 @@ struct Recovery {
 
     // MARK: Scans
 
-    private mutating func scan(_ number: UInt32) async throws(ChunkStoreError) {
-        guard var volume = self.volumes[number] else { return }
-        self.current = volume.disk
+    private static func scanEnd(of volume: RecoveredVolume) async throws(ChunkStoreError)
+        -> VolumeScan
+    {
         var scan = VolumeScan(
             file: volume.file,
             header: volume.header,
@@ -449,11 +456,19 @@ struct Recovery {
             size: volume.size,
             known: volume.known
         )
-        do throws(DiskError) {
-            try await scan.run()
-        } catch {
-            throw ChunkStoreError(error)
+        do throws(DiskError) { try await scan.run() } catch { throw ChunkStoreError(error) }
+        return scan
+    }
+
+    private mutating func scan(_ number: UInt32) async throws(ChunkStoreError) {
+        guard var volume = self.volumes[number] else { return }
+        guard !volume.isScanning else {
+            // Later records begin behind whatever the file has.
+            self.volumes[number]?.end = RecordShape.wholePages(volume.size)
+            return self.changes.put(number, volume.row)
         }
+        self.current = volume.disk
+        let scan = try await Self.scanEnd(of: volume)
         volume.end = RecordShape.wholePages(scan.end)
         volume.holes += scan.torn
         self.volumes[number] = volume
@@ -462,7 +477,8 @@ struct Recovery {
             // After a crash of the process alone they may be in the page cache only.
             try await onDisk { () async throws(DiskError) in try await volume.file.sync() }
         }
-        for offset in scan.attached { try await self.replayAttachment(at: offset, of: volume) }
+        // Once a record is indexed or erased, no recovery finds its attachment again.
+        for (name, entry) in scan.attached { try await self.replay(name, entry) }
         for page in stride(from: 0, to: scan.found.count, by: Self.pageRows) {
             let end = min(page + Self.pageRows, scan.found.count)
             try await self.insert(scan.found[page..<end])
@@ -471,22 +487,6 @@ struct Recovery {
             number,
             VolumeRow(nonce: volume.header.nonce, checkpoint: volume.end)
         )
-    }
-
-    /// Replays an attachment before its record is indexed or erased, and so never found again.
-    private func replayAttachment(at offset: UInt64, of volume: RecoveredVolume)
-        async throws(ChunkStoreError)
-    {
-        let header = try await onDisk { () async throws(DiskError) in
-            try await RecordHeader(
-                at: offset,
-                of: volume.file,
-                size: volume.size,
-                nonce: volume.header.nonce
-            )
-        }
-        guard let header else { throw .failed("a record has changed during recovery") }
-        try await self.replay(header.name, header.attachment)
     }
 
     /// Inserts records into the index; a second record of the same chunk is erased.

@@ -23,6 +23,7 @@ final class Volume: Sendable {
         var liveBytes: Int64 = 0
         /// Live records that the last compaction could not move; nil before the first.
         var recordsAfterCompaction: Int?
+        var scanPosition: UInt64?
 
         var isWriting: Bool { self.reserved > 0 || !self.inFlight.isEmpty }
     }
@@ -62,8 +63,16 @@ final class Volume: Sendable {
     var reservedEnd: UInt64 { self.state.withLock { $0.end + $0.reserved } }
     var preallocated: UInt64 { self.state.withLock { $0.preallocated } }
 
-    /// No live record, and none being written.
-    var isEmpty: Bool { self.state.withLock { $0.liveRecords == 0 && !$0.isWriting } }
+    /// The offset from which a ``BackgroundScan`` has yet to read; nil for an ordinary volume.
+    var scanPosition: UInt64? {
+        get { self.state.withLock { $0.scanPosition } }
+        set { self.state.withLock { $0.scanPosition = newValue } }
+    }
+
+    /// No live record, none being written, and none that may be unknown.
+    var isEmpty: Bool {
+        self.state.withLock { $0.liveRecords == 0 && !$0.isWriting && $0.scanPosition == nil }
+    }
 
     /// Whether compaction is worthwhile.
     ///
@@ -71,7 +80,7 @@ final class Volume: Sendable {
     /// the last compaction did not fail on the same records. A divisor of 0 accepts any share.
     func isSparse(divisor: UInt64) -> Bool {
         self.state.withLock { state in
-            state.liveRecords > 0 && !state.isWriting
+            state.liveRecords > 0 && !state.isWriting && state.scanPosition == nil
                 && state.recordsAfterCompaction != state.liveRecords
                 && UInt64(max(0, state.liveBytes)) * divisor < state.end
         }
@@ -98,6 +107,7 @@ final class Volume: Sendable {
     /// - Precondition: the space is preallocated.
     func reserve(for record: PendingRecord) {
         self.state.withLock { state in
+            precondition(state.scanPosition == nil, "An unscanned volume gets no records.")
             state.reserved += UInt64(record.shape.recordBytes)
             precondition(
                 state.end + state.reserved <= state.preallocated,

@@ -22,39 +22,75 @@ struct VolumeScan {
     /// Bytes of known extents by offset: indexed records, and those with tombstones.
     let known: [UInt64: UInt64]
     let size: UInt64
+    /// The failed reads that it passes over; a page that fails twice counts as blank.
+    let mediaErrorsMax: Int
 
     private(set) var found: [Found] = []
-    /// Offsets of intact headers with an attachment, also of records whose blocks are damaged.
-    private(set) var attached: [UInt64] = []
+    /// The attachments of intact headers, also of records whose blocks are damaged.
+    private(set) var attached: [(name: ChunkName, entry: [UInt8])] = []
     /// Torn writes: bytes that are not zero and belong to no record; adjacent extents are joined.
     private(set) var torn: [Volume.Extent] = []
     /// End of the last record.
     private(set) var end: UInt64
+    /// Where the next scan goes on; at least ``size`` once the volume is read.
+    private(set) var position: UInt64
+    private var mediaErrors = 0
 
     init(
         file: any DiskFile,
         header: VolumeHeader,
         from checkpoint: UInt64,
         size: UInt64,
-        known: [UInt64: UInt64]
+        known: [UInt64: UInt64],
+        mediaErrorsMax: Int = 0
     ) {
         self.file = file
         self.header = header
         self.known = known
         self.size = size
+        self.mediaErrorsMax = mediaErrorsMax
         self.end = checkpoint
+        self.position = checkpoint
     }
 
-    mutating func run() async throws(DiskError) {
-        var position = self.end
-        while position < self.size {
-            let count = min(Self.windowBytes, Int(self.size - position))
-            let window = try await self.file.read(count, at: position)
-            if window.isBlank, !self.hasKnown(in: position..<(position + UInt64(count))) {
-                position += UInt64(count)
+    /// Scans to the end of the volume, or of the window that reaches one of the limits.
+    mutating func run(bytes: UInt64 = .max, records: Int = .max) async throws(DiskError) {
+        let start = self.position
+        while self.position < self.size, self.position - start < bytes, self.found.count < records {
+            let count = min(Self.windowBytes, Int(self.size - self.position))
+            let extent = self.position..<(self.position + UInt64(count))
+            let window = try await self.window(extent)
+            if window.isBlank, !self.hasKnown(in: extent) {
+                self.position = extent.upperBound
             } else {
-                position = try await self.scan(window, at: position)
+                self.position = try await self.scan(window, at: extent.lowerBound)
             }
+        }
+    }
+
+    /// Reads an extent; beside a bad sector page by page.
+    private mutating func window(_ extent: Volume.Extent) async throws(DiskError) -> ByteBuffer {
+        if let window = try await self.read(extent) { return window }
+        var window = ByteBuffer()
+        var start = extent.lowerBound
+        while start < extent.upperBound {
+            let page = start..<min(RecordShape.wholePages(start + 1), extent.upperBound)
+            window.writeImmutableBuffer(try await self.read(page) ?? .blank(page.count))
+            start = page.upperBound
+        }
+        return window
+    }
+
+    /// - Returns: nil for a bad sector that is tolerated.
+    private mutating func read(_ extent: Volume.Extent) async throws(DiskError) -> ByteBuffer? {
+        do throws(DiskError) {
+            // Reads that bypass the page cache break the read-ahead, and take 2.6 times as long.
+            return try await self.file.read(extent.count, at: extent.lowerBound, .kept)
+        } catch {
+            self.mediaErrors += 1
+            guard error.isMediaError, self.mediaErrors <= self.mediaErrorsMax
+            else { throw error }
+            return nil
         }
     }
 
@@ -80,7 +116,7 @@ struct VolumeScan {
             }
             let offset = Int(position - start)
             if RecordHeader.mayBegin(in: window, at: offset),
-                let found = try await self.record(at: position)
+                let found = try await self.record(at: position, in: window, from: offset)
             {
                 self.found.append(found)
                 position = found.row.extent.upperBound
@@ -95,26 +131,51 @@ struct VolumeScan {
         return position
     }
 
+    /// Reads the record that begins `offset` bytes into a window, and may reach beyond it.
+    ///
     /// - Returns: nil unless a complete record begins here.
-    private mutating func record(at position: UInt64) async throws(DiskError) -> Found? {
+    private mutating func record(at position: UInt64, in window: ByteBuffer, from offset: Int)
+        async throws(DiskError) -> Found?
+    {
+        var bytes = window
+        bytes.moveReaderIndex(forwardBy: offset)
+        func decodeHeader() -> RecordHeader? {
+            let start = Array(bytes.readableBytesView.prefix(RecordShape.pageBytes))
+            return try? RecordHeader(start, nonce: self.header.nonce, offset: position)
+        }
+        var found = decodeHeader()
+        if found == nil, bytes.readableBytes < RecordShape.pageBytes {
+            let count = min(RecordShape.pageBytes, Int(self.size - position))
+            try await self.extend(&bytes, at: position, to: count)
+            found = decodeHeader()
+        }
+        guard let header = found else { return nil }
+        if header.shape.isPacked { self.attached.append((header.name, header.attachment)) }
+        guard position + UInt64(header.shape.usedBytes) <= self.size else { return nil }
+        try await self.extend(&bytes, at: position, to: header.shape.usedBytes)
         guard
-            let header = try await RecordHeader(
-                at: position,
-                of: self.file,
-                size: self.size,
-                nonce: self.header.nonce
+            let blocks = bytes.getSlice(
+                at: bytes.readerIndex + header.shape.headerBytes,
+                length: header.chunk.storedBytes
             )
         else { return nil }
-        if header.shape.isPacked { self.attached.append(position) }
-        let start = position + UInt64(header.shape.headerBytes)
-        guard start + UInt64(header.chunk.storedBytes) <= self.size else { return nil }
-        let blocks = try await self.file.read(header.chunk.storedBytes, at: start)
         guard
             let chunk = try? StoredChunk(header: header.chunk, blocks: blocks),
             (try? chunk.verify()) != nil
         else { return nil }
         let place = RecordPlace(volume: self.header.number, offset: position)
         return Found(name: header.name, row: IndexRow(place: place, shape: header.shape))
+    }
+
+    /// Makes the bytes that begin at a position at least `count` long.
+    private mutating func extend(_ bytes: inout ByteBuffer, at position: UInt64, to count: Int)
+        async throws(DiskError)
+    {
+        guard bytes.readableBytes < count else { return }
+        let missing = (position + UInt64(bytes.readableBytes))..<(position + UInt64(count))
+        let rest = try await self.window(missing)
+        bytes = bytes.slice()
+        bytes.writeImmutableBuffer(rest)
     }
 
     private mutating func addTorn(_ extent: Volume.Extent) {

@@ -49,6 +49,14 @@ package struct DiskStatus: Hashable, Sendable {
         case unused(reason: String)
     }
 
+    package enum Speed: Hashable, Sendable {
+        case normal
+        /// Operations of 200 ms and more have lately taken most of its time.
+        case slow
+        /// An operation has not ended for 2 s or more.
+        case stalled
+    }
+
     /// Nil for a directory that is unused.
     package var number: UInt8?
     package var path: String
@@ -58,8 +66,16 @@ package struct DiskStatus: Hashable, Sendable {
     package var freeBytes: UInt64 = 0
     package var chunks = 0
     package var chunkBytes: UInt64 = 0
+    package var speed = Speed.normal
+    /// The service times of its operations in the last 15 to 30 s, those in flight included.
+    package var meanLatency = Duration.zero
+    package var longestLatency = Duration.zero
+    /// The bytes of volumes that are not scanned yet; nil if all its chunks are known.
+    package var unscannedBytes: UInt64?
     /// The path of a further disk with a lower number that lies on the same file system.
     package var sharesFileSystemWith: String?
+
+    var isOutOfService: Bool { if case .outOfService = self.state { true } else { false } }
 }
 
 /// Why a disk was not added, drained or forgotten; the text tells an operator what to do.

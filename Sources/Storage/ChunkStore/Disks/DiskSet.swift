@@ -31,6 +31,9 @@ final class DiskSet: Sendable {
         fileprivate var placed: [ChunkName: UInt8] = [:]
     }
 
+    /// The reason that reports give for a disk that has hung during the start.
+    static let hangReason = "it did not answer for a minute at the start"
+
     let first: VolumeDisk
     let further: FurtherDisks
     let losses: LossLog
@@ -40,6 +43,7 @@ final class DiskSet: Sendable {
     /// Serializes the choices for coded chunks, so that each sees the others of its stripe.
     private let placing = AsyncMutex()
     private let index: ChunkIndex
+    private let environment: Environment
     private let settings: ChunkStoreSettings
     private let logger: Logger
 
@@ -48,11 +52,12 @@ final class DiskSet: Sendable {
         further: FurtherDisks,
         index: ChunkIndex,
         losses: LossLog,
+        environment: Environment,
         settings: ChunkStoreSettings,
         logger: Logger
     ) {
         self.first = VolumeDisk(
-            data,
+            MonitoredDisk(data: data, environment: environment, logger: logger),
             number: 0,
             path: DiskLocation.dataPath,
             losses: losses,
@@ -62,6 +67,7 @@ final class DiskSet: Sendable {
         self.further = further
         self.losses = losses
         self.index = index
+        self.environment = environment
         self.settings = settings
         self.logger = logger
     }
@@ -98,12 +104,18 @@ final class DiskSet: Sendable {
 
     /// - Returns: nil if the location has a disk of this node; otherwise the reason.
     private func open(_ location: DiskLocation) async throws(ChunkStoreError) -> String? {
-        let (directory, found): (any Disk, DiskMark?)
+        let (directory, found): (MonitoredDisk, DiskMark?)
         do throws(DiskError) {
-            directory = try await location.open(false)
+            directory = try await MonitoredDisk(
+                location,
+                isNew: false,
+                environment: self.environment,
+                logger: self.logger
+            )
             found = try await DiskMark(in: directory)
         } catch {
             if case .notFound = error { return "it is not mounted, or was never added" }
+            if error == DiskMonitor.failure { return Self.hangReason }
             return "it cannot be read (\(error.text))"
         }
         guard let mark = found else { return "it has no intact file \(DiskLocation.markName)" }
@@ -132,7 +144,7 @@ final class DiskSet: Sendable {
         return mark.number > 0 && row?.nonce == mark.nonce && row?.state != .forgotten ? row : nil
     }
 
-    func attach(_ directory: any Disk, as number: UInt8, _ row: DiskRow) async {
+    func attach(_ directory: MonitoredDisk, as number: UInt8, _ row: DiskRow) async {
         let disk = VolumeDisk(
             directory,
             number: number,
@@ -140,7 +152,7 @@ final class DiskSet: Sendable {
             losses: self.losses,
             settings: self.settings,
             logger: self.logger
-        )
+        ) { [weak self] in self?.inService.count(where: \.isStalled) ?? 1 }
         disk.state.withLock { $0.isDraining = row.state == .draining }
         // A failure takes the disk out of service.
         _ = try? await disk.space()
@@ -171,6 +183,12 @@ final class DiskSet: Sendable {
         return [self.first] + further.filter(\.isInService)
     }
 
+    /// Whether the directory at a path has hung or failed since the start.
+    func hasFailed(at path: String) -> Bool {
+        let (reason, disks) = self.state.withLock { ($0.unused[path], Array($0.disks.values)) }
+        return reason == Self.hangReason || disks.contains { $0.path == path && !$0.isInService }
+    }
+
     /// Whether a further disk was added and not forgotten, in service or not.
     var hasFurther: Bool {
         self.state.withLock { $0.rows.contains { $0.key > 0 && $0.value.state != .forgotten } }
@@ -178,6 +196,14 @@ final class DiskSet: Sendable {
 
     /// The further disks that get new chunks.
     var accepting: [VolumeDisk] { self.inService.filter { $0.number > 0 && !$0.isDraining } }
+
+    /// Whether a further disk besides these has room, and is not slow.
+    func hasFastDisk(besides others: [UInt8]) -> Bool {
+        others != [0]
+            && self.accepting.contains {
+                !others.contains($0.number) && $0.roomBytes > 0 && !$0.isSlow
+            }
+    }
 
     /// Whether a record lies on a disk that is out of service, and so counts as absent.
     func isLost(_ row: IndexRow) -> Bool {
@@ -200,7 +226,8 @@ final class DiskSet: Sendable {
     /// Chooses the disk of a record (rule E29); ``endPlacement(of:)`` must follow its insertion.
     ///
     /// Of the disks with room it considers those with the fewest chunks of the same stripe, each in
-    /// proportion to its free space.
+    /// proportion to its free space. A stalled disk comes last of all, and so does a slow one
+    /// beside a fast one. Without a fast one all are overloaded, and stripes stay apart.
     ///
     /// - Returns: nil if every disk that gets new chunks is among `tried`.
     func place(_ record: PendingRecord, excluding tried: [UInt8], random: any RandomSource)
@@ -210,12 +237,21 @@ final class DiskSet: Sendable {
         guard self.hasFurther, record.attachment == nil || self.takesAttachments else {
             return tried.isEmpty ? self.first : nil
         }
-        let candidates = self.accepting.filter { !tried.contains($0.number) }
+        let accepting = self.accepting
+        let isAnyFast = accepting.contains { !$0.isStalled && $0.monitor.latency.ended.isFast }
+        let avoided = accepting.filter { isAnyFast ? $0.isSlow : $0.isStalled }.map(\.number)
+        let untried = accepting.filter { !tried.contains($0.number) }
+        let timely = untried.filter { !avoided.contains($0.number) }
+        let candidates = timely.isEmpty ? untried : timely
         assert(!candidates.contains { $0.number == 0 }, "Disk 0 is left to the metadata.")
         guard record.name.coded != nil else { return Self.draw(from: candidates, [:], random) }
         return try await self.placing.run { () async throws(ChunkStoreError) in
             let disk = Self.draw(from: candidates, try await self.siblings(of: record.name), random)
-            self.state.withLock { $0.placed[record.name] = disk?.number }
+            self.state.withLock { state in
+                state.placed[record.name] = disk?.number
+                // The stripe may be crowded now, and is spread once these disks have recovered.
+                state.roomy.subtract(avoided)
+            }
             return disk
         }
     }
@@ -228,7 +264,8 @@ final class DiskSet: Sendable {
     func isCrowded(_ name: ChunkName, on disk: UInt8) async throws(ChunkStoreError) -> Bool {
         let siblings = try await self.siblings(of: name)
         return self.accepting.contains {
-            $0.roomBytes > 0 && siblings[$0.number, default: 0] < siblings[disk, default: 0]
+            $0.roomBytes > 0 && !$0.isSlow
+                && siblings[$0.number, default: 0] < siblings[disk, default: 0]
         }
     }
 

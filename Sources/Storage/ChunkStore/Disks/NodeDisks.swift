@@ -20,6 +20,9 @@ package struct NodeDisks: Sendable {
     private static let pageRows = 512
     /// Index rows that one call of ``spreadStripes()`` checks.
     private static let searchRows = 2_048
+    /// A probe waits for 3 s at most, which is longer than a disk takes to count as stalled.
+    private static let probePause = Duration.milliseconds(10)
+    private static let probePolls = 300
 
     fileprivate let store: ChunkStore
 
@@ -63,6 +66,9 @@ package struct NodeDisks: Sendable {
         let twin = self.all.inService.dropFirst().first {
             $0.number < disk.number && $0.device != nil && $0.device == disk.device
         }
+        let (latency, running) = disk.monitor.latency
+        let speed: DiskStatus.Speed = disk.isStalled ? .stalled : latency.isSlow ? .slow : .normal
+        let unscannedBytes = self.unscannedBytes(of: disk)
         return disk.state.withLock { state in
             var status = DiskStatus(
                 number: disk.number,
@@ -78,8 +84,47 @@ package struct NodeDisks: Sendable {
             status.chunks = state.chunks
             status.chunkBytes = state.recordBytes
             status.sharesFileSystemWith = twin?.path
+            status.speed = speed
+            status.meanLatency = speed == .stalled ? max(latency.mean, running) : latency.mean
+            status.longestLatency = max(latency.longest, running)
+            status.unscannedBytes = unscannedBytes
             return status
         }
+    }
+
+    private func unscannedBytes(of disk: VolumeDisk) -> UInt64? {
+        let numbers = disk.state.withLock { $0.unscanned }
+        guard !numbers.isEmpty else { return nil }
+        let volumes = self.store.state.withLock { state in
+            numbers.compactMap { state.volumes[$0] }
+        }
+        return volumes.reduce(0) { $0 + $1.end - min($1.end, $1.scanPosition ?? .max) }
+    }
+
+    /// Whether a disk in service has not answered for 2 s or more.
+    package var isAnyStalled: Bool { self.all.inService.contains(where: \.isStalled) }
+
+    /// Whether the node has further disks, and none of them takes new chunks.
+    package var takeNoChunks: Bool {
+        self.all.hasFurther && !self.all.accepting.contains { $0.roomBytes > 0 }
+    }
+
+    /// Whether a chunk lies on a disk that is slow, or has not answered for `delay`.
+    ///
+    /// It reads the index only if there is such a disk.
+    package func isSlow(_ chunk: ChunkName, beyond delay: Duration) async -> Bool {
+        let disks = self.all.inService
+        // If all disks are slow they are overloaded, and a degraded read would add to that.
+        var isOverloaded: Bool { disks.dropFirst().allSatisfy(\.isSlow) }
+        let slow = disks.filter { disk in
+            let (ended, running) = disk.monitor.latency
+            return running >= delay || ended.isSlow && (chunk.coded == nil || !isOverloaded)
+        }.map(\.number)
+        guard !slow.isEmpty else { return false }
+        // The index lies on disk 0, and so is no faster.
+        guard !slow.contains(0) else { return true }
+        // The read meets the same error, and reports it.
+        return (try? await self.disk(of: chunk)).map(slow.contains) ?? false
     }
 
     /// The number of the disk that has a chunk; nil if the node lacks it.
@@ -91,9 +136,10 @@ package struct NodeDisks: Sendable {
 
     /// Marks an empty location as a disk of this node, which gets new chunks from now on.
     ///
-    /// If a disk is in service there, only its drain is cancelled. With `mayReturn` a disk that was
-    /// forgotten there becomes one of the node again, which reads it at its next start.
-    package func add(_ path: String, mayReturn: Bool = true) async throws(DiskRefusal) {
+    /// If a disk is in service there, only its drain is cancelled. A disk that was forgotten there
+    /// becomes one of the node again, which reads it after its next start. An addition that
+    /// `isAutomatic` does neither, since it must not undo what an operator has decided.
+    package func add(_ path: String, isAutomatic: Bool = false) async throws(DiskRefusal) {
         let locations = self.all.further.locations
         guard let location = locations.first(where: { $0.path == path }) else {
             let valid = locations.isEmpty ? "none" : locations.map(\.path).joined(separator: ", ")
@@ -103,13 +149,21 @@ package struct NodeDisks: Sendable {
         }
         try await self.change(path) {
             if let disk = self.all.inService.first(where: { $0.path == path }) {
-                if disk.isDraining { try await self.setDraining(false, of: disk) }
+                if disk.isDraining, !isAutomatic { try await self.setDraining(false, of: disk) }
                 return
+            }
+            if isAutomatic, self.all.hasFailed(at: path) {
+                throw DiskRefusal("\(path) has failed")
             }
             let last = self.all.state.withLock { $0.rows.keys.max() ?? 0 }
             guard last < .max else { throw DiskRefusal("this node has had 255 disks: replace it") }
-            let directory = try await location.open(true)
-            if mayReturn, try await self.takeBack(directory, at: path) { return }
+            let directory = try await MonitoredDisk(
+                location,
+                isNew: true,
+                environment: self.store.environment,
+                logger: self.store.logger
+            )
+            if try await self.takeBack(directory, at: path, isAutomatic: isAutomatic) { return }
             try await self.checkIsEmpty(directory, at: path)
             let mark = DiskMark(
                 node: self.all.further.node,
@@ -126,10 +180,16 @@ package struct NodeDisks: Sendable {
     }
 
     /// Undoes the forgetting of a disk that still has volumes; returns false for any other.
-    private func takeBack(_ directory: any Disk, at path: String) async throws -> Bool {
+    private func takeBack(_ directory: any Disk, at path: String, isAutomatic: Bool) async throws
+        -> Bool
+    {
         guard let mark = try await DiskMark(in: directory), mark.node == self.all.further.node,
-            var row = self.all.forgottenRow(of: mark), try await Self.hasVolumes(directory)
+            var row = self.all.forgottenRow(of: mark)
         else { return false }
+        guard !isAutomatic else {
+            throw DiskRefusal("\(path) was forgotten; triolet disk add takes it back")
+        }
+        guard try await Self.hasVolumes(directory) else { return false }
         row.state = .active
         row.path = path
         try await self.all.store(row, as: mark.number)
@@ -186,17 +246,25 @@ package struct NodeDisks: Sendable {
     }
 
     /// Gives up a disk for good that is out of service, or has been drained.
-    package func forget(_ path: String) async throws(DiskRefusal) {
+    ///
+    /// A drained disk that `keepsMark` is not taken for a new one by an automatic addition.
+    package func forget(_ path: String, keepsMark: Bool = false) async throws(DiskRefusal) {
         try await self.change(path) {
             let added = self.status.filter { $0.number ?? 0 > 0 }
-            // A replacement may have the path of a lost disk, and has a higher number.
-            guard let status = added.first(where: { $0.path == path || $0.number == UInt8(path) }),
+            // A replacement may have the path of a lost disk.
+            let named = added.filter { $0.path == path || $0.number == UInt8(path) }
+            guard let status = named.first(where: \.isOutOfService) ?? named.first,
                 let number = status.number,
                 var row = self.all.state.withLock({ $0.rows[number] })
             else { throw self.unknown(path, valid: added.map(\.path)) }
             let disk = self.all[number].flatMap { $0.isInService ? $0 : nil }
             let hasVolumes = self.store.state.withLock {
                 $0.volumes.values.contains { $0.disk === disk }
+            }
+            guard status.unscannedBytes == nil else {
+                throw DiskRefusal(
+                    "\(path) is still being scanned: its chunks are unknown until then"
+                )
             }
             guard disk == nil || status.state == .draining && !hasVolumes else {
                 throw DiskRefusal(
@@ -211,6 +279,7 @@ package struct NodeDisks: Sendable {
             if !self.all.hasFurther { self.all.first.state.withLock { $0.isDraining = false } }
             guard let disk else { return }
             self.all.state.withLock { $0.disks[number] = nil }
+            guard !keepsMark else { return }
             try await disk.run { disk throws(DiskError) in
                 try await disk.remove(DiskLocation.markName)
             }
@@ -234,28 +303,66 @@ package struct NodeDisks: Sendable {
 
     /// Starts a check of each further disk.
     package func check() {
-        for disk in self.all.inService.dropFirst() {
-            disk.check(in: self.store.environment.background)
+        for disk in self.all.inService.dropFirst() { disk.startCheck { await disk.check() } }
+    }
+
+    /// Has all disks sync, and waits until each has done so, has failed, or is stalled.
+    ///
+    /// A disk that hangs shows it only when it is used. The engine stands for disk 0.
+    package func probe() async {
+        let first = self.all.first
+        first.startCheck {
+            // The next request meets the error of a failed engine, and reports it.
+            try? await first.monitor.run { [index = self.store.index] in
+                try? await index.commit(RowBatch(), durable: true)
+            }
         }
+        self.check()
+        for _ in 0..<Self.probePolls {
+            await self.store.environment.time.sleep(for: Self.probePause)
+            let isPending = self.all.inService.contains { disk in
+                disk.state.withLock { $0.isChecking } && !disk.isStalled
+            }
+            guard isPending else { return }
+        }
+    }
+
+    /// The disks that have volumes which are not scanned yet.
+    package var unscanned: [UInt8] { self.store.scannedDisks.filter(\.isScanning).map(\.number) }
+
+    /// Reads a part of a disk's unscanned volumes into the index; one call for a disk at a time.
+    ///
+    /// - Returns: whether the disk has more to scan.
+    /// - Throws: an error of the engine or of disk 0; the next call goes on at the same place.
+    package func scan(_ number: UInt8) async throws(ChunkStoreError) -> Bool {
+        guard let disk = self.all[number] else { return false }
+        return try await BackgroundScan(store: self.store, disk: disk).step()
+    }
+
+    /// Frees the space that drops have left to this call, because its disk was slow.
+    package func freeSpace() async throws(ChunkStoreError) {
+        while try await self.store.freeBacklog(), !Task.isCancelled {}
     }
 
     /// Moves the chunks of draining disks to the others, as far as these have room.
     package func moveDrained() async throws(ChunkStoreError) {
-        let draining = self.all.inService.filter(\.isDraining)
+        let draining = self.all.inService.filter { $0.isDraining && !$0.isStalled }
         guard !draining.isEmpty, self.all.hasFurther else { return }
         for disk in draining {
             await disk.allocation.run { disk.state.withLock { $0.active = nil } }
         }
         _ = try await self.store.compactSparseVolumes()
-        try await self.store.removeEmptyVolumes()
+        try await self.store.freeSpace()
     }
 
     /// Continues the search for chunks of one stripe that share a disk, and moves them apart.
     ///
     /// A search begins when a disk has gained room: at a start, when it is added, and when it is no
-    /// longer full. Calls must not overlap.
+    /// longer full or slow. Calls must not overlap.
     package func spreadStripes() async throws(ChunkStoreError) {
-        let roomy = Set(self.all.accepting.filter { $0.roomBytes > 0 }.map(\.number))
+        let roomy = Set(
+            self.all.accepting.filter { $0.roomBytes > 0 && !$0.isSlow }.map(\.number)
+        )
         let position = self.all.state.withLock { state in
             state.roomy.formIntersection(roomy)
             if state.searchPosition == nil, state.roomy != roomy {
@@ -275,10 +382,11 @@ package struct NodeDisks: Sendable {
     /// That happens while a node has handoff copies, or too few disks with room (rule E29).
     func spread(_ name: ChunkName) async throws(ChunkStoreError) {
         guard name.coded != nil, self.all.hasFurther, let row = try await self.store.row(name),
+            self.all[row.disk]?.isStalled == false,
             try await self.all.isCrowded(name, on: row.disk)
         else { return }
         do throws(ChunkStoreError) { try await self.store.move(name, from: row) } catch {
-            guard error == .full else { throw error }
+            guard error == .full || error == .busy else { throw error }
         }
     }
 
@@ -302,7 +410,10 @@ package struct NodeDisks: Sendable {
         var batch = RowBatch()
         self.all.losses.writeDiskLoss(into: &batch)
         for volume in volumes { batch.delete(.node, ChunkKey.volume(volume.number)) }
-        try await self.store.index.commit(batch, durable: true)
+        // A scan stores its position under the same lock, while its disk is in service.
+        try await self.store.dropping.run { [batch] () async throws(ChunkStoreError) in
+            try await self.store.index.commit(batch, durable: true)
+        }
         for volume in volumes {
             self.store.state.withLock { $0.remove(volume) }?.users.leave()
         }

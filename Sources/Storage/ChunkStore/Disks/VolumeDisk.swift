@@ -20,12 +20,15 @@ final class VolumeDisk: Sendable {
         /// The last measurement.
         fileprivate(set) var space = DiskSpaceMonitor.Space(freeBytes: 0, sizeBytes: 0)
         fileprivate var monitor: DiskSpaceMonitor
-        /// Checks that were due while the last one has not ended; nil if none is in flight.
-        fileprivate var checksMissed: Int?
+        /// The numbers of the volumes that a ``BackgroundScan`` has yet to finish, ascending.
+        var unscanned: [UInt32] = []
+        /// Dropped records whose holes are not punched yet.
+        var unpunched: [IndexRow] = []
+        /// Whether drops leave their holes to the background, because the disk was slow.
+        var hasBacklog = false
+        fileprivate(set) var isChecking = false
     }
 
-    /// A disk is out of service if one check takes as long as this many intervals between checks.
-    private static let checksMissedMax = 12
     /// ENOMEM, ENFILE and EMFILE, which are no faults of a disk.
     private static let exhaustionErrors: Set<Int32> = [12, 23, 24]
 
@@ -35,24 +38,35 @@ final class VolumeDisk: Sendable {
     let device: UInt64?
     /// Serializes allocation, and changes of the disk's set of volumes.
     let allocation = AsyncMutex()
+    /// Serializes the punching of holes, since packed records share pages.
+    let punching = AsyncMutex()
+    let monitor: DiskMonitor
+    let reads: DiskQueue
+    let writes: DiskQueue
     let state: Mutex<State>
     private let losses: LossLog
     private let settings: ChunkStoreSettings
     private let logger: Logger
 
+    /// `stalledDisks` counts the disks that share the bound of their waiters with this one.
     init(
-        _ directory: any Disk,
+        _ directory: MonitoredDisk,
         number: UInt8,
         path: String,
         losses: LossLog,
         settings: ChunkStoreSettings,
-        logger: Logger
+        logger: Logger,
+        stalledDisks: @escaping @Sendable () -> Int = { 1 }
     ) {
         var logger = logger
         if number > 0 { logger[metadataKey: "disk.path"] = "\(path)" }
         self.number = number
         self.path = path
         self.device = directory.device
+        let bytes = number == 0 ? settings.waitingBytesMax : settings.waitingBytesMax / 2
+        self.monitor = directory.monitor
+        self.reads = DiskQueue(bytes: bytes, monitor: directory.monitor)
+        self.writes = DiskQueue(bytes: bytes, monitor: directory.monitor)
         self.losses = losses
         self.settings = settings
         self.logger = logger
@@ -63,6 +77,12 @@ final class VolumeDisk: Sendable {
                 monitor: DiskSpaceMonitor(settings)
             )
         )
+        self.monitor.observe { [weak self] response in
+            if response == .dead { self?.fail("the disk does not answer") }
+            let sharers = max(1, stalledDisks())
+            self?.reads.shed(at: response, sharingWith: sharers)
+            self?.writes.shed(at: response, sharingWith: sharers)
+        }
     }
 
     /// The number of the disk that has a volume.
@@ -71,6 +91,10 @@ final class VolumeDisk: Sendable {
     var isInService: Bool { self.state.withLock { $0.failure == nil } }
     var isDraining: Bool { self.state.withLock { $0.isDraining } }
     var active: UInt32? { self.state.withLock { $0.active } }
+    var isScanning: Bool { self.state.withLock { !$0.unscanned.isEmpty && $0.failure == nil } }
+    var isStalled: Bool { self.monitor.response > .timely }
+    /// Whether requests avoid the disk, because it is stalled or has lately been slow.
+    var isSlow: Bool { self.isStalled || self.monitor.latency.ended.isSlow }
 
     /// Bytes that new chunks may take, by the last measurement.
     var roomBytes: UInt64 {
@@ -114,36 +138,42 @@ final class VolumeDisk: Sendable {
             defer {
                 state.failure = state.failure ?? reason
                 state.directory = nil
+                state.unpunched = []
             }
             return state.failure == nil
         }
         guard isFirst else { return }
         self.losses.recordDiskLoss()
+        self.monitor.close()
         self.logger.error(
             "disk out of service: its chunks are repaired onto the other disks",
             metadata: ["reason": "\(reason)"]
         )
     }
 
-    /// Starts to measure the free space, and to check that the device still delivers its mark.
+    /// Starts a check in the background, unless the last one has not ended.
     ///
-    /// The check runs in the background, so that a disk that hangs does not delay the others.
-    func check(in background: any Background) {
-        let missed = self.state.withLock { state in
-            state.checksMissed = state.checksMissed.map { $0 + 1 } ?? 0
-            return state.checksMissed ?? 0
+    /// So a disk that hangs does not delay the others; its ``monitor`` notices it.
+    func startCheck(_ check: @escaping @Sendable () async -> Void) {
+        let isFirst = self.state.withLock { state in
+            defer { state.isChecking = true }
+            return !state.isChecking
         }
-        if missed >= Self.checksMissedMax { self.fail("the disk does not answer") }
-        guard missed == 0 else { return }
-        background.runLong {
-            defer { self.state.withLock { $0.checksMissed = nil } }
-            // A failure takes the disk out of service.
-            let hasMark = try? await self.run { disk throws(DiskError) in
-                try await DiskMark.probe(in: disk)
-            }
-            if hasMark == false { self.fail("its files are gone") }
-            if let space = try? await self.space() { self.report(space, isRefused: false) }
+        guard isFirst else { return }
+        self.monitor.environment.background.runLong {
+            await check()
+            self.state.withLock { $0.isChecking = false }
         }
+    }
+
+    /// Measures the free space of a further disk, and checks that it still delivers its mark.
+    func check() async {
+        // A failure takes the disk out of service.
+        let hasMark = try? await self.run { disk throws(DiskError) in
+            try await DiskMark.probe(in: disk)
+        }
+        if hasMark == false { self.fail("its files are gone") }
+        if let space = try? await self.space() { self.report(space, isRefused: false) }
     }
 
     // MARK: Space
