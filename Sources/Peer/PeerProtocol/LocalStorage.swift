@@ -37,6 +37,9 @@ package protocol LocalStorage: Sendable {
     /// What repair keeps across restarts.
     var repairRow: RepairRow { get }
 
+    /// Whether the node's copy of a chunk lies on a disk that is slow, so that others come first.
+    func isSlow(_ chunk: ChunkName) async -> Bool
+
     /// The least generation of a bucket that the local node accepts; 0 without a fence.
     func fence(of bucket: BucketID) -> UInt64
 

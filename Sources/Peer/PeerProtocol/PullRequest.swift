@@ -78,14 +78,18 @@ package struct PeerFailure: Error, Hashable, Sendable, BinaryRecord {
         case full = 5
         /// The node's disk has failed: it serves nothing.
         case outOfService = 6
-        /// Too many requests are queued.
+        /// Too many requests are queued, or the disk of the chunk does not answer.
         case overloaded = 7
         /// No source has returned the chunk.
         case sourceUnavailable = 8
         /// The node has another layout of this epoch: the cluster was formed twice.
         case layoutConflict = 9
-        /// The node has restarted, and too few others have recorded that yet.
+        /// The node has restarted and too few others have recorded that, or it cannot tell yet
+        /// whether a chunk exists.
         case unconfirmed = 10
+
+        /// Whether a node that refuses a read in this way may have the chunk all the same.
+        package var leavesDoubt: Bool { self == .overloaded || self == .unconfirmed }
     }
 
     package let code: Code

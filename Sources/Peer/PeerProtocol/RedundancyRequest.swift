@@ -38,6 +38,10 @@ package struct StorageCondition: Sendable {
     package var events = NodeEvents()
     /// Whether the disk of the rows is within its reserve.
     package var isFull = false
+    /// See the fields of the same names in `RedundancyReport`.
+    package var isScanning = false
+    package var isStalled = false
+    package var takesNoChunks = false
     /// The rows that the node has refused for lack of space since its start.
     package var refusedRows = 0
     package var damagedPartitions: Set<PartitionID> = []

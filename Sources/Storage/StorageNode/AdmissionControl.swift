@@ -1,4 +1,3 @@
-import NIOCore
 import PeerProtocol
 import Register
 import Runtime
@@ -7,18 +6,19 @@ import Synchronization
 import Wire
 
 /// Admission control: bounds the requests in flight, and the memory that they take.
+///
+/// Reads and writes of chunks take the memory of their disk instead, so that a disk that hangs
+/// holds none that other disks need.
 final class AdmissionControl: Sendable {
     private let requestsMax: Int
     private let inFlight = Mutex(0)
     private let rows: MemoryLimiter
-    private let chunks: MemoryLimiter
     private let pulls: MemoryLimiter
     private let relayPulls: MemoryLimiter
 
     init(_ settings: StorageNodeSettings) {
         self.requestsMax = settings.requestsMax
         self.rows = MemoryLimiter(bytes: settings.rowBytesMax)
-        self.chunks = MemoryLimiter(bytes: settings.chunkBytesMax)
         self.pulls = MemoryLimiter(bytes: settings.pullBytesMax)
         self.relayPulls = MemoryLimiter(bytes: 2 * settings.relayBytesMax)
     }
@@ -51,12 +51,6 @@ final class AdmissionControl: Sendable {
         case .scan, .heldRows: return (self.rows, RowScan.pageBytes)
         case .install(let request):
             return (self.rows, request.rows.reduce(0) { $0 + $1.value.byteCount })
-        case .writeChunk(_, let chunk), .relayChunk(_, let chunk, _):
-            return (self.chunks, chunk.blocks.readableBytes)
-        case .writeChunkAndManifest(_, let chunk, let manifest):
-            return (self.chunks, chunk.blocks.readableBytes + manifest.byteCount)
-        case .readChunk(_, let blocks):
-            return (self.chunks, (blocks?.count ?? Limit.chunkBlocks) * Limit.blockBytes)
         case .pullChunk(let request):
             switch request.kind {
             case .ordinary: return (self.pulls, Limit.chunkBytes)
@@ -68,7 +62,7 @@ final class AdmissionControl: Sendable {
         // The results, and one source.
         case .rebuildChunks(let request):
             return (self.pulls, (request.stripe.code.parity + 1) * Limit.chunkBytes)
-        case .scrubChunks: return (self.chunks, Limit.chunkBytes)
+        case .writeChunk, .relayChunk, .writeChunkAndManifest, .readChunk, .scrubChunks: return nil
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
             .floors, .raiseFloors, .change, .format, .clock, .idleTime, .compareRows, .usage,

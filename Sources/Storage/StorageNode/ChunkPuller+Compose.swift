@@ -24,7 +24,7 @@ extension ChunkPuller {
     }
 
     private func composed(_ request: ComposeRequest) async throws(PeerFailure) -> Fetched {
-        if await self.isStored(request.target) {
+        if try await self.isStored(request.target) {
             let chunk = try await onChunks { () async throws(ChunkStoreError) in
                 try await self.chunks.chunk(request.target)
             }
@@ -61,7 +61,7 @@ extension ChunkPuller {
             let blocks = piece.blocks
             let slice: ChunkSlice
             if source == self.own {
-                slice = try await self.reader.read(piece.source, blocks: blocks)
+                slice = try await self.reader.source(piece.source, blocks: blocks)
             } else {
                 slice = try await self.request(piece.source, blocks: blocks, from: source)
                 guard slice.header.blocks == blocks else {

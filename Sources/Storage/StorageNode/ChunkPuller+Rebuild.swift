@@ -21,7 +21,7 @@ extension ChunkPuller {
             let found = try? await self.hedged(request.sources[place] ?? [], since: self.time.now) {
                 source throws(PeerFailure) -> (ChunkSlice, isRemote: Bool) in
                 guard source != self.own else {
-                    return (try await self.reader.read(name, blocks: blocks), false)
+                    return (try await self.reader.source(name, blocks: blocks), false)
                 }
                 return (try await self.request(name, blocks: blocks, from: source), true)
             }

@@ -73,12 +73,19 @@ final class ChunkPuller: Sendable {
     func pull(_ request: PullRequest) async throws(PeerFailure) -> UInt64 {
         let (fetched, isOwn) = try await self.coalesced(request.target) {
             () throws(PeerFailure) in
-            if await self.isStored(request.target) { return Fetched(bytes: 0) }
-            let bytes = try await self.hedged(
-                request.sources,
-                since: self.time.now
-            ) { source throws(PeerFailure) in try await self.fetch(request, from: source) }
-            return Fetched(bytes: bytes)
+            if try await self.isStored(request.target) { return Fetched(bytes: 0) }
+            do throws(PeerFailure) {
+                let bytes = try await self.hedged(request.sources, since: self.time.now) {
+                    source throws(PeerFailure) in try await self.fetch(request, from: source)
+                }
+                return Fetched(bytes: bytes)
+            } catch {
+                // A repair does not wait for a doubtful source, and reconstructs the chunk instead.
+                guard error.code == .unconfirmed, request.source == request.target else {
+                    throw error
+                }
+                throw PeerFailure(.sourceUnavailable, error.text)
+            }
         }
         return isOwn ? fetched.bytes : 0
     }
@@ -106,10 +113,12 @@ final class ChunkPuller: Sendable {
         return (try outcome.get(), isOwn: true)
     }
 
-    func isStored(_ name: ChunkName) async -> Bool {
+    /// - Throws: `overloaded` if the chunk lies on a stalled disk, for which a write would wait.
+    func isStored(_ name: ChunkName) async throws(PeerFailure) -> Bool {
         do throws(ChunkStoreError) {
             return try await self.chunks.isIntact(name)
         } catch {
+            guard error != .busy else { throw PeerFailure(error) }
             // The write that follows meets the same error and returns it.
             return false
         }
@@ -119,20 +128,22 @@ final class ChunkPuller: Sendable {
         _ request: PullRequest,
         from source: NodeID
     ) async throws(PeerFailure) -> UInt64 {
-        if source == self.own {
-            try await self.write(request.target, try await self.reader.chunk(request.source))
-            return 0
-        }
-        let slice = try await self.request(
-            request.source,
-            blocks: nil,
-            isShort: request.kind == .short,
-            from: source
-        )
+        let slice =
+            if source == self.own {
+                try await self.reader.source(request.source, blocks: nil, .passing)
+            } else {
+                try await self.request(
+                    request.source,
+                    blocks: nil,
+                    isShort: request.kind == .short,
+                    from: source
+                )
+            }
         guard let chunk = StoredChunk(whole: slice) else {
             throw PeerFailure(.sourceUnavailable, "reply is no whole chunk")
         }
         try await self.write(request.target, chunk)
+        guard source != self.own else { return 0 }
         let bytes = chunk.header.storedBytes
         self.instruments.pulled(storedBytes: bytes)
         return UInt64(bytes)
@@ -198,7 +209,9 @@ final class ChunkPuller: Sendable {
         } catch {
             if case .failure(let failure) = error {
                 // Do not pass on the source's error code: `full` would mean that this node is full.
-                throw PeerFailure(.sourceUnavailable, failure.text)
+                let code: PeerFailure.Code =
+                    failure.code.leavesDoubt ? .unconfirmed : .sourceUnavailable
+                throw PeerFailure(code, failure.text)
             }
             throw PeerFailure(.sourceUnavailable, "\(error)")
         }
@@ -229,7 +242,7 @@ extension ChunkPuller {
         if sources.contains(self.own) {
             do throws(PeerFailure) {
                 return try await fetch(self.own)
-            } catch { last = try self.failure(error, of: self.own) }
+            } catch { last = try self.failure(error, of: self.own, after: last) }
         }
         let nearest = self.roundTrips.nearestFirst(sources, among: StorageClass.standard.replicas)
         var waiting = nearest.filter { $0 != self.own }[...]
@@ -265,7 +278,7 @@ extension ChunkPuller {
             case .reply(_, .success(let value)): return value
             case .reply(let source, .failure(let error)):
                 calls[source] = nil
-                last = try self.failure(error, of: source)
+                last = try self.failure(error, of: source, after: last)
                 if calls.isEmpty { send() }
             }
             if calls.isEmpty { break }
@@ -275,17 +288,24 @@ extension ChunkPuller {
 
     /// Converts the failure of one source to `sourceUnavailable`, so that the next one is tried.
     ///
+    /// It is `unconfirmed` instead if this source or an earlier one may have the chunk.
+    ///
     /// - Throws: the error if it is a failure of the local node, which no other source would avoid.
     private func failure(
         _ error: PeerFailure,
-        of source: NodeID
+        of source: NodeID,
+        after last: PeerFailure
     ) throws(PeerFailure) -> PeerFailure {
-        if error.code == .full || error.code == .outOfService { throw error }
+        if [.full, .outOfService, .overloaded].contains(error.code) { throw error }
         self.logger.debug(
             "chunk not pulled from this source: trying the next",
             metadata: ["peer.id": "\(source)", "failure.text": "\(error.text)"]
         )
-        return PeerFailure(.sourceUnavailable, "\(source.short): \(error.text)")
+        let isDoubtful = error.code == .unconfirmed || last.code == .unconfirmed
+        return PeerFailure(
+            isDoubtful ? .unconfirmed : .sourceUnavailable,
+            "\(source.short): \(error.text)"
+        )
     }
 }
 

@@ -28,11 +28,17 @@ final class ChunkReader: Sendable {
         }
     }
 
-    /// A whole chunk as stored, verified, for another copy of it.
-    func chunk(_ name: ChunkName) async throws(PeerFailure) -> StoredChunk {
-        try await self.reportingDamage(of: name) { () async throws(ChunkStoreError) in
-            try await self.chunks.chunk(name, .passing)
-        }
+    /// Blocks of the own copy for a pull, which turns to other sources if the disk is stalled.
+    ///
+    /// - Throws: as ``read(_:blocks:)``, but `unconfirmed` for a stalled disk.
+    func source(_ name: ChunkName, blocks: Range<Int>?, _ cache: CacheUse = .kept)
+        async throws(PeerFailure) -> ChunkSlice
+    {
+        do throws(PeerFailure) {
+            return try await self.reportingDamage(of: name) { () async throws(ChunkStoreError) in
+                try await self.chunks.read(name, blocks: blocks, cache, hasOtherSources: true)
+            }
+        } catch { throw error.code.leavesDoubt ? PeerFailure(.unconfirmed, error.text) : error }
     }
 
     private func reportingDamage<Value>(

@@ -24,18 +24,23 @@ package struct DiskService: Sendable {
     ///
     /// That release would serve without the disk. A node that is no member yet has a new
     /// directory, which it refuses.
-    package func add(_ path: String, mayReturn: Bool = true) async throws(DiskRefusal) {
+    package func add(_ path: String, isAutomatic: Bool = false) async throws(DiskRefusal) {
         let isMember = self.node.layouts.layout?.members.contains(self.node.id) ?? false
         guard !isMember || self.node.clusterFormat >= .second else {
             throw DiskRefusal("a member is down or runs an older release: upgrade all, and retry")
         }
-        try await self.store.add(path, mayReturn: mayReturn)
+        try await self.store.add(path, isAutomatic: isAutomatic)
+    }
+
+    /// Gives up a disk that has failed or is drained; no later start adds it automatically.
+    package func forget(_ path: String) async throws(DiskRefusal) {
+        try await self.store.forget(path, keepsMark: self.node.settings.addsDisks)
     }
 
     /// Adds each location that has no disk in service and is empty.
     func addEmpty(_ locations: [DiskLocation]) async {
         for location in locations {
-            do throws(DiskRefusal) { try await self.add(location.path, mayReturn: false) } catch {
+            do throws(DiskRefusal) { try await self.add(location.path, isAutomatic: true) } catch {
                 self.node.logger.warning("disk not added", metadata: ["reason": "\(error.text)"])
             }
         }
@@ -46,7 +51,12 @@ package struct DiskService: Sendable {
         for disk in self.store.status {
             let metadata: Logger.Metadata = ["disk.path": "\(disk.path)"]
             switch disk.state {
-            case .inService, .draining: break
+            case .inService, .draining:
+                guard let bytes = disk.unscannedBytes else { break }
+                self.node.logger.warning(
+                    "disk is scanned in the background: until then some of its chunks are unknown",
+                    metadata: metadata.merging(["bytes": "\(bytes)"]) { first, _ in first }
+                )
             case .outOfService(let reason):
                 self.node.logger.error(
                     "disk missing, since \(reason): its chunks are repaired onto the other disks",
@@ -61,14 +71,16 @@ package struct DiskService: Sendable {
         }
     }
 
-    /// The jobs of a node with further disks.
+    /// The scan of each disk that needs one, and the jobs of a node with further disks.
     package var workers: [any Worker] {
-        guard self.store.areConfigured else { return [] }
-        return [
+        let scans = self.store.unscanned.map { DiskScanWorker(disk: $0, disks: self.store) }
+        guard self.store.areConfigured else { return scans }
+        return scans + [
             PeriodicWorker("check-disks", every: .seconds(5)) { self.store.check() },
             PeriodicWorker("drain-disks", every: .seconds(1)) {
                 try await self.store.moveDrained()
             },
+            PeriodicWorker("free-space", every: .seconds(1)) { try await self.store.freeSpace() },
             PeriodicWorker("spread-stripes", every: .seconds(1)) {
                 guard self.node.layouts.layout?.record.codes.isEmpty == false else { return }
                 try await self.store.spreadStripes()
@@ -80,5 +92,18 @@ package struct DiskService: Sendable {
             },
         ]
     }
+}
 
+/// Scans one disk; each has a worker of its own, so that a slow disk holds back no other.
+private struct DiskScanWorker: Worker {
+    let disk: UInt8
+    let disks: NodeDisks
+
+    var name: String { "scan-disk-\(self.disk)" }
+    /// The start of the node has the disk and the cores first.
+    var firstPause: Duration { .milliseconds(500) }
+
+    func step() async throws -> NextStep {
+        try await self.disks.scan(self.disk) ? .after(.zero) : .never
+    }
 }

@@ -18,6 +18,10 @@ extension StorageNode: LocalStorage {
 
     package var condition: StorageCondition {
         var condition = StorageCondition()
+        // A scan numbers a loss before it ends, so this has to be read before the losses.
+        condition.isScanning = self.chunks.isScanning
+        condition.isStalled = self.chunks.disks.isAnyStalled
+        condition.takesNoChunks = self.chunks.disks.takeNoChunks
         let losses = self.chunks.losses
         condition.events.incarnation = self.incarnation
         condition.events.diskLoss = losses.diskLoss
@@ -28,6 +32,10 @@ extension StorageNode: LocalStorage {
             self.rows.damagedRows.compactMap { try? RegisterKey(row: $0).partition }
         )
         return condition
+    }
+
+    package func isSlow(_ chunk: ChunkName) async -> Bool {
+        await self.chunks.disks.isSlow(chunk, beyond: self.settings.hedgeDelay)
     }
 
     package func fence(of bucket: BucketID) -> UInt64 { self.rows.fence(of: bucket) }

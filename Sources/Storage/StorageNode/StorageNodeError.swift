@@ -22,6 +22,8 @@ extension PeerFailure {
         case .full: self.init(.full, "no space for chunks")
         case .failed(let text): self.init(.outOfService, "chunks: \(text)")
         case .notFound: self.init(.notFound, "no such chunk")
+        case .unscanned: self.init(.unconfirmed, "the chunk may be on a disk that is being scanned")
+        case .busy: self.init(.overloaded, "the disk does not answer")
         case .damaged: self.init(.corrupt, "damaged on disk")
         case .noSuchBlocks(let blocks): self.init(.badRequest, "no blocks \(blocks)")
         case .refused(let error): self.init(.badRequest, "damaged in transit: \(error)")

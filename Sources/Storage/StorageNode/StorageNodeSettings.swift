@@ -17,12 +17,10 @@ package struct StorageNodeSettings: Hashable, Sendable {
     package var requestsMax: Int
     /// Memory of register requests and pages of rows in flight, in bytes; further ones wait.
     package var rowBytesMax: Int
-    /// Memory of chunks being written or read, in bytes; further requests wait.
-    package var chunkBytesMax: Int
     /// Memory of chunks being pulled, in bytes; further pulls wait.
     ///
     /// Enough for four, one per file thread: more would only wait for the disk. Separate from
-    /// ``chunkBytesMax``, so that two nodes that pull from each other cannot deadlock.
+    /// the memory of reads, so that two nodes that pull from each other cannot deadlock.
     package var pullBytesMax: Int
     /// Memory of relayed chunks that wait for their pulls, in bytes; further ones are read again.
     ///
@@ -53,7 +51,6 @@ package struct StorageNodeSettings: Hashable, Sendable {
         self.address = address
         self.requestsMax = 1_024
         self.rowBytesMax = 64 << 20
-        self.chunkBytesMax = 64 << 20
         self.pullBytesMax = 16 << 20
         self.sourceTimeout = .seconds(4)
         self.hedgeDelay = .milliseconds(300)
