@@ -10,7 +10,8 @@ import Wire
 extension ChunkReplicas {
     /// Reads some blocks of a chunk from the nearest intact copy.
     ///
-    /// The local node is read first, then the others in turn; a slow one is hedged with the next.
+    /// The local node is read first, unless its disk is slow, and then the others in turn. Each is
+    /// hedged with the next.
     /// Copies missing on primary replicas are queued for repair; nodes queue their damaged ones.
     ///
     /// - Returns: the bytes of the step, decoded.
@@ -29,28 +30,23 @@ extension ChunkReplicas {
         )
         let own = holders.first { $0 == self.caller.own }
         let (trusted, suspects) = self.health.split(holders.filter { $0 != own }, asking: 1)
+        let start = self.environment.time.now
+        var nodes = trusted + suspects
+        if let own { nodes.insert(own, at: await self.isOwnSlow(chunk) ? trusted.count : 0) }
         var misses = Misses()
-        if let own {
-            let result = await self.content(of: step, from: own)
-            if case .success(let content) = result { return content }
-            misses.record(result, from: own)
-        }
-        guard
-            let content = await self.first(
-                of: trusted + suspects,
-                step: step,
-                misses: &misses
-            )
-        else {
-            throw ClusterError(
-                .dataUnavailable,
-                "read chunk \(chunk)",
-                facts: ["nodes": "\(misses.errors.count)"],
-                cause: misses.errors.first
-            )
+        guard let content = await self.first(of: nodes, step: step, misses: &misses) else {
+            throw self.unavailable(chunk, since: start, errors: misses.errors)
         }
         self.queueRepair(of: chunk, missingAt: misses.nodes, as: storageClass)
         return content
+    }
+
+    /// Whether the own copy of a chunk is to be read after those of other nodes.
+    func isOwnSlow(_ chunk: ChunkName) async -> Bool {
+        #if INJECTED_BUGS
+        if self.settings.injects(.ownReadNotHedged) { return false }
+        #endif
+        return await self.local.isSlow(chunk)
     }
 
     /// What the nodes that did not return the content have answered.
@@ -68,6 +64,13 @@ extension ChunkReplicas {
         }
     }
 
+    private enum ReadEvent: Sendable {
+        case reply(NodeID, Result<ByteBuffer, PeerCallError>)
+        case hedgeDelay
+        /// The hedge delay of a read that has begun with the own node, which has no round trip.
+        case ownHedgeDelay
+    }
+
     /// Reads from one node after another until one returns the content: from the next if one fails,
     /// and also from the next after each hedge delay.
     private func first(
@@ -75,7 +78,8 @@ extension ChunkReplicas {
         step: ReadPlan.Step,
         misses: inout Misses
     ) async -> ByteBuffer? {
-        let (events, inbox) = AsyncStream.makeStream(of: Event<ByteBuffer>.self)
+        let (events, inbox) = AsyncStream.makeStream(of: ReadEvent.self)
+        let own = self.caller.own
         var waiting = nodes[...]
         var hedging = HedgingPolicy(delaysWithoutReply: 1)
         func readFromNext() {
@@ -86,36 +90,52 @@ extension ChunkReplicas {
                 inbox.yield(.reply(node, result))
             }
         }
-        readFromNext()
-        guard !hedging.pending.isEmpty else { return nil }
-        if !waiting.isEmpty {
+        func awaitHedgeDelay() {
+            guard !waiting.isEmpty else { return }
             self.awaitHedgeDelay(of: hedging.pending, like: self.readTimes) {
                 inbox.yield(.hedgeDelay)
             }
         }
+        readFromNext()
+        guard !hedging.pending.isEmpty else { return nil }
+        var isOwnAlone = nodes.first == own
+        if isOwnAlone {
+            self.awaitOwnRead { inbox.yield(.ownHedgeDelay) }
+        } else {
+            awaitHedgeDelay()
+        }
         for await event in events {
             switch event {
-            case .hedgeDelay:
+            case .ownHedgeDelay where !isOwnAlone: break
+            case .hedgeDelay, .ownHedgeDelay:
+                isOwnAlone = false
                 if hedging.recordDelay(), let next = waiting.first {
                     self.logHedge(of: step.chunk, slow: hedging.pending, next: next)
                     readFromNext()
                 }
-                if !waiting.isEmpty {
-                    self.awaitHedgeDelay(of: hedging.pending, like: self.readTimes) {
-                        inbox.yield(.hedgeDelay)
-                    }
-                }
+                awaitHedgeDelay()
             case .reply(let node, .success(let content)):
-                self.record(hedging.recordReply(from: node))
+                // One slow disk does not make the own node suspect: it avoids that disk itself.
+                hedging.recordFailure(of: own)
+                if node != own { self.record(hedging.recordReply(from: node)) }
                 return content
             case .reply(let node, let result):
                 hedging.recordFailure(of: node)
                 misses.record(result, from: node)
                 if hedging.pending.isEmpty { readFromNext() }
+                if isOwnAlone { awaitHedgeDelay() }
+                isOwnAlone = false
             }
             if hedging.pending.isEmpty { break }
         }
         return nil
+    }
+
+    private func awaitOwnRead(_ passed: @escaping @Sendable () -> Void) {
+        #if INJECTED_BUGS
+        if self.settings.injects(.ownReadNotHedged) { return }
+        #endif
+        self.ownReadTimer.start(for: nil, passed)
     }
 
     private func logHedge(of chunk: ChunkName, slow: [NodeID], next: NodeID) {

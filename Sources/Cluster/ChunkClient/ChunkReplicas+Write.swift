@@ -166,8 +166,18 @@ extension ChunkReplicas {
         switch transfer {
         case .writeChunk(let content, _), .relayChunk(let content):
             self.instruments.sent(storedBytes: content.blocks.readableBytes)
+            guard node == self.caller.own else { break }
+            return await self.stragglers.own.run {
+                await self.call(node, with: transfer, of: chunk)
+            }
         case .pullChunk, .composeChunk: break
         }
+        return await self.call(node, with: transfer, of: chunk)
+    }
+
+    private func call(_ node: NodeID, with transfer: ChunkTransfer, of chunk: ChunkName) async
+        -> Result<Stored, PeerCallError>
+    {
         do throws(PeerCallError) {
             let stored = try await self.request(from: node) {
                 caller,

@@ -28,6 +28,10 @@ package final class ChunkReplicas: Sendable {
     let writeTimes: TransferTimes
     let pullTimes: TransferTimes
     let stragglers: StragglerWrites
+    /// Hedges the reads of the own node, which are too many for a sleeping task each.
+    let ownReadTimer: HedgeTimer
+    /// When a node has last refused a read of a chunk that it may have.
+    private let lastDoubt = Mutex<MonotonicInstant?>(nil)
     /// Copies that reads and writes have found damaged or missing.
     package let repairs: RepairQueue
     package let settings: ChunkSettings
@@ -72,6 +76,7 @@ package final class ChunkReplicas: Sendable {
             environment: environment,
             logger: logger
         )
+        self.ownReadTimer = HedgeTimer(after: health.hedgeDelay, environment: environment)
         self.repairs = RepairQueue(time: environment.time)
         self.settings = settings
         self.uploads = MemoryLimiter(bytes: settings.uploadBytes)
@@ -149,13 +154,42 @@ package final class ChunkReplicas: Sendable {
         async throws(PeerCallError) -> ChunkSlice
     {
         let start = self.environment.time.now
-        let slice = try await self.request(from: node) { caller, timeout throws(PeerCallError) in
-            try await caller.readChunk(chunk, blocks: blocks, on: node, within: timeout)
+        let slice: ChunkSlice
+        do throws(PeerCallError) {
+            slice = try await self.request(from: node) { caller, timeout throws(PeerCallError) in
+                try await caller.readChunk(chunk, blocks: blocks, on: node, within: timeout)
+            }
+        } catch {
+            if case .failure(let failure) = error, failure.code.leavesDoubt {
+                self.lastDoubt.withLock { $0 = self.environment.time.now }
+            }
+            throw error
         }
         guard slice.header.blocks == blocks else { throw .invalid(.invalid("blocks")) }
         self.readTimes.record(with: node, since: start)
         self.instruments.received(storedBytes: slice.blocks.readableBytes)
         return slice
+    }
+
+    /// The error of a read that has begun at `start`, and has found no intact copy.
+    ///
+    /// It is temporary if any node has left a doubt since then. That may have been about another
+    /// chunk, which only makes a client try again.
+    func unavailable(
+        _ chunk: ChunkName,
+        since start: MonotonicInstant,
+        errors: [PeerCallError] = []
+    )
+        -> ClusterError
+    {
+        var error = ClusterError(
+            .dataUnavailable,
+            "read chunk \(chunk)",
+            facts: errors.isEmpty ? [:] : ["nodes": "\(errors.count)"],
+            cause: errors.first
+        )
+        error.isTemporary = self.lastDoubt.withLock { $0.map { $0 >= start } ?? false }
+        return error
     }
 
     /// Deletes a node's copies of these chunks, at most ``Limit/chunkNames``.
@@ -213,7 +247,7 @@ package final class ChunkReplicas: Sendable {
 
     /// Warns of content that still exists, but that no node has returned.
     package func reportUnavailable(_ error: ClusterError) {
-        guard let suppressed = self.unavailableLog.admit() else { return }
+        guard !error.isTemporary, let suppressed = self.unavailableLog.admit() else { return }
         self.logger.warning(
             "content unavailable: no node returns an intact copy; start the nodes that are down",
             metadata: ["error": "\(error)", "suppressed": "\(suppressed)"]

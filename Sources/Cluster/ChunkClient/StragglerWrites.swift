@@ -14,6 +14,7 @@ final class StragglerWrites: Sendable {
     /// Timeout of the ping, which has to wait behind all data already sent to the node.
     private static let pingTimeout = Duration.seconds(1)
 
+    let own: OwnWrites
     private let caller: PeerCaller
     private let health: NodeHealth
     private let environment: Environment
@@ -28,11 +29,13 @@ final class StragglerWrites: Sendable {
         self.environment = environment
         self.logger = logger
         self.hedgeTimer = HedgeTimer(after: health.hedgeDelay, environment: environment)
+        self.own = OwnWrites(hedgeTimer: self.hedgeTimer, environment: environment)
     }
 
     /// Watches a write that its operation no longer waits for.
     func add(_ write: Task<Void, Never>?, to node: NodeID) {
-        guard let write, node != self.caller.own else { return }
+        guard let write else { return }
+        guard node != self.caller.own else { return self.own.watch(write) }
         let start = self.environment.time.now
         self.hedgeTimer.start { self.check(write, to: node, since: start) }
     }

@@ -136,6 +136,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
     package let cause: (any Error)?
     /// The delete marker that was found in place of an object.
     package var marker: FoundMarker?
+    /// For `dataUnavailable`: whether a disk that hangs or is being scanned may have the content.
+    package var isTemporary = false
 
     package init(
         _ code: Code,

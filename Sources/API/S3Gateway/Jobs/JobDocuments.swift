@@ -215,7 +215,8 @@ extension JobProblem {
         case .lossUnknown:
             (
                 "LossUnknown",
-                "Disks or nodes have failed during the search for lost content: run again."
+                "Disks or nodes have failed during the search for lost content, or a disk is"
+                    + " being scanned: see triolet status, and run again."
             )
         case .opaqueETagsFound:
             (

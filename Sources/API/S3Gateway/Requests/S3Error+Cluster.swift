@@ -30,6 +30,13 @@ extension S3Error {
             self = S3Error(bodyFailure: cause)
             return
         }
+        if error.isTemporary {
+            self = S3Error(
+                .serviceUnavailable,
+                "The content is on a disk that cannot be read at the moment. Please try again."
+            )
+            return
+        }
         let (code, message): (Code, String?) = Self.row(error.code)
         let elements = Self.elements(error.code, subject: subject)
         self = S3Error(code, message, elements)

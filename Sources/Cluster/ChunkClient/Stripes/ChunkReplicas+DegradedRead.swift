@@ -32,9 +32,16 @@ extension ChunkReplicas {
             nodes,
             among: StorageClass.standard.replicas
         )
-        let (trusted, suspects) = self.health.split(nearest, asking: 1)
+        let start = self.environment.time.now
+        let own = self.caller.own
+        var avoided: [NodeID] = []
+        if nearest.contains(own), await self.isOwnSlow(chunk) { avoided = [own] }
+        let (trusted, suspects) = self.health.split(
+            nearest.filter { !avoided.contains($0) },
+            asking: 1
+        )
         // Nil stands for the degraded read.
-        let ways: [NodeID?] = trusted + (coded == nil ? [] : [nil]) + suspects
+        let ways: [NodeID?] = trusted + (coded == nil ? [] : [nil]) + avoided + suspects
         let isOver = Atomic(false)
         defer { isOver.store(true, ordering: .relaxed) }
         let (found, silent) = await self.first(1, of: ways) { node -> Value? in
@@ -69,7 +76,7 @@ extension ChunkReplicas {
             return await self.environment.threads.run { decode(slice) }
         }
         guard let (node, value) = found.first else {
-            throw ClusterError(.dataUnavailable, "read chunk \(chunk)")
+            throw self.unavailable(chunk, since: start)
         }
         if let node { self.health.trust(node) }
         for case let node? in silent where trusted.contains(node) { self.health.suspect(node) }
