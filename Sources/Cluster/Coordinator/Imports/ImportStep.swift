@@ -257,6 +257,10 @@ struct ImportStep: Sendable {
         guard let redundancy = await self.registry.operations.redundancy.check() else {
             throw ClusterError(.notReady)
         }
+        // The search would report content as lost that the scan has yet to find.
+        guard !redundancy.isScanning else {
+            return self.afterSearch(self.tally.job, isComplete: false)
+        }
         if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0,
             !self.registry.settings.refetchesAllContent
         {
@@ -309,7 +313,8 @@ struct ImportStep: Sendable {
 
     /// Ends a run, or lets a finish close the move.
     ///
-    /// `isComplete` is false if content may have been lost behind the search.
+    /// `isComplete` is false if content may have been lost behind the search, or a disk is being
+    /// scanned.
     private func afterSearch(_ job: JobRecord, isComplete: Bool) -> JobRecord {
         var job = job
         job.position = nil
@@ -367,7 +372,7 @@ extension JobProblem {
     init(ofImport error: any Error) {
         switch RemoteError(behind: error)?.problem ?? error {
         case let problem as JobProblem: self = problem
-        case let error as ClusterError: self = JobProblem(error.code)
+        case let error as ClusterError: self = JobProblem(error)
         default: self = .internalError
         }
     }

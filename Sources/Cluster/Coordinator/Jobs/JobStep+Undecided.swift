@@ -131,6 +131,6 @@ extension JobRecord {
     /// A fork never does: its clients would have to wait, and it writes only to absent keys.
     fileprivate func hasToWait(after error: ClusterError) -> Bool {
         self.definition.operation != .fork && error.undecodable == nil
-            && JobProblem(error.code) == .unavailable
+            && JobProblem(error) == .unavailable
     }
 }

@@ -82,7 +82,7 @@ struct PageRun: Sendable {
                 self.control.recordUnknownOutcome(at: key)
             }
             let problem =
-                error as? JobProblem ?? (error as? ClusterError).map { JobProblem($0.code) }
+                error as? JobProblem ?? (error as? ClusterError).map { JobProblem($0) }
                 ?? .internalError
             if problem.endsJob { self.control.stop(.failed(problem)) }
             return problem
@@ -108,12 +108,12 @@ struct PageRun: Sendable {
 
 extension JobProblem {
     /// The problem of a key whose operation has failed with this error.
-    init(_ code: ClusterError.Code) {
-        switch code {
+    init(_ error: ClusterError) {
+        switch error.code {
         case .quotaExceeded: self = .quotaExceeded
         case .storageFull: self = .storageFull
         case .bucketNotFound, .sourceBucketNotFound: self = .noSuchBucket
-        case .dataUnavailable: self = .dataUnavailable
+        case .dataUnavailable: self = error.isTemporary ? .unavailable : .dataUnavailable
         case .locked: self = .locked
         case .lockNotEnabled: self = .lockNotEnabled
         case .noClusterKeys: self = .needsClusterKeys

@@ -238,7 +238,8 @@ final class UploadCompleter: Sendable {
     ///
     /// It sends no message unless a loss is known that may concern the upload.
     ///
-    /// - Throws: `quorumUnavailable` if only a node that does not respond may have such a chunk.
+    /// - Throws: `quorumUnavailable` if a node that does not respond, or a disk that is being
+    ///   scanned, may have such a chunk.
     private func firstLostPart(of request: CompleteUploadRequest, plan: Plan)
         async throws(ClusterError) -> PartClaim?
     {
@@ -246,8 +247,12 @@ final class UploadCompleter: Sendable {
         guard self.redundancy.mayHaveLost(contents.lazy.joined().map(\.manifest)),
             let members = self.metadata.layouts.layout?.members
         else { return nil }
-        let (lost, isCertain) = await self.manifests.chunks.lost(among: contents, on: members)
-        guard isCertain || lost.isEmpty else {
+        let chunks = self.manifests.chunks
+        guard await !chunks.lost(among: contents, on: members).indexes.isEmpty else { return nil }
+        // Only a search that begins after the end of all scans proves a loss.
+        let isScanning = await self.redundancy.check()?.isScanning ?? true
+        let (lost, isCertain) = await chunks.lost(among: contents, on: members)
+        guard isCertain && !isScanning || lost.isEmpty else {
             throw ClusterError(.quorumUnavailable, "find the content of all parts")
         }
         return lost.first.map { request.parts[$0] }

@@ -43,11 +43,20 @@ package struct LostContent: MaintenancePart {
     /// It reads pages of rows until one has lost content, or for a second.
     ///
     /// - Returns: the items, and the marker at which the next call goes on; nil at the end.
-    /// - Throws: `quorumUnavailable` if a node stops responding, or rows cannot be read.
+    /// - Throws: `quorumUnavailable` if a node stops responding, or rows cannot be read; a
+    ///   temporary `dataUnavailable` while a node is scanning a disk.
     package func page(after marker: [UInt8]?) async throws(ClusterError) -> (
         items: [Item], next: [UInt8]?
     ) {
         guard let redundancy = await self.monitor.check() else { throw ClusterError(.notReady) }
+        guard !redundancy.isScanning else {
+            var error = ClusterError(
+                .dataUnavailable,
+                "what is lost is unknown while a disk is being scanned"
+            )
+            error.isTemporary = true
+            throw error
+        }
         let share = redundancy.share(of: self.local.id)
         let deadline = self.environment.time.now.advanced(by: .seconds(1))
         var list = Int(marker?.first ?? 0)

@@ -54,6 +54,9 @@ package final class RedundancyMonitor: MaintenancePart {
         report.events.incompleteWrite = writes.last
         report.events.droppedWrite = writes.lastDropped
         report.isFull = condition.isFull
+        report.isScanning = condition.isScanning
+        report.isStalled = condition.isStalled
+        report.takesNoChunks = condition.takesNoChunks
         report.lacksRows = self.repairState.lacksRows(condition)
         report.damagedPartitions = condition.damagedPartitions
         report.writes = writes.copysets
@@ -62,6 +65,8 @@ package final class RedundancyMonitor: MaintenancePart {
         report.fullSurvey = self.local.repairRow.record.fullSurvey
         #if INJECTED_BUGS
         if self.settings.injects(.fullNodeKeepsShare) { report.lacksRows = false }
+        if self.settings.injects(.stalledDiskCounted) { report.isStalled = false }
+        if self.settings.injects(.unscannedReportedLost) { report.isScanning = false }
         if self.settings.injects(.lossNotReported) { report.events.diskLoss = 0 }
         #endif
         return report
@@ -125,16 +130,20 @@ package final class RedundancyMonitor: MaintenancePart {
 
     /// Repeats the check until its result is `enough`, for at most `limit`; nil without a layout.
     ///
-    /// The members renew their surveys meanwhile, which takes a moment in a small cluster.
+    /// The members renew their surveys meanwhile, which takes a moment in a small cluster. The wait
+    /// ends at once while a disk is being scanned, which takes hours.
     package func check(within limit: Duration, until enough: (Redundancy) -> Bool) async
         -> Redundancy?
     {
         let deadline = self.environment.time.now.advanced(by: limit)
+        func isLast(_ redundancy: Redundancy) -> Bool {
+            redundancy.isScanning || enough(redundancy)
+        }
         var redundancy = await self.check()
-        guard redundancy.map(enough) == false else { return redundancy }
+        guard redundancy.map(isLast) == false else { return redundancy }
         repeat {
             redundancy = await self.check(isUrgent: true)
-            guard redundancy.map(enough) == false, self.environment.time.now < deadline else {
+            guard redundancy.map(isLast) == false, self.environment.time.now < deadline else {
                 break
             }
             await self.environment.time.sleep(for: Self.waitPause)

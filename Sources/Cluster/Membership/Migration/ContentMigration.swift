@@ -20,7 +20,7 @@ extension Membership {
     ///
     /// Until `contentTimeout` every chunk has to be on all of its primary replicas. After that as
     /// many copies as a write needs are enough, and chunks that no responding node has are
-    /// reported; with automatic membership the change waits for them.
+    /// reported; with automatic membership, and while a disk is scanned, the change waits for them.
     ///
     /// - Returns: whether the stable layout may follow.
     func migrateContent(to joint: Layout, _ progress: ContentProgress) async -> Bool {
@@ -35,6 +35,7 @@ extension Membership {
             up: await self.metadata.nodesUp(),
             isOverdue: waited >= self.settings.contentTimeout
         )
+        let epoch = pass.isOverdue ? await self.epochWithoutScans() : nil
         if let key = progress.skipped {
             // All rows are read again only once this one can be decoded, which may take days.
             if await self.metadata.records.isDecodable(key) == true {
@@ -62,7 +63,11 @@ extension Membership {
             self.log.recordObstacle(joint, up: pass.up, record: self.metadata.records.name(of: key))
             return false
         }
-        let mayGiveUp = pass.lost.isEmpty || !self.settings.isAutomatic
+        var mayGiveUp = pass.lost.isEmpty
+        // A chunk that no index had may be on a disk that was being scanned during the pass.
+        if !mayGiveUp, !self.settings.isAutomatic, let epoch {
+            mayGiveUp = await self.epochWithoutScans() == epoch
+        }
         guard pass.isOverdue ? pass.scarce == 0 && mayGiveUp : pass.underReplicated.isEmpty else {
             self.log.recordObstacle(joint, up: pass.up, missing: pass.underReplicated.count)
             return false
@@ -70,6 +75,12 @@ extension Membership {
         self.repair.recordLost(pass.lost.count)
         self.log.recordLost(pass.lost)
         return true
+    }
+
+    /// A number that grows with the end of each scan of a disk; nil while one is in progress.
+    private func epochWithoutScans() async -> UInt64? {
+        guard await self.repair.redundancy.check()?.isScanning == false else { return nil }
+        return self.chunks.placementEpoch
     }
 
     /// Migrates the chunks of all parts of open uploads and of all manifests.
@@ -224,7 +235,7 @@ extension Membership {
                 after = page.last?.manifest == manifest ? page.last : nil
             }
             // The list begins after the lowest name.
-            if await self.hasIntactCopy(of: first, node) { names.insert(first) }
+            if await self.hasIntactCopy(of: first, node) == true { names.insert(first) }
         }
         if names.contains(where: { $0.coded != nil }) { pass.skipped = key }
         for chunk in names.sorted() where chunk.coded == nil {
@@ -322,7 +333,7 @@ extension Membership {
     private enum Redundancy {
         /// As many remaining nodes have the chunk as acknowledge a write.
         case enough
-        /// Some node has it.
+        /// Some node has it, or cannot tell yet.
         case scarce
         /// No responding node has an intact copy.
         case lost
@@ -355,7 +366,9 @@ extension Membership {
             return .notNeeded
         }
         if stored != nil { return .enough }
-        for node in sources where await self.hasIntactCopy(of: chunk, node) { return .scarce }
+        for node in sources where await self.hasIntactCopy(of: chunk, node) != false {
+            return .scarce
+        }
         return .lost
     }
 
@@ -374,7 +387,7 @@ extension Membership {
             $0.key < $1.key
         }) {
             for node in nodes
-            where await self.hasIntactCopy(of: sized.stripe.chunk(at: place), node) {
+            where await self.hasIntactCopy(of: sized.stripe.chunk(at: place), node) != false {
                 intact += 1
                 break
             }
@@ -382,14 +395,19 @@ extension Membership {
         return intact >= sized.dataChunks ? .scarce : .lost
     }
 
-    private func hasIntactCopy(of chunk: ChunkName, _ node: NodeID) async -> Bool {
-        await self.logger.attempt("read \(chunk) from \(node.short)") {
-            try await self.metadata.caller.readChunk(
+    /// - Returns: nil if the node cannot tell, because a disk hangs or is being scanned.
+    private func hasIntactCopy(of chunk: ChunkName, _ node: NodeID) async -> Bool? {
+        do throws(PeerCallError) {
+            _ = try await self.metadata.caller.readChunk(
                 chunk,
                 on: node,
                 within: self.chunks.settings.chunkTimeout
             )
-        } != nil
+            return true
+        } catch {
+            guard case .failure(let failure) = error, failure.code.leavesDoubt else { return false }
+            return nil
+        }
     }
 }
 

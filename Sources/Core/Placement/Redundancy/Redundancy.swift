@@ -14,7 +14,7 @@ package struct Redundancy: Sendable {
     /// Whether some further nodes may fail.
     package enum Verdict: Hashable, Sendable {
         case safe
-        /// No survey follows the last event yet.
+        /// No survey follows the last event yet, or a disk is being scanned.
         case unknown
         /// The number of partitions that would lose their quorum.
         case losesQuorum(partitions: Int)
@@ -22,6 +22,10 @@ package struct Redundancy: Sendable {
         case needsImpaired([NodeID])
         /// Some content would be unreadable.
         case losesContent
+        /// These nodes have a disk that hangs, so what they can read or write is uncertain; sorted.
+        case needsStalled([NodeID])
+        /// All stays readable, but writes would need these nodes, which take no chunks; sorted.
+        case losesWrites([NodeID])
     }
 
     package let layout: Layout
@@ -67,12 +71,19 @@ package struct Redundancy: Sendable {
         let wanted = PartitionID.all.filter { $0 != .system && self.hasQuorum($0, on: self.up) }
         // A cluster that has never lost a chunk or a node needs no survey.
         let isIntact = self.up.count == layout.record.nodes.count && self.followsLosses(nil)
+        // A survey takes the chunks of unscanned volumes for missing, and perhaps for lost.
+        guard !self.isScanning else { return }
         self.isCurrent = current.isSuperset(of: wanted)
         self.isKnown = isIntact || current.union(lasting).isSuperset(of: wanted)
         assert(self.isKnown || !self.isCurrent, "Current surveys answer for a single node, too.")
     }
 
     // MARK: - Surveys
+
+    /// Whether a responding node has volumes that it has not scanned yet; then nothing is known.
+    ///
+    /// Check it *before* asking the indexes for chunks, since a scan may end in between.
+    package var isScanning: Bool { self.reports.values.contains(where: \.isScanning) }
 
     /// Whether a survey has begun after all losses of the responding nodes; nil has seen none.
     package func followsLosses(_ survey: Survey?) -> Bool {
@@ -153,13 +164,24 @@ package struct Redundancy: Sendable {
         let impaired = self.impaired(neededBy: rest)
         guard impaired.isEmpty else { return .needsImpaired(impaired.sorted()) }
 
+        let stalled = rest.filter { self.reports[$0]?.isStalled == true }
+        guard stalled.isEmpty else { return .needsStalled(stalled.sorted()) }
+
         let isSingle = rest.count == self.layout.members.count - 1
         let copysets =
             self.completeStripes + self.deficit.copysets + (isSingle ? [] : self.incompleteWrites)
         guard !copysets.contains(where: { $0.isLost(from: self.up, to: rest) }) else {
             return .losesContent
         }
-        return (isSingle ? self.isKnown : self.isCurrent) ? .safe : .unknown
+        guard isSingle ? self.isKnown : self.isCurrent else { return .unknown }
+        // Handoffs let any nodes with room stand in for the primary replicas.
+        let refusing = rest.filter { self.reports[$0]?.takesNoChunks == true }
+        let needed = StorageClass.standard.writeQuorum
+        let isWritable = self.reports.values.count { !$0.takesNoChunks } >= needed
+        guard isWritable, !refusing.isEmpty, rest.count - refusing.count < needed else {
+            return .safe
+        }
+        return .losesWrites(refusing.sorted())
     }
 
     private func hasQuorum(_ partition: PartitionID, on nodes: Set<NodeID>) -> Bool {

@@ -2,7 +2,8 @@ package import StoreModel
 
 /// What one node contributes to the ``Redundancy`` of the cluster.
 ///
-///     events | is full u8 | lacks rows u8 | list of partition with damaged rows
+///     events | is full u8 | lacks rows u8 | is scanning u8 | is stalled u8 | takes no chunks u8
+///     | list of partition with damaged rows
 ///     | list of (copyset | number u64) | overdue copies u32
 ///     | last survey? | last survey with all members?
 package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
@@ -14,6 +15,12 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
     package var isFull = false
     /// Whether it has refused rows for lack of space, and has not fetched them since.
     package var lacksRows = false
+    /// Whether it has volumes that are not scanned yet, so that its index may lack chunks.
+    package var isScanning = false
+    /// Whether one of its disks does not answer, and has not failed yet.
+    package var isStalled = false
+    /// Whether all its further disks are full, draining or out of service.
+    package var takesNoChunks = false
     /// The partitions in which it knows of a damaged row of its own.
     package var damagedPartitions: Set<PartitionID> = []
     /// Where the chunks are that the node's writes have left incomplete.
@@ -37,6 +44,9 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
         self.events = try NodeEvents(from: &reader)
         self.isFull = try reader.readBool()
         self.lacksRows = try reader.readBool()
+        self.isScanning = try reader.readBool()
+        self.isStalled = try reader.readBool()
+        self.takesNoChunks = try reader.readBool()
         self.damagedPartitions = try Set(from: &reader)
         let writes = try reader.readList(limit: Copyset.countMax + 1) {
             reader throws(RecordError) in
@@ -52,6 +62,9 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
         self.events.encode(into: &writer)
         writer.write(self.isFull)
         writer.write(self.lacksRows)
+        writer.write(self.isScanning)
+        writer.write(self.isStalled)
+        writer.write(self.takesNoChunks)
         self.damagedPartitions.encode(into: &writer)
         writer.writeList(self.writes.sorted { $0.key < $1.key }) {
             $1.key.encode(into: &$0)

@@ -106,7 +106,7 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case unsupportedKey = 43
     /// This cluster has lost the content of a version, and the run has not fetched it again.
     case contentLost = 44
-    /// A node has lost a disk or chunks while the run was searching for lost content.
+    /// A node has lost a disk or chunks during the search for lost content, or is scanning a disk.
     case lossUnknown = 45
     /// A finish has left the move open because of objects with the problem `opaqueETag`.
     case opaqueETagsFound = 46
