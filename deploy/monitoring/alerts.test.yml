@@ -87,6 +87,17 @@ tests:
             exp_annotations: { summary: A disk has failed or is missing }
   - interval: 1m
     input_series:
+      - { series: 'triolet_disk_slow{instance="n1",disk="1"}', values: 0x20 1 1 0x40 }
+      - { series: 'triolet_disk_slow{instance="n1",disk="2"}', values: 0x20 1x42 }
+    alert_rule_test:
+      - { alertname: TrioletDiskSlow, eval_time: 30m }
+      - alertname: TrioletDiskSlow
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { instance: n1, disk: "2", severity: warning }
+            exp_annotations: { summary: A disk is slow or hangs }
+  - interval: 1m
+    input_series:
       - { series: 'triolet_stripes{instance="n1",spare="0"}', values: 0 0 12x90 }
       - { series: 'triolet_stripes{instance="n1",spare="2"}', values: 100x92 }
     alert_rule_test:

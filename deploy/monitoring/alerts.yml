@@ -41,6 +41,11 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations: { summary: A disk has failed or is missing }
+      - alert: TrioletDiskSlow
+        expr: avg_over_time(triolet_disk_slow[15m]) > 0.5
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: A disk is slow or hangs }
       - alert: TrioletStripesWithoutSpare
         expr: triolet_stripes{spare=~"0|lost"} > 0
         for: 1h

@@ -10,6 +10,14 @@ package struct DiskReport: Hashable, Sendable, Codable {
         case unused
     }
 
+    package enum Speed: String, Hashable, Sendable, Codable, CaseIterable {
+        case normal
+        /// Operations of 200 ms and more have lately taken most of its time.
+        case slow
+        /// An operation has not ended for 2 s or more.
+        case stalled
+    }
+
     /// The name of the node.
     package var node: String
     /// 0 for the data directory; null for a directory that is unused.
@@ -25,6 +33,13 @@ package struct DiskReport: Hashable, Sendable, Codable {
     package var chunkBytes: UInt64 = 0
     /// The path of another disk of the node on the same file system, whose space counts for both.
     package var sharesFileSystemWith: String?
+    /// Requests avoid a disk whose speed is not normal.
+    package var speed = Speed.normal
+    /// The mean and the longest service time of its operations in the last 15 to 30 s.
+    package var latencySeconds: Double = 0
+    package var longestLatencySeconds: Double = 0
+    /// The bytes of volumes that are not scanned yet; null if all its chunks are known.
+    package var unscannedBytes: UInt64?
 
     package init(node: String, number: Int?, path: String, state: State) {
         self.node = node

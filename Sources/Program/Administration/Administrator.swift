@@ -78,6 +78,17 @@ package struct Administrator: Sendable {
             "disk_in_service",
             by: series(disks) { $0.state == .failed ? 0 : 1 }
         )
+        let serving = disks.filter { $0.state != .failed }
+        self.registry.replaceGauge("disk_latency_seconds", by: series(serving, \.latencySeconds))
+        self.registry.replaceGauge(
+            "disk_latency_max_seconds",
+            by: series(serving, \.longestLatencySeconds)
+        )
+        self.registry.replaceGauge("disk_slow", by: series(serving) { $0.speed == .normal ? 0 : 1 })
+        self.registry.replaceGauge(
+            "disk_unscanned_bytes",
+            by: series(serving) { Double($0.unscannedBytes ?? 0) }
+        )
         if let redundancy = self.local.redundancy.last {
             self.registry.record(redundancy, on: self.local.node.id)
         }

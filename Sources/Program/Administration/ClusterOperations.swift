@@ -161,6 +161,10 @@ struct ClusterOperations: Sendable {
             within: Self.countTimeout,
             until: \.knowsAllLosses
         )
+        guard redundancy?.isScanning != true else {
+            return "whether it has the only copy of some content is unknown while a disk is being"
+                + " scanned (see triolet disk)"
+        }
         guard let redundancy, redundancy.knowsAllLosses else {
             return "whether it has the only copy of some content is unknown, checking"
                 + " (see triolet status)"

@@ -34,7 +34,10 @@ extension NodeAdmin {
                 return item
             }
             return LostReport(items: items, next: page.next.map { Hexadecimal.text($0) })
-        } catch { throw AdminError(error) }
+        } catch {
+            guard error.isTemporary else { throw AdminError(error) }
+            throw AdminError(.unavailable, "\(error.detail) (see triolet disk)")
+        }
     }
 
     package func repairs() async -> RepairReport {

@@ -107,13 +107,22 @@ async function addByAddress() {
 
 const diskStyles = { active: "good", draining: "warn", failed: "bad" };
 
+/** The state of a disk, and what is unusual about one that is in service. */
+function diskBadges(disk) {
+    return [
+        badge(disk.state, diskStyles[disk.state]),
+        disk.speed !== "normal" && [" ", badge(disk.speed, "warn")],
+        disk.unscanned_bytes != null && [" ", badge(`scanning, ${bytes(disk.unscanned_bytes)} left`, "warn")],
+    ];
+}
+
 /** The further disks of all nodes; nothing if no node has one. */
 function disks(status) {
     const all = status.nodes.flatMap((node) => node.status?.disks ?? []);
     const cells = (disk) => [
         disk.node,
         [disk.path, disk.reason && [h("br"), h("small", null, disk.reason)]],
-        badge(disk.state, diskStyles[disk.state]),
+        diskBadges(disk),
         !disk.reason && bytes(disk.chunk_bytes),
         !disk.reason && bytes(disk.free_bytes),
     ];

@@ -1,4 +1,5 @@
 import AdminAPI
+import ChunkStore
 import Coordinator
 import Maintenance
 import Placement
@@ -78,15 +79,23 @@ extension StopReport {
         func names(_ nodes: [LayoutNode]) -> String {
             nodes.map(\.name).sorted().joined(separator: ", ")
         }
+        func names(of ids: [NodeID]) -> String {
+            names(layout.record.nodes.filter { ids.contains($0.id) })
+        }
         let absent = missing.isEmpty ? "" : " (down, not ready or stopping: \(names(missing)))"
         let cost: String? =
             switch verdict {
             case .safe: nil
+            case .unknown where redundancy.isScanning:
+                "a disk is being scanned, and its chunks are unknown until then: see triolet disk"
             case .unknown: "whether all content is readable without this node is unknown, checking"
             case .losesQuorum(let count): "\(count) partitions would lose their quorum"
             case .needsImpaired(let nodes):
-                "a quorum would need " + names(layout.record.nodes.filter { nodes.contains($0.id) })
-                    + ", which is full or has damaged rows"
+                "a quorum would need \(names(of: nodes)), which is full or has damaged rows"
+            case .needsStalled(let nodes):
+                "a disk of \(names(of: nodes)) does not answer: see triolet disk"
+            case .losesWrites(let nodes):
+                "writes would need \(names(of: nodes)), which has no disk in service with room"
             case .losesContent: "some content is unreadable without this node until it is repaired"
             }
         let areAllStopping = replies.values.allSatisfy { $0.map { $0.intent != .staying } ?? false }
@@ -106,7 +115,10 @@ extension StopReport {
 
 extension StopClaim.Report {
     /// The report of the local node.
+    ///
+    /// It probes the disks first, so that the check of the redundancy that follows sees a stall.
     init(of admin: NodeAdmin) async {
+        await admin.node.disks.store.probe()
         self.init(isReady: await admin.readiness() == .ready, intent: admin.stopClaim.intent)
     }
 }

@@ -146,10 +146,31 @@ extension StatusReport {
                 )
             }
         }
+        warnings += (status.disks ?? []).flatMap(Self.warnings(ofDiskInService:))
         for text in (status.disks ?? []).compactMap(\.sharingWarning) {
             var warning = Warning(text, cure: "give each disk a device of its own")
             warning.isAdvice = true
             warnings.append(warning)
+        }
+        return warnings
+    }
+
+    private static func warnings(ofDiskInService disk: DiskReport) -> [Warning] {
+        let subject = "the disk \(disk.path) of \(disk.node)"
+        var warnings: [Warning] = []
+        if let note = disk.speedNote {
+            var warning = Warning(
+                "\(subject) \(note)",
+                cure: "requests avoid it; check its health and its load (smartctl, iostat)"
+            )
+            // Under overload all disks are slow, and none is at fault.
+            if disk.speed == .slow { warning.isAdvice = true }
+            warnings.append(warning)
+        }
+        if let note = disk.scanNote {
+            warnings.append(
+                Warning("\(subject) \(note)", cure: "wait; a restart keeps the progress")
+            )
         }
         return warnings
     }
@@ -188,6 +209,14 @@ extension StatusReport {
 
     /// The warnings about chunks and rows; each ends with the first survey after its cause.
     private func contentWarnings(_ redundancy: Redundancy) -> [Warning] {
+        guard !redundancy.isScanning else {
+            return [
+                Warning(
+                    "whether chunks are missing is unknown while a disk is being scanned",
+                    cure: "stop no node until the scan has ended"
+                )
+            ]
+        }
         guard redundancy.isKnown else {
             return [
                 Warning(

@@ -1,4 +1,4 @@
-import AdminAPI
+package import AdminAPI
 import ChunkStore
 import Coordinator
 import Membership
@@ -40,6 +40,15 @@ extension NodeAdmin {
             report.chunks = disk.chunks
             report.chunkBytes = disk.chunkBytes
             report.sharesFileSystemWith = disk.sharesFileSystemWith
+            report.speed =
+                switch disk.speed {
+                case .normal: .normal
+                case .slow: .slow
+                case .stalled: .stalled
+                }
+            report.latencySeconds = disk.meanLatency / .seconds(1)
+            report.longestLatencySeconds = disk.longestLatency / .seconds(1)
+            report.unscannedBytes = disk.unscannedBytes
             return report
         }
     }
@@ -51,7 +60,7 @@ extension NodeAdmin {
             switch action {
             case .add: try await self.node.disks.add(path)
             case .drain: try await self.node.disks.store.drain(path)
-            case .forget: try await self.node.disks.store.forget(path)
+            case .forget: try await self.node.disks.forget(path)
             }
         } catch { throw AdminError(.conflict, error.text) }
     }
@@ -141,10 +150,30 @@ extension NodeAccess {
     }
 }
 
+extension DiskReport {
+    /// What is unusual about a disk in service, as `triolet disk` and `triolet status` say it.
+    package var notes: [String] { [self.speedNote, self.scanNote].compactMap(\.self) }
+
+    var speedNote: String? {
+        let milliseconds = Int(min(self.longestLatencySeconds, 1e9) * 1_000)
+        return switch self.speed {
+        case .normal: nil
+        case .slow: "is slow: operations take up to \(milliseconds) ms"
+        case .stalled: "does not answer"
+        }
+    }
+
+    var scanNote: String? {
+        self.unscannedBytes.map { "is being scanned: \(ByteSize.text(bytes: $0)) left" }
+    }
+}
+
 extension NodeStatus {
     /// Adds the further disks, whose space then replaces that of the data directory.
+    ///
+    /// The disk of a node without further ones is added only if it is slow or being scanned.
     mutating func add(_ disks: [DiskReport], reserveBytes: UInt64) {
-        guard disks.count > 1 else { return }
+        guard disks.count > 1 || disks.contains(where: { !$0.notes.isEmpty }) else { return }
         self.disks = disks
         let further = disks.dropFirst().filter {
             $0.state != .unused && $0.sharesFileSystemWith == nil

@@ -98,7 +98,7 @@ struct DiskCommand: AsyncParsableCommand {
             }
             return [disk.node, disk.number.map { "\($0)" } ?? "-", disk.path, disk.state.rawValue]
                 + (["\(disk.chunks)"] + sizes).map { disk.reason == nil ? $0 : "-" } + [
-                    disk.reason ?? ""
+                    disk.reason ?? disk.notes.joined(separator: "; ")
                 ]
         }
         let header = [
