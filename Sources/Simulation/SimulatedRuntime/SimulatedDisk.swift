@@ -34,6 +34,8 @@ package final class SimulatedDisk: Disk {
         var failsNextSync = false
         /// A sync has failed: all others fail too, until the machine is restarted.
         var isBroken = false
+        /// No operation ends before this virtual time, in nanoseconds.
+        var hangsUntil: UInt64 = 0
         var syncCount = 0
         var readBytes: UInt64 = 0
         /// Bytes written and read with ``CacheUse/passing``.
@@ -61,6 +63,9 @@ package final class SimulatedDisk: Disk {
     func wait(_ operation: Operation, _ generation: Int?) async throws(DiskError) {
         let microseconds = self.state.withLock { $0.settings.microseconds(operation) }
         await self.simulator.randomDelay(microseconds: microseconds)
+        while self.isHanging, !self.simulator.isOver, !Task.isCancelled {
+            await self.simulator.sleep(nanoseconds: 50_000_000)
+        }
         if !self.simulator.isOver {
             let current = self.state.withLock { $0.generation }
             guard let generation, generation != current else { return }
@@ -126,6 +131,17 @@ extension SimulatedDisk {
 
     /// The next sync fails, and with it all others until the machine is restarted.
     package func failNextSync() { self.state.withLock { $0.failsNextSync = true } }
+
+    /// No operation ends for this time from now on, also across restarts; zero ends a hang.
+    package func hang(for duration: Duration) {
+        let end = self.simulator.nanoseconds + duration.wholeNanoseconds
+        self.state.withLock { $0.hangsUntil = end }
+    }
+
+    package var isHanging: Bool {
+        let end = self.state.withLock { $0.hangsUntil }
+        return end > 0 && self.simulator.nanoseconds < end
+    }
 
     /// Injected bug: acknowledges syncs that make nothing durable.
     package func lie() { self.state.withLock { $0.lies = true } }

@@ -249,6 +249,25 @@ package final class SimulatedEngine: KeyValueEngine {
         }
     }
 
+    /// Flips one bit of a durable row of the chunk index, which the seed picks.
+    ///
+    /// - Returns: false if there is none.
+    @discardableResult
+    package func flipBitOfChunkIndex() -> Bool {
+        let random = self.simulator.draw { SplitMix64(seed: $0.next()) }
+        return self.state.withLock { state in
+            var random = random
+            let keys = state.durable.rows(of: .chunks).map(\.key)
+            guard !keys.isEmpty else { return false }
+            let key = random.pick(keys)
+            let index = random.next()
+            let bit = random.number(in: 0...7)
+            state.durable.flip(.chunks, key, index, bit)
+            state.rows.flip(.chunks, key, index, bit)
+            return true
+        }
+    }
+
     /// Flips one bit of the register row that was written last.
     ///
     /// - Returns: false if there is none.

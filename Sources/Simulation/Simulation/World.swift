@@ -18,6 +18,10 @@ import Synchronization
 package struct World: Sendable {
     /// Timeout for everything after the faults have ended, in virtual time.
     private static let timeout = Duration.seconds(60)
+    /// A run with more steps counts as a livelock.
+    ///
+    /// Six nodes that collect garbage every 100 ms, beside one that is lost, take 25 million.
+    private static let stepsMax: UInt64 = 60_000_000
     /// Maximum number of waits of 20 s for orphan searches and garbage collection.
     private static let cleanupWaitsMax = 10
 
@@ -235,7 +239,7 @@ package struct World: Sendable {
         let log = EventLog(simulator)
         let world = World(scenario, simulator, log)
         do {
-            try simulator.run { await world.play() }
+            try simulator.run(steps: Self.stepsMax) { await world.play() }
         } catch {
             let pending = world.history.pending.joined(separator: ", ")
             world.history.report(Violation(.noProgress, "\(error); pending: \(pending)"))

@@ -21,9 +21,15 @@ package enum DrillFault: String, Hashable, Sendable, CaseIterable {
     case olderDisk
     /// A further disk fails while its other disks are full, and later all machines lose power.
     case failedDiskWithoutRoom
+    /// A further disk hangs, sometimes until it is out of service.
+    case stalledDisk
+    /// A further disk of each machine is missing at one start, and is scanned after the next.
+    case returnedDisks
+    /// A row of the chunk index of each machine is damaged, so that all disks are scanned.
+    case damagedIndexes
 
     var needsDisks: Bool {
-        [.failedDisk, .emptiedDisk, .olderDisk, .failedDiskWithoutRoom].contains(self)
+        ![.restart, .lonelyWrite, .damagedChunks, .fullNode, .damagedIndexes].contains(self)
     }
 }
 
@@ -69,6 +75,16 @@ extension Drill {
             await self.sleep(milliseconds: self.cluster.simulator.draw { $0.pick([0, 1_000]) })
             victim.missDiskOnce()
             await self.cutPower()
+        case .stalledDisk: await self.stallDisk(of: victim)
+        case .returnedDisks:
+            await self.client.write()
+            for member in self.members { member.missDiskOnce() }
+            await self.cutPower()
+            await self.sleep(milliseconds: self.cluster.simulator.draw { $0.pick([0, 2_000]) })
+            await self.watchScans { _ in }
+        case .damagedIndexes:
+            await self.client.write()
+            await self.watchScans { $0.machine.engine.flipBitOfChunkIndex() }
         }
     }
 
@@ -85,14 +101,19 @@ extension Drill {
         await self.sleep(milliseconds: 20)
     }
 
-    private func cutPower() async {
-        for member in self.members { _ = member.crash(self.cluster.network) }
+    /// Restarts all machines; `whileDown` gets each of them in between.
+    func cutPower(whileDown: (Member) -> Void = { _ in }) async {
+        for member in self.members {
+            _ = member.crash(self.cluster.network)
+            whileDown(member)
+        }
         self.cluster.network.restoreLinks()
         await self.start(self.members)
     }
 
     /// Gives the machine room again, and an empty disk in place of one that has failed.
     func undoFaults(of victim: Member) async {
+        victim.faultyDisk.hang(for: .zero)
         victim.machine.disk.adjust { $0 = SimulatedDisk.Settings() }
         for disk in victim.machine.furtherDisks { disk.adjust { $0.sizeBytes = 4 << 30 } }
         let hasFailed = victim.node?.disks.store.status.contains { disk in

@@ -55,7 +55,7 @@ final class Drill: Sendable {
             await self.inject(fault, into: victim)
             await self.failWhatIsAllowed(besides: victim)
             // The other nodes have room for what the victim cannot store (rule F8).
-            if fault == .failedDiskWithoutRoom { _ = await self.waitUntilWhole() }
+            if fault == .failedDiskWithoutRoom { _ = await self.waitUntilWhole(forReads: true) }
             await self.undoFaults(of: victim)
         }
         _ = await self.waitUntilWhole()
@@ -91,29 +91,31 @@ final class Drill: Sendable {
     }
 
     /// Waits until every single node may fail, as an operator does before the next change.
-    func waitUntilWhole() async -> Bool {
+    ///
+    /// `forReads` it is enough that all content stays readable.
+    func waitUntilWhole(forReads: Bool = false) async -> Bool {
         _ = await self.cluster.waitUntilReady(within: .seconds(60))
         for member in self.members {
-            guard await !self.waitUntilAllowed([member], polls: Self.pollsAfterFault) else {
-                continue
-            }
+            let polls = Self.pollsAfterFault
+            if await self.waitUntilAllowed([member], polls: polls, forReads: forReads) { continue }
             self.history.report(Violation(.noProgress, "\(member.name) may never stop"))
             return false
         }
         return true
     }
 
-    private func waitUntilAllowed(_ failing: [Member], polls: Int) async -> Bool {
+    private func waitUntilAllowed(_ failing: [Member], polls: Int, forReads: Bool) async -> Bool {
         let nodes = Set(failing.compactMap(\.id))
         for _ in 0..<polls {
             let asked = self.cluster.simulator.draw { $0.pick(self.members) }
             if let coordinator = asked.coordinator {
-                let isAllowed = await asked.machine.perform {
+                let verdict = await asked.machine.perform {
                     await coordinator.maintenance.redundancy.check(isUrgent: true)?.verdict(
                         without: nodes
-                    ) == .safe
+                    )
                 }
-                if isAllowed == true { return true }
+                if verdict == .safe { return true }
+                if forReads, case .losesWrites?? = verdict { return true }
             }
             await self.sleep(milliseconds: 50)
         }
@@ -129,7 +131,8 @@ final class Drill: Sendable {
         let failing = isZone ? self.members.filter { $0.zone == first.zone } : [first]
         // Until its last writes have ended, a chunk is only promised to survive a single node.
         if failing.count > 1 { await self.sleep(milliseconds: 1_500) }
-        guard await self.waitUntilAllowed(failing, polls: Self.pollsDuringFault) else { return }
+        guard await self.waitUntilAllowed(failing, polls: Self.pollsDuringFault, forReads: true)
+        else { return }
 
         let names = failing.map(\.name).joined(separator: " and ")
         self.cluster.log.record("drill: \(names) may fail, and fails")

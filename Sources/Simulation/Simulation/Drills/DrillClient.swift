@@ -287,6 +287,24 @@ final class DrillClient: Sendable {
         }
     }
 
+    /// Reads the objects that were written last through one node, and reports a slow read.
+    func readNewest(through member: Member, within limit: Duration) async {
+        let names = self.state.withLock { state in
+            (max(1, state.keys - 4)...max(1, state.keys)).map { Self.name("\($0)") }.filter {
+                state.contents[$0]?.readableBytes == Self.bodyBytes
+            }
+        }
+        for name in names {
+            let start = self.simulator.nanoseconds
+            await self.read([Stored(name: name, version: nil)], through: [member], after: "")
+            let duration = Duration.nanoseconds(self.simulator.nanoseconds - start)
+            guard duration > limit else { continue }
+            return self.history.report(
+                Violation(.noProgress, "\(member.name) takes \(duration) to read \(name)")
+            )
+        }
+    }
+
     /// Downloads an object that is replaced at once, for many times the grace of its garbage.
     func downloadSlowly() async {
         let (name, content) = self.newObject(bytes: 4 * Self.bodyBytes)

@@ -12,6 +12,12 @@ extension Scenario {
         case .lossNotReported: self.drill([.emptiedDisk, .emptiedDisk])
         case .olderDiskTrusted: self.drill([.olderDisk, .olderDisk])
         case .copysetsIgnored: self.drill([.failedDisk, .failedDiskWithoutRoom])
+        case .ownReadNotHedged:
+            self.drill([.stalledDisk, .stalledDisk])
+            self.codesContent = false
+        case .stalledDiskCounted: self.drill([.stalledDisk, .stalledDisk])
+        case .unscannedReportedLost, .surveyOutlastsScan, .unscannedVolumeRemoved:
+            self.drill([.returnedDisks])
         case .undecidedRowsStay:
             self.drill([.lonelyWrite])
             self.encrypts = true

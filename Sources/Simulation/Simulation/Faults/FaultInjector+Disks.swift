@@ -74,6 +74,20 @@ extension FaultInjector {
         }
     }
 
+    func stallDisk(of member: Member) {
+        guard !member.faultyDisk.isHanging else { return }
+        let duration = self.draw { $0.pick([400, 2_500, 2_500, 9_000]) }
+        member.faultyDisk.hang(for: .milliseconds(duration))
+        self.log.record("a disk of \(member.name) hangs for \(duration) ms")
+    }
+
+    func damageIndex(of member: Member) {
+        guard member.coordinator != nil else { return }
+        self.crash(member)
+        guard !member.machine.isUp, member.machine.engine.flipBitOfChunkIndex() else { return }
+        self.log.record("flipped a bit of the chunk index of \(member.name)")
+    }
+
     /// Checks that a node reports no chunk of a failed disk as present.
     private func checkLostChunks(of member: Member) async {
         guard let node = member.node else { return }

@@ -99,7 +99,7 @@ final class FaultInjector: Sendable {
         }
         let sudden: [FaultPlan.Kind] = [
             .cuts, .isolation, .clogs, .crashes, .blackouts, .failedSyncs, .bitFlips, .pauses,
-            .failedDisks,
+            .failedDisks, .stalledDisks, .damagedIndexes,
         ]
         let kinds = sudden.filter { self.plan.has($0) }
         while self.simulator.nanoseconds < end {
@@ -158,6 +158,8 @@ final class FaultInjector: Sendable {
             .rollingIsolation, .lostDisks, .corruptReplies:
             break
         case .failedDisks: self.failDisk(of: self.victim)
+        case .stalledDisks: self.stallDisk(of: self.victim)
+        case .damagedIndexes: self.damageIndex(of: self.victim)
         }
     }
 
@@ -216,6 +218,7 @@ final class FaultInjector: Sendable {
                 settings = SimulatedDisk.Settings()
                 settings.sizeBytes = 4 << 30
             }
+            member.faultyDisk.hang(for: .zero)
             member.corruptsReplies = false
             self.restart(member)
         }

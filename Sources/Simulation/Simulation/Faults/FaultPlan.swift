@@ -40,6 +40,10 @@ package struct FaultPlan: Hashable, Sendable {
         case failedDisks
         /// Bits flip in the coded blocks that this machine sends.
         case corruptReplies
+        /// A disk of that machine hangs for some seconds: a further one, if it has any.
+        case stalledDisks
+        /// That machine crashes, and a row of its chunk index is damaged at the next start.
+        case damagedIndexes
     }
 
     /// In the order of ``Kind``.
@@ -101,6 +105,8 @@ package struct FaultPlan: Hashable, Sendable {
         case .resettingClocks: 0
         // Only runs with further disks or coded content draw them.
         case .failedDisks, .corruptReplies: 0
+        // They are drawn with the features.
+        case .stalledDisks, .damagedIndexes: 0
         }
     }
 
@@ -114,6 +120,7 @@ package struct FaultPlan: Hashable, Sendable {
     /// Whether one replica of each chunk may be corrupt or missing.
     var damagesReplicas: Bool {
         self.has(.bitFlips) || self.has(.lostDisks) || self.has(.failedDisks)
+            || self.has(.damagedIndexes)
     }
 
     /// Draws rates of network faults according to the plan.

@@ -7,7 +7,8 @@ extension InjectedBug {
     package static let simulated = Self.allCases.filter {
         ![
             .handoffTrustsIndex, .eraseDuringLayoutChange, .uploadTrustsCachedBucket,
-            .partTrustsFirstRead, .completionTrustsHint,
+            .partTrustsFirstRead, .completionTrustsHint, .dropOvertakesScan,
+            .scanPositionBeforeRows,
         ].contains($0)
     }
 
@@ -65,7 +66,8 @@ extension InjectedBug {
             .undecidedRowsStay, .fullNodeKeepsShare, .downloadWithoutReference, .lossNotReported,
             .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored, .relayAnswersForFollowers,
             .finishWithoutAllNodes, .runnerNotConfirmed, .interruptedPageNotDecided,
-            .absenceNotCommitted:
+            .absenceNotCommitted, .ownReadNotHedged, .stalledDiskCounted, .unscannedReportedLost,
+            .surveyOutlastsScan, .unscannedVolumeRemoved, .redoLogLeftToScan:
             true
         default: false
         }

@@ -31,7 +31,9 @@ extension Scenario {
         self.hasLongTransfers = false
         self.drills = []
         self.frozenJobs = []
-        self.faults.kinds.removeAll { $0 == .failedDisks || $0 == .corruptReplies }
+        self.faults.kinds.removeAll {
+            [.failedDisks, .corruptReplies, .stalledDisks, .damagedIndexes].contains($0)
+        }
         self.nodes = min(self.nodes, 5)
         self.hasLocks = false
         self.faults.hasFastClock = false

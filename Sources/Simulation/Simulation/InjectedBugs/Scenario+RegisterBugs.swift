@@ -55,9 +55,9 @@ extension Scenario {
     mutating func exposeDiskBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .chunksBeforeSync: self.copyChunks(under: [.blackouts, .crashes])
-        case .attachmentsNotReplayed:
+        case .attachmentsNotReplayed, .redoLogLeftToScan:
             // Any sync of the engine covers the manifest: few clients, and late versions.
-            self.copyChunks(under: [.blackouts])
+            self.copyChunks(under: [bug == .redoLogLeftToScan ? .damagedIndexes : .blackouts])
             self.faults.downMilliseconds = 20...60
             self.workload.clients = 1
             self.workload.weights = [(.put, 90), (.get, 10)]

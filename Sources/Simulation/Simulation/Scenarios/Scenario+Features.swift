@@ -63,6 +63,12 @@ extension Scenario {
         }
         // A second cluster doubles the cost of a run.
         if random.chance(permille: Self.featurePermille / 2) { self.add(.points) }
+        if random.chance(permille: self.furtherDisks > 0 ? 400 : 100) {
+            self.addFault(.stalledDisks)
+        }
+        if random.chance(permille: 250), self.faults.has(.crashes) {
+            self.addFault(.damagedIndexes)
+        }
     }
 
     /// Adds a feature to any seed.

@@ -22,7 +22,7 @@ extension Scenario {
     }
 
     /// Adds a fault that damages chunks of one machine, if the others keep theirs.
-    private mutating func addFault(_ kind: FaultPlan.Kind) {
+    mutating func addFault(_ kind: FaultPlan.Kind) {
         guard self.nodes >= 3, self.layoutChanges == nil, self.faults != .none,
             !self.faults.has(kind)
         else { return }
