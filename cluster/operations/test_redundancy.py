@@ -42,7 +42,10 @@ def test_a_deficit_outlasts_restarts_and_other_nodes_take_the_chunks_of_a_node_w
             coded.kill(node)
         start_again(coded, 1, 2, 3)
     # Repair uses the other nodes, until the stripe survives the loss of either.
-    wait_until(lambda: coded.may_stop(1), "repair uses the room of other nodes")
+    wait_until(
+        lambda: "writes would need n2" in coded.command("may-stop", check=False).stdout,
+        "repair uses the room of other nodes",
+    )
     coded.kill(1)
     assert coded.s3(2).get_object(Bucket="coded", Key="k")["Body"].read() == content(1, 3 * MIB)
 

@@ -218,4 +218,32 @@ struct RedundancyTests {
         let report = try #require(cluster[0])
         #expect(try RedundancyReport(decoding: report.encoded) == report)
     }
+
+    @Test("While a disk is being scanned nothing is known, although all surveys are current")
+    func scanning() throws {
+        var cluster = try Cluster("abc")
+        cluster[1]?.isScanning = true
+        cluster.survey()
+        let redundancy = cluster.redundancy
+        #expect(!redundancy.knowsAllLosses && redundancy.deficit(of: cluster.ids[0]) == nil)
+        #expect(cluster.ids.allSatisfy { redundancy.verdict(without: [$0]) == .unknown })
+    }
+
+    @Test("While a disk hangs, only its own node may fail")
+    func stalled() throws {
+        var cluster = try Cluster("abc")
+        cluster[0]?.isStalled = true
+        #expect(cluster.redundancy.verdict(without: [cluster.ids[0]]) == .safe)
+        let verdict = cluster.redundancy.verdict(without: [cluster.ids[2]])
+        #expect(verdict == .needsStalled([cluster.ids[0]]))
+    }
+
+    @Test("A node may fail only if two others take chunks", arguments: ["abc", "abcd"])
+    func withoutRoom(zones: String) throws {
+        var cluster = try Cluster(zones)
+        cluster[0]?.takesNoChunks = true
+        #expect(cluster.redundancy.verdict(without: [cluster.ids[0]]) == .safe)
+        let verdict = cluster.redundancy.verdict(without: [cluster.ids[2]])
+        #expect(verdict == (zones.count == 3 ? .losesWrites([cluster.ids[0]]) : .safe))
+    }
 }

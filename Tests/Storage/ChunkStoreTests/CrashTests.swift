@@ -220,6 +220,10 @@ struct CrashTests {
                 try await store.chunk(Samples.name(0, 0))
             }
             store = try await machine.openStore()
+            // The other rows serve while the volumes are scanned.
+            #expect(store.statistics.chunks == 79)
+            await #expect(throws: ChunkStoreError.unscanned) { try await store.chunk(victim) }
+            try await store.scanDisks()
             #expect(store.statistics.chunks == 80)
             for index in 0..<100 {
                 let name = Samples.name(index % 5, index)

@@ -7,49 +7,62 @@ import Wire
 
 /// Several disks of one store (rules E27 to E33).
 struct DiskTests {
-    private static let stripe = Samples.name(1, 0).nextStripe(of: .standard)
+    static let stripe = Samples.name(1, 0).nextStripe(of: .standard)
 
-    /// Opens the store with the machine's further disks, in this order; nil is not mounted.
-    private static func open(_ machine: SimulatedMachine, _ mounts: [Int?], as node: UInt64 = 1)
-        async throws -> ChunkStore
-    {
-        let locations = mounts.enumerated().map { place, disk in
+    /// Opens the store with these further disks; nil is not mounted.
+    static func open(
+        _ machine: SimulatedMachine,
+        _ disks: [(any Disk)?],
+        as node: UInt64 = 1,
+        bugs: Set<InjectedBug> = []
+    ) async throws -> ChunkStore {
+        let locations = disks.enumerated().map { place, disk in
             DiskLocation(path: "/\(place)") { _ throws(DiskError) in
                 guard let disk else { throw .notFound("the mount") }
-                return machine.furtherDisks[disk]
+                return disk
             }
         }
+        var settings = Samples.settings()
+        settings.injectedBugs = bugs
         return try await ChunkStore.open(
             disk: machine.disk,
             further: FurtherDisks(locations, of: NodeID(high: 0, low: node)),
             engine: machine.engine,
+            incarnation: UInt32(machine.crashes + 1),
             environment: machine.environment,
-            settings: Samples.settings()
+            settings: settings
         )
     }
 
-    private static func restart(_ machine: SimulatedMachine, _ mounts: [Int?]) async throws
-        -> ChunkStore
-    {
+    /// Cuts the power, and starts with the machine's further disks in this order.
+    static func restart(
+        _ machine: SimulatedMachine,
+        _ mounts: [Int?],
+        scans: Bool = true,
+        bugs: Set<InjectedBug> = []
+    ) async throws -> ChunkStore {
         machine.crash()
         machine.restart()
-        return try await Self.open(machine, mounts)
+        let disks = mounts.map { $0.map { machine.furtherDisks[$0] } }
+        let store = try await Self.open(machine, disks, bugs: bugs)
+        if scans { try await store.scanDisks() }
+        return store
     }
 
-    private static func write(_ names: [ChunkName], to store: ChunkStore) async throws {
+    static func write(_ names: [ChunkName], to store: ChunkStore) async throws {
         for name in names { try await store.write(name, Samples.chunk(name)) }
     }
 
     /// Runs `body` on a store with two further disks, which have the chunks `names`.
-    private static func run(
+    static func run<Value: Sendable>(
         _ body:
             @escaping @Sendable (SimulatedMachine, ChunkStore, _ names: [ChunkName]) async throws ->
-            Void
-    ) throws {
+            Value
+    ) throws -> Value {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("n1")
             machine.addDisks(2)
-            let store = try await Self.open(machine, [0, 1])
+            let store = try await Self.open(machine, machine.furtherDisks)
             #expect(machine.furtherDisks.allSatisfy { $0.fileNames.isEmpty })
             for path in ["/0", "/1"] { try await store.disks.add(path) }
             let names = (0..<20).map { Samples.name($0, 0) }
@@ -58,7 +71,7 @@ struct DiskTests {
             #expect(
                 counts[0] == 0 && counts[1] > 0 && counts[2] > 0 && machine.disk.fileNames.isEmpty
             )
-            try await body(machine, store, names)
+            return try await body(machine, store, names)
         }
     }
 
@@ -72,7 +85,7 @@ struct DiskTests {
             machine.engine.wipe()
             machine.restart()
             let files = machine.furtherDisks.map(\.fileNames)
-            let other = try await Self.open(machine, [0, 1], as: 2)
+            let other = try await Self.open(machine, machine.furtherDisks, as: 2)
             await #expect(throws: DiskRefusal.self) { try await other.disks.add("/0") }
             await #expect(throws: DiskRefusal.self) { try await other.disks.add("/elsewhere") }
             #expect(other.statistics.chunks == 0 && machine.furtherDisks.map(\.fileNames) == files)
@@ -184,6 +197,23 @@ struct DiskTests {
             try await store.disks.add("/0")
             let again = try await Self.restart(machine, [0, 1])
             #expect(again.disks.status.allSatisfy { $0.state == .inService })
+        }
+    }
+
+    @Test("An automatic addition undoes neither a drain nor the forgetting of a drained disk")
+    func automaticAddition() throws {
+        try Self.run { machine, store, _ in
+            try await store.disks.drain("/0")
+            try await store.disks.add("/0", isAutomatic: true)
+            #expect(store.disks.status[1].state == .draining)
+            try await store.disks.moveDrained()
+            try await store.disks.forget("/0", keepsMark: true)
+            let again = try await Self.restart(machine, [0, 1])
+            await #expect(throws: DiskRefusal.self) {
+                try await again.disks.add("/0", isAutomatic: true)
+            }
+            try await again.disks.add("/0")
+            #expect(again.disks.status.map(\.number) == [0, 2, 3])
         }
     }
 

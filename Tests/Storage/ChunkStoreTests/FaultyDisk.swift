@@ -14,6 +14,8 @@ final class FaultyDisk: Disk {
     /// Its page cannot be read, nor zeroed in part, until a hole covers it.
     let badByte = Mutex<UInt64?>(nil)
     let failsNextPunch = Mutex(false)
+    /// The reads that succeed before one fails, once.
+    let readsBeforeError = Mutex<Int?>(nil)
     private let disk: any Disk
 
     init(_ disk: any Disk) { self.disk = disk }
@@ -61,7 +63,11 @@ private struct FaultyFile: DiskFile {
         at offset: UInt64,
         _ cache: CacheUse
     ) async throws(DiskError) -> ByteBuffer {
-        if self.badPage?.overlaps(offset..<(offset + UInt64(count))) == true {
+        let fails = self.disk.readsBeforeError.withLock { left in
+            left = left.map { $0 - 1 }
+            return left == -1
+        }
+        if fails || self.badPage?.overlaps(offset..<(offset + UInt64(count))) == true {
             throw Self.mediaError
         }
         return try await self.file.read(count, at: offset, cache)

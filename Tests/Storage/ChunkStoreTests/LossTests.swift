@@ -21,7 +21,7 @@ struct LossTests {
             guard isMounted else { throw .notFound("the mount") }
             return machine.furtherDisks[0]
         }
-        return try await ChunkStore.open(
+        let store = try await ChunkStore.open(
             disk: machine.disk,
             further: FurtherDisks([location], of: NodeID(high: 0, low: 1)),
             engine: machine.engine,
@@ -29,6 +29,8 @@ struct LossTests {
             environment: machine.environment,
             settings: Samples.settings()
         )
+        try await store.scanDisks()
+        return store
     }
 
     private static func write(_ names: some Sequence<ChunkName>, to store: ChunkStore) async throws
@@ -86,7 +88,8 @@ struct LossTests {
             _ = try? await store.write(Self.names[10], Samples.chunk(Self.names[10]))
             #expect(store.losses.diskLoss > first)
             try await store.disks.purge(store.disks.failed)
-            #expect(try await Self.restart(machine).losses.diskLoss == store.losses.diskLoss)
+            let absent = try await Self.restart(machine, isMounted: false)
+            #expect(absent.losses.diskLoss == store.losses.diskLoss)
         }
     }
 
@@ -114,7 +117,7 @@ struct LossTests {
             let store = try await Self.restart(machine)
             #expect(store.statistics.chunks == 0)
             await #expect(throws: DiskRefusal.self) {
-                try await store.disks.add("/0", mayReturn: false)
+                try await store.disks.add("/0", isAutomatic: true)
             }
             try await store.disks.add("/0")
             #expect(try await Self.restart(machine).missing(Array(Self.names[..<10])).isEmpty)

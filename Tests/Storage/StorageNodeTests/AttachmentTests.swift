@@ -102,7 +102,8 @@ struct AttachmentTests {
             damage.put(.chunks, chunkName(0).encoded, [0])
             try await machine.engine.commit(damage, durable: true)
             let again = try await Self.restart(machine, simulator)
-            #expect(again.node.chunkStatistics.chunksRecovered == 2)
+            while try await again.node.disks.store.scan(0) {}
+            #expect(again.node.chunkStatistics.chunksRecovered == 1)
             #expect(try await Self.row(on: again) == .row(accepted: .zero, value: nil))
         }
     }

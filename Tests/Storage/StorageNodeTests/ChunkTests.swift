@@ -1,3 +1,4 @@
+import ChunkStore
 import NIOCore
 import PeerProtocol
 import Placement
@@ -250,7 +251,7 @@ struct ChunkTests {
         try Simulator.run { simulator in
             let (nodes, _) = try await TestNode.cluster(["a", "b"], in: simulator) {
                 $0.pullBytesMax = 8 << 20
-                $0.chunkBytesMax = 8 << 20
+                $0.chunks.waitingBytesMax = 8 << 20
             }
             for node in nodes {
                 for number in 0..<8 {

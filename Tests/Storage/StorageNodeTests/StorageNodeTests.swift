@@ -1,3 +1,4 @@
+import ChunkStore
 import NIOCore
 import PeerProtocol
 import Placement
@@ -358,7 +359,7 @@ struct StorageNodeTests {
     func waitInLine() throws {
         try Simulator.run { simulator in
             let node = try await TestNode.alone(on: simulator.machine("a")) {
-                $0.chunkBytesMax = 300_000
+                $0.chunks.waitingBytesMax = 300_000
             }
             for _ in 0..<2 {
                 let replies = await gather(

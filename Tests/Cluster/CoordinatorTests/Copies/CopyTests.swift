@@ -6,7 +6,7 @@ import StoreModel
 import Testing
 
 struct CopyTests {
-    private static func request(
+    static func request(
         _ source: String,
         _ target: String,
         _ change: (inout CopyRequest) -> Void = { _ in }

@@ -20,7 +20,8 @@ struct TaskCostTests {
             let copy = try await tasks {
                 _ = try await cluster[0].copy(CopyRequest(source: object("a"), target: object("b")))
             }
-            #expect(put <= 12)
+            // The schedule decides how many timers and heartbeats start: 10 to 13 tasks in all.
+            #expect(put <= 13)
             #expect(copy <= 15)
         }
     }

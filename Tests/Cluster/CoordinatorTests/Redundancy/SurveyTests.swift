@@ -145,7 +145,10 @@ struct SurveyTests {
             #expect(cluster.nodes[1].storage.chunkStatistics.chunks == 0)
             let redundancy = try await Self.repair(cluster)
             #expect(redundancy.deficit.missingCopies > 0 && redundancy.deficit.stripes == [2: 8])
-            #expect(FaultTolerance(redundancy).nodes == 1)
+            // Of three nodes only one would be left to take chunks.
+            let ids = cluster.nodes.map(\.storage.id)
+            let verdict = redundancy.verdict(without: [ids[2]])
+            #expect(verdict == (zones.count == 3 ? .losesWrites([ids[1]]) : .safe))
 
             cluster.nodes[2].machine.crash()
             for number in 0..<8 {

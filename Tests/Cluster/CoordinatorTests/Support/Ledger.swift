@@ -241,6 +241,8 @@ struct CountingStorage: LocalStorage {
     var roundTrips: RoundTripTimes { self.node.roundTrips }
     var repairRow: RepairRow { self.node.repairRow }
 
+    func isSlow(_ chunk: ChunkName) async -> Bool { await self.node.isSlow(chunk) }
+
     func fence(of bucket: BucketID) -> UInt64 { self.node.fence(of: bucket) }
 
     func hasRoom(on replicas: [NodeID]) -> Bool { self.node.hasRoom(on: replicas) }
