@@ -260,7 +260,10 @@ def test_a_disk_that_dies_while_idle_is_noticed_and_the_other_nodes_take_its_chu
         wait_until(
             lambda: {report["state"] for report in disk_list(cluster, 2)} == {"failed"}, "the disks are out of service"
         )
-        wait_until(cluster.may_stop, "the other nodes have taken the chunks")
+        wait_until(
+            lambda: "writes would need n2" in cluster.command("may-stop", check=False).stdout,
+            "the other nodes have taken the chunks",
+        )
         assert "2 replicas of chunks are missing" in cluster.command("status", check=False).stdout
         cluster.kill(1)
         assert cluster.s3(3).get_object(Bucket="coded", Key="k")["Body"].read() == content(1, 3 * MIB)
