@@ -141,13 +141,10 @@ package final class ChunkReader: BodyReader {
         let chunks = self.content.chunks
         let storageClass = self.content.storageClass
         chunks.environment.background.run {
-            // The window of an abandoned read keeps its memory until its steps have ended.
-            defer { withExtendedLifetime(self) {} }
-            step.fulfil(
-                await outcome { () throws(ClusterError) in
-                    try await chunks.read(blocks, as: storageClass)
-                }
-            )
+            await chunks.read(blocks, as: storageClass) { result in
+                // The window of an abandoned read keeps its memory until its steps have ended.
+                withExtendedLifetime(self) { step.fulfil(result) }
+            }
         }
         return step
     }

@@ -27,8 +27,10 @@ extension ChunkReplicas {
     /// - Throws: `dataUnavailable` if no node returns the chunk.
     package func readPage(_ segment: SegmentRun) async throws(ClusterError) -> [UInt8] {
         let step = ReadPlan.Step(segment.chunk(0), bytes: segment.bytes(ofChunk: 0))
-        return Array(
-            try await self.read(step, as: .standard).readableBytesView
-        )
+        let result = AsyncPromise<Result<ByteBuffer, ClusterError>>()
+        self.environment.background.run {
+            await self.read(step, as: .standard) { result.fulfil($0) }
+        }
+        return Array(try await result.value.get().readableBytesView)
     }
 }

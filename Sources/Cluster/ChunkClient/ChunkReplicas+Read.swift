@@ -5,40 +5,133 @@ import PeerProtocol
 import Placement
 import Runtime
 import StoreModel
+import Synchronization
 import Wire
 
+/// A read of the own node, which another task takes over if it is late.
+private final class OwnRead: Sendable {
+    typealias Events = (
+        stream: AsyncStream<ChunkReplicas.Event<ByteBuffer>>,
+        continuation: AsyncStream<ChunkReplicas.Event<ByteBuffer>>.Continuation
+    )
+
+    private enum State {
+        case running(hedge: @Sendable (Events) -> Void)
+        case hedged(Events)
+        /// The timer keeps this object for a while, so it must not keep the content.
+        case ended
+    }
+
+    private let state: Mutex<State>
+
+    init(hedge: @escaping @Sendable (Events) -> Void) { self.state = Mutex(.running(hedge: hedge)) }
+
+    /// Calls the hedge, unless the read has ended.
+    func hedge() {
+        let late: (hedge: @Sendable (Events) -> Void, events: Events)? = self.state.withLock {
+            guard case .running(let hedge) = $0 else { return nil }
+            let events = AsyncStream.makeStream(of: ChunkReplicas.Event<ByteBuffer>.self)
+            $0 = .hedged(events)
+            return (hedge, events)
+        }
+        if let late { late.hedge(late.events) }
+    }
+
+    /// - Returns: the events of the task that has taken the read over; nil if none has.
+    func end() -> Events? {
+        self.state.withLock { state in
+            defer { state = .ended }
+            guard case .hedged(let events) = state else { return nil }
+            return events
+        }
+    }
+}
+
 extension ChunkReplicas {
+    typealias ReadCompletion = @Sendable (Result<ByteBuffer, ClusterError>) -> Void
+
     /// Reads some blocks of a chunk from the nearest intact copy.
     ///
     /// The local node is read first, unless its disk is slow, and then the others in turn. Each is
-    /// hedged with the next.
-    /// Copies missing on primary replicas are queued for repair; nodes queue their damaged ones.
+    /// hedged with the next. Copies missing on primary replicas are queued for repair; nodes queue
+    /// their damaged ones.
     ///
-    /// - Returns: the bytes of the step, decoded.
-    /// - Throws: `dataUnavailable` if no node returns them.
+    /// The caller's task reads the own node, which saves a task, and may wait for its disk long
+    /// after the result is known. `completion` is called once: with the decoded bytes of the step,
+    /// or with `dataUnavailable` if no node returns them.
     func read(
         _ step: ReadPlan.Step,
-        as storageClass: StorageClass
-    ) async throws(ClusterError) -> ByteBuffer {
+        as storageClass: StorageClass,
+        completion: @escaping ReadCompletion
+    ) async {
         let chunk = step.chunk
-        guard chunk.coded == nil else {
-            return try await self.read(chunk, blocks: step.blocks) { step.bytes(in: $0) }
-        }
-        let holders = self.local.roundTrips.nearestFirst(
-            try self.holders(of: chunk),
-            among: storageClass.replicas
-        )
-        let own = holders.first { $0 == self.caller.own }
+        let holders: [NodeID]
+        do throws(ClusterError) {
+            guard chunk.coded == nil else {
+                let bytes = try await self.read(chunk, blocks: step.blocks) { step.bytes(in: $0) }
+                return completion(.success(bytes))
+            }
+            holders = self.local.roundTrips.nearestFirst(
+                try self.holders(of: chunk),
+                among: storageClass.replicas
+            )
+        } catch { return completion(.failure(error)) }
+        let own = self.caller.own
         let (trusted, suspects) = self.health.split(holders.filter { $0 != own }, asking: 1)
-        let start = self.environment.time.now
-        var nodes = trusted + suspects
-        if let own { nodes.insert(own, at: await self.isOwnSlow(chunk) ? trusted.count : 0) }
-        var misses = Misses()
-        guard let content = await self.first(of: nodes, step: step, misses: &misses) else {
-            throw self.unavailable(chunk, since: start, errors: misses.errors)
+        var search = Search(
+            step: step,
+            storageClass: storageClass,
+            start: self.environment.time.now,
+            nodes: trusted + suspects
+        )
+        guard holders.contains(own) else { return completion(await self.run(search)) }
+        guard await !self.isOwnSlow(chunk) else {
+            search.nodes.insert(own, at: trusted.count)
+            return completion(await self.run(search))
         }
-        self.queueRepair(of: chunk, missingAt: misses.nodes, as: storageClass)
-        return content
+        let read = OwnRead { [search] events in
+            self.environment.background.run { completion(await self.run(search, afterOwn: events)) }
+        }
+        self.awaitOwnRead { read.hedge() }
+        let result = await self.content(of: step, from: own)
+        if let events = read.end() {
+            events.continuation.yield(.reply(own, result))
+        } else if case .success(let content) = result {
+            completion(.success(content))
+        } else {
+            search.misses.record(result, from: own)
+            completion(await self.run(search))
+        }
+    }
+
+    /// The search for an intact copy of the blocks of one step.
+    private struct Search {
+        let step: ReadPlan.Step
+        let storageClass: StorageClass
+        let start: MonotonicInstant
+        /// The nodes that have not been asked yet, best first.
+        var nodes: [NodeID]
+        var misses = Misses()
+    }
+
+    /// `afterOwn` gets the reply of the own node, if that is late and still awaited.
+    private func run(_ search: Search, afterOwn: OwnRead.Events? = nil) async
+        -> Result<ByteBuffer, ClusterError>
+    {
+        let chunk = search.step.chunk
+        var misses = search.misses
+        guard
+            let content = await self.first(
+                of: search.nodes,
+                step: search.step,
+                afterOwn: afterOwn,
+                misses: &misses
+            )
+        else {
+            return .failure(self.unavailable(chunk, since: search.start, errors: misses.errors))
+        }
+        self.queueRepair(of: chunk, missingAt: misses.nodes, as: search.storageClass)
+        return .success(content)
     }
 
     /// Whether the own copy of a chunk is to be read after those of other nodes.
@@ -64,21 +157,15 @@ extension ChunkReplicas {
         }
     }
 
-    private enum ReadEvent: Sendable {
-        case reply(NodeID, Result<ByteBuffer, PeerCallError>)
-        case hedgeDelay
-        /// The hedge delay of a read that has begun with the own node, which has no round trip.
-        case ownHedgeDelay
-    }
-
     /// Reads from one node after another until one returns the content: from the next if one fails,
     /// and also from the next after each hedge delay.
     private func first(
         of nodes: [NodeID],
         step: ReadPlan.Step,
+        afterOwn: OwnRead.Events?,
         misses: inout Misses
     ) async -> ByteBuffer? {
-        let (events, inbox) = AsyncStream.makeStream(of: ReadEvent.self)
+        let (events, inbox) = afterOwn ?? AsyncStream.makeStream(of: Event<ByteBuffer>.self)
         let own = self.caller.own
         var waiting = nodes[...]
         var hedging = HedgingPolicy(delaysWithoutReply: 1)
@@ -96,19 +183,13 @@ extension ChunkReplicas {
                 inbox.yield(.hedgeDelay)
             }
         }
+        if afterOwn != nil { hedging.recordRequest(to: own) }
         readFromNext()
         guard !hedging.pending.isEmpty else { return nil }
-        var isOwnAlone = nodes.first == own
-        if isOwnAlone {
-            self.awaitOwnRead { inbox.yield(.ownHedgeDelay) }
-        } else {
-            awaitHedgeDelay()
-        }
+        awaitHedgeDelay()
         for await event in events {
             switch event {
-            case .ownHedgeDelay where !isOwnAlone: break
-            case .hedgeDelay, .ownHedgeDelay:
-                isOwnAlone = false
+            case .hedgeDelay:
                 if hedging.recordDelay(), let next = waiting.first {
                     self.logHedge(of: step.chunk, slow: hedging.pending, next: next)
                     readFromNext()
@@ -122,9 +203,7 @@ extension ChunkReplicas {
             case .reply(let node, let result):
                 hedging.recordFailure(of: node)
                 misses.record(result, from: node)
-                if hedging.pending.isEmpty { readFromNext() }
-                if isOwnAlone { awaitHedgeDelay() }
-                isOwnAlone = false
+                if hedging.pending.allSatisfy({ $0 == own }) { readFromNext() }
             }
             if hedging.pending.isEmpty { break }
         }
@@ -135,7 +214,7 @@ extension ChunkReplicas {
         #if INJECTED_BUGS
         if self.settings.injects(.ownReadNotHedged) { return }
         #endif
-        self.ownReadTimer.start(for: nil, passed)
+        self.ownReadTimer.start(passed)
     }
 
     private func logHedge(of chunk: ChunkName, slow: [NodeID], next: NodeID) {
