@@ -160,18 +160,19 @@ struct BackgroundScan {
     /// have not seen its chunks.
     private func finish(_ volume: Volume) async throws(ChunkStoreError) {
         let isLast = self.disk.state.withLock { $0.unscanned.count == 1 }
-        var batch = RowBatch()
-        batch.put(volume.number, VolumeRow(volume, checkpoint: volume.end))
         var isAnnounced = isLast
         #if INJECTED_BUGS
         if self.store.settings.injectedBugs.contains(.surveyOutlastsScan) { isAnnounced = false }
         #endif
-        if isAnnounced {
-            self.store.diskSet.losses.recordDiskLoss()
-            self.store.diskSet.losses.writeDiskLoss(into: &batch)
-        }
-        try await self.store.dropping.run { [batch] () async throws(ChunkStoreError) in
+        // The lock also orders the numbers of disks whose scans end at the same time.
+        try await self.store.dropping.run { () async throws(ChunkStoreError) in
             guard self.disk.isInService else { throw .full }
+            var batch = RowBatch()
+            batch.put(volume.number, VolumeRow(volume, checkpoint: volume.end))
+            if isAnnounced {
+                self.store.diskSet.losses.recordDiskLoss()
+                self.store.diskSet.losses.writeDiskLoss(into: &batch)
+            }
             try await self.store.index.commit(batch, durable: true)
         }
         volume.scanPosition = nil
