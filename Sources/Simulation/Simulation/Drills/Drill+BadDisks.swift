@@ -5,6 +5,7 @@ import Placement
 import Runtime
 import SimulatedRuntime
 import StorageNode
+import StoreModel
 
 /// The drills of disks that hang or are being scanned. Source: docs/protocol/disks.md.
 extension Drill {
@@ -27,7 +28,8 @@ extension Drill {
 
     /// Restarts all machines with slow disks, and cuts the power of some during their scans.
     ///
-    /// All content is on the disks, so no node may ever report a loss.
+    /// No node may ever report content as lost that is on the disks. A write that a crash has ended
+    /// may leave a manifest without its chunk, which counts as lost until the orphan search.
     func watchScans(afterCrash: (Member) -> Void) async {
         let usual = SimulatedDisk.Settings().readMicroseconds
         for member in self.members {
@@ -36,6 +38,7 @@ extension Drill {
         await self.cutPower(whileDown: afterCrash)
         var cutsLeft = 3
         var pollsAfterScans = 0
+        var reported: Set<ManifestID> = []
         for _ in 0..<Self.scanPolls where pollsAfterScans < 20 {
             let (member, cuts) = self.cluster.simulator.draw {
                 ($0.pick(self.members), $0.chance(permille: 100))
@@ -45,25 +48,28 @@ extension Drill {
                 _ = member.crash(self.cluster.network)
                 await self.start([member])
             }
-            guard await !self.reportsLoss(member) else {
-                let text = "\(member.name) reports content as lost that a scan finds"
-                self.history.report(Violation(.wrongStatus, text))
-                break
-            }
+            reported.formUnion(await self.lostManifests(reportedBy: member))
             if !self.members.contains(where: \.isScanning) { pollsAfterScans += 1 }
             await self.sleep(milliseconds: 50)
         }
         for member in self.members { member.faultyDisk.adjust { $0.readMicroseconds = usual } }
+        let found = self.members.flatMap { $0.machine.engine.keys(of: .chunks) }
+            .compactMap { try? ChunkName(decoding: $0).manifest }
+        guard let manifest = found.first(where: reported.contains) else { return }
+        self.history.report(
+            Violation(.wrongStatus, "\(manifest) is on a disk, and was reported lost")
+        )
     }
 
-    private func reportsLoss(_ member: Member) async -> Bool {
-        guard let maintenance = member.coordinator?.maintenance else { return false }
+    private func lostManifests(reportedBy member: Member) async -> Set<ManifestID> {
+        guard let maintenance = member.coordinator?.maintenance else { return [] }
         let redundancy = await member.machine.perform {
             await maintenance.redundancy.check(isUrgent: true)
         }
-        guard case let redundancy?? = redundancy else { return false }
-        return redundancy.up.count == self.members.count && redundancy.isKnown
-            && redundancy.deficit.lostChunks > 0
+        guard case let redundancy?? = redundancy, redundancy.up.count == self.members.count,
+            redundancy.isKnown
+        else { return [] }
+        return redundancy.deficit.lostManifests
     }
 }
 
