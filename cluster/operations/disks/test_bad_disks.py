@@ -1,7 +1,6 @@
 """A disk that hangs, is slow, returns or is drained is only that disk's problem (docs/protocol/disks.md)."""
 
 import contextlib
-import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -17,10 +16,7 @@ HANG = -1
 @pytest.fixture(scope="module")
 def library(tmp_path_factory):
     path = tmp_path_factory.mktemp("library") / "bad_disk.so"
-    compiler = shutil.which("cc") or "clang"
-    subprocess.run(
-        [compiler, "-O1", "-shared", "-fPIC", "-o", path, Path(__file__).with_name("bad_disk.c")], check=True
-    )
+    subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", path, Path(__file__).with_name("bad_disk.c")], check=True)
     return path
 
 
