@@ -116,9 +116,7 @@ extension Drill {
         victim.faultyDisk.hang(for: .zero)
         victim.machine.disk.adjust { $0 = SimulatedDisk.Settings() }
         for disk in victim.machine.furtherDisks { disk.adjust { $0.sizeBytes = 4 << 30 } }
-        let hasFailed = victim.node?.disks.store.status.contains { disk in
-            if case .outOfService = disk.state { true } else { false }
-        }
+        let hasFailed = victim.node?.disks.store.status.contains(where: \.isOutOfService)
         guard hasFailed == true, await self.waitUntilWhole() else { return }
         _ = victim.crash(self.cluster.network)
         victim.faultyDisk.wipe()

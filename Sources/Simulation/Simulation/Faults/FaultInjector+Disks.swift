@@ -91,9 +91,7 @@ extension FaultInjector {
     /// Checks that a node reports no chunk of a failed disk as present.
     private func checkLostChunks(of member: Member) async {
         guard let node = member.node else { return }
-        let failed = node.disks.store.status.compactMap {
-            if case .outOfService = $0.state { $0.number } else { nil }
-        }
+        let failed = node.disks.store.status.filter(\.isOutOfService).compactMap(\.number)
         for name in (try? await node.chunkNames(after: nil)) ?? [] {
             guard let disk = try? await node.disks.store.disk(of: name), failed.contains(disk)
             else { continue }

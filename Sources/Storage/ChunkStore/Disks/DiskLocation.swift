@@ -75,7 +75,7 @@ package struct DiskStatus: Hashable, Sendable {
     /// The path of a further disk with a lower number that lies on the same file system.
     package var sharesFileSystemWith: String?
 
-    var isOutOfService: Bool { if case .outOfService = self.state { true } else { false } }
+    package var isOutOfService: Bool { if case .outOfService = self.state { true } else { false } }
 }
 
 /// Why a disk was not added, drained or forgotten; the text tells an operator what to do.
