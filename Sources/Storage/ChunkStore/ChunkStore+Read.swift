@@ -51,11 +51,8 @@ extension ChunkStore {
     }
 
     /// Reads a whole chunk as stored, verified.
-    package func chunk(
-        _ name: ChunkName,
-        _ cache: CacheUse = .kept
-    ) async throws(ChunkStoreError) -> StoredChunk {
-        let slice = try await self.read(name, blocks: nil, cache)
+    package func chunk(_ name: ChunkName) async throws(ChunkStoreError) -> StoredChunk {
+        let slice = try await self.read(name, blocks: nil, .kept)
         let header = ChunkHeader(contentBytes: slice.header.contentBytes, table: slice.header.table)
         guard let chunk = try? StoredChunk(header: header, blocks: slice.blocks) else {
             preconditionFailure("A whole slice is a chunk: \(slice.header)")
