@@ -150,7 +150,11 @@ extension MetadataClient {
         guard let id = key.bucket else { return least }
         guard let record = try await self.bucket(withID: id, atLeast: least) else {
             if case .object = key {
-                _ = try await self.writer.change(key, generation: .max, PurgeKeyChange())
+                _ = try await self.writer.change(
+                    key,
+                    generation: .max,
+                    PurgeKeyChange(writesAlways: true)
+                )
             } else if case .upload = key {
                 _ = try await self.writer.change(
                     key,

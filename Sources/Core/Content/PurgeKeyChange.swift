@@ -7,7 +7,11 @@ package import StoreModel
 /// Entries without room in the garbage list stay for the next such change. Source:
 /// docs/protocol/registers.md, "Deleting a bucket".
 package struct PurgeKeyChange: RegisterChange {
-    package init() {}
+    private let writesAlways: Bool
+
+    /// With `writesAlways` it also writes a record that has nothing to drop. That supersedes a late
+    /// write which only a replica outside its quorum has.
+    package init(writesAlways: Bool = false) { self.writesAlways = writesAlways }
 
     package func apply(
         to value: RegisterValue?,
@@ -38,7 +42,7 @@ package struct PurgeKeyChange: RegisterChange {
         }
         if isComplete { record.pending = nil }
         assert(!isComplete || record.holders.isEmpty, "No version is left.")
-        guard record != before else { return .keep(()) }
+        guard record != before || self.writesAlways else { return .keep(()) }
         return record.decision(()).checked(after: value, at: ballot)
     }
 }

@@ -74,6 +74,8 @@ struct PurgeKeyChangeTests {
     @Test("An absent key stays unchanged")
     func nothing() throws {
         #expect(kept(try PurgeKeyChange().apply(to: nil, ballot: ballot(1))) != nil)
+        let superseding = PurgeKeyChange(writesAlways: true)
+        #expect(kept(try superseding.apply(to: nil, ballot: ballot(1))) == nil)
         let garbage = ObjectRecord(
             versions: [],
             garbage: [Garbage(entry: .version(entry(1)), manifest: manifestID(1), fence: .zero)],
