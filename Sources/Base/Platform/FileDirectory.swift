@@ -10,7 +10,11 @@ package final class FileDirectory: Disk {
     /// The file that is locked.
     static let lockName = ".lock"
 
+    /// The files that stay open; with 65 directories they take half of the unit's `LimitNOFILE`.
+    package static let openFilesMax = 512
+
     private let descriptor: FileDescriptor
+    private let files: DescriptorCache
     private let lock: FileDescriptor
     private let threads: FileThreads
     private let health = DiskHealth()
@@ -27,6 +31,7 @@ package final class FileDirectory: Disk {
         var status = stat()
         self.device = unsafe fstat(descriptor.number, &status) == 0 ? UInt64(status.st_dev) : nil
         self.descriptor = descriptor
+        self.files = DescriptorCache(directory: descriptor, countMax: Self.openFilesMax)
         self.lock = lock
         self.threads = threads
     }
@@ -49,10 +54,10 @@ package final class FileDirectory: Disk {
 
     package func open(_ name: String) async throws(DiskError) -> any DiskFile {
         try Self.check(name)
-        let number = try await self.run { health throws(DiskError) in
+        let file = try await self.run { health throws(DiskError) in
             var number: Int32 = -1
             let found = unsafe cplatform_open_at(self.descriptor.number, name, 0, &number)
-            if found == 0 { return number }
+            if found == 0 { return self.files.insert(FileDescriptor(number), as: name) }
             guard found == DiskErrno.notFound else { throw DiskError(found, "open", name) }
             try health.check()
             let created = unsafe cplatform_open_at(self.descriptor.number, name, 1, &number)
@@ -63,14 +68,9 @@ package final class FileDirectory: Disk {
                 cplatform_close(number)
                 throw error
             }
-            return number
+            return self.files.insert(FileDescriptor(number), as: name)
         }
-        return OpenFile(
-            name: name,
-            descriptor: FileDescriptor(number),
-            threads: self.threads,
-            health: self.health
-        )
+        return OpenFile(file, threads: self.threads, health: self.health)
     }
 
     package func list() async throws(DiskError) -> [String] {

@@ -10,17 +10,17 @@ final class OpenFile: DiskFile {
     /// Maximum number of buffers that one system call writes.
     static let buffersPerWrite = 64
 
-    private let name: String
-    private let descriptor: Mutex<FileDescriptor?>
+    private let file: DescriptorCache.Entry
     private let threads: FileThreads
     private let health: DiskHealth
 
-    init(name: String, descriptor: FileDescriptor, threads: FileThreads, health: DiskHealth) {
-        self.name = name
-        self.descriptor = Mutex(descriptor)
+    init(_ file: DescriptorCache.Entry, threads: FileThreads, health: DiskHealth) {
+        self.file = file
         self.threads = threads
         self.health = health
     }
+
+    private var name: String { self.file.name }
 
     func size() async throws(DiskError) -> UInt64 {
         try await self.run { descriptor, _ throws(DiskError) in
@@ -32,8 +32,7 @@ final class OpenFile: DiskFile {
     }
 
     func preallocate(to size: UInt64) async throws(DiskError) {
-        try await self.run { descriptor, health throws(DiskError) in
-            try health.check()
+        try await self.change { descriptor throws(DiskError) in
             let status = cplatform_preallocate(descriptor, Int64(size))
             guard status == 0 else { throw DiskError(status, "preallocate", self.name) }
         }
@@ -44,8 +43,7 @@ final class OpenFile: DiskFile {
         at offset: UInt64,
         _ cache: CacheUse
     ) async throws(DiskError) {
-        try await self.run { descriptor, health throws(DiskError) in
-            try health.check()
+        try await self.change { descriptor throws(DiskError) in
             var offset = Int64(offset)
             for start in stride(from: 0, to: buffers.count, by: Self.buffersPerWrite) {
                 let some = buffers[start..<min(start + Self.buffersPerWrite, buffers.count)]
@@ -116,31 +114,50 @@ final class OpenFile: DiskFile {
 
     func sync() async throws(DiskError) {
         try await self.run { descriptor, health throws(DiskError) in
-            try health.sync(descriptor, self.name, cplatform_sync_data)
+            try self.file.sync { () throws(DiskError) in
+                try health.sync(descriptor, self.name, cplatform_sync_data)
+            }
         }
     }
 
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {
         guard count > 0 else { return }
-        try await self.run { descriptor, health throws(DiskError) in
-            try health.check()
+        try await self.change { descriptor throws(DiskError) in
             let status = cplatform_punch_hole(descriptor, Int64(offset), Int64(count))
             guard status == 0 else { throw DiskError(status, "punch hole", self.name) }
         }
     }
 
     /// The system call runs on a file thread, because it may wait for the disk.
-    func close() async { await self.threads.run { self.descriptor.withLock { $0 = nil } } }
+    func close() async { await self.threads.run { self.file.close() } }
+
+    /// Runs an operation that changes the file, unless a sync has failed.
+    private func change(_ work: @escaping @Sendable (Int32) throws(DiskError) -> Void)
+        async throws(DiskError)
+    {
+        let result = await self.threads.run {
+            Result { () throws(DiskError) in
+                try self.health.check()
+                try self.file.change { () throws(DiskError) in
+                    let descriptor = try self.file.descriptor()
+                    defer { withExtendedLifetime(descriptor) {} }
+                    try work(descriptor.number)
+                }
+            }
+        }
+        try result.get()
+    }
 
     /// Runs one operation on a thread, which keeps the descriptor open.
     private func run<Value: Sendable>(
         _ work: @escaping @Sendable (Int32, DiskHealth) throws(DiskError) -> Value
     ) async throws(DiskError) -> Value {
-        guard let descriptor = self.descriptor.withLock({ $0 }) else {
-            throw .failed(operation: "use of a closed file", errno: DiskErrno.closed)
-        }
-        let result = await self.threads.run { [health] in
-            Result { () throws(DiskError) in try work(descriptor.number, health) }
+        let result = await self.threads.run {
+            Result { () throws(DiskError) in
+                let descriptor = try self.file.descriptor()
+                defer { withExtendedLifetime(descriptor) {} }
+                return try work(descriptor.number, self.health)
+            }
         }
         return try result.get()
     }

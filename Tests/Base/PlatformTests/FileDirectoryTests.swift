@@ -35,6 +35,31 @@ struct FileDirectoryTests {
         #expect(try await again.read(6, at: 5_000) == ByteBuffer(string: "middle"))
     }
 
+    @Test("The open files are bounded, but for those with changes that are not synced")
+    func openFiles() async throws {
+        func open() throws -> [String] {
+            try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap {
+                try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/\($0)")
+            }.filter { $0.hasPrefix("\(self.temporary.path)/volume-") }
+        }
+        var files: [any DiskFile] = []
+        for number in 0..<(FileDirectory.openFilesMax + 10) {
+            let path = "\(self.temporary.path)/volume-\(number)"
+            try "\(number)".write(toFile: path, atomically: false, encoding: .utf8)
+            files.append(try await self.disk.open("volume-\(number)"))
+            if number == 0 { try await files[0].write([ByteBuffer(string: "0")], at: 0) }
+        }
+        #expect(try open().count == FileDirectory.openFilesMax)
+        #expect(try open().contains { $0.hasSuffix("/volume-0") })
+        #expect(try await files[1].read(1, at: 0) == ByteBuffer(string: "1"))
+        #expect(try open().count == FileDirectory.openFilesMax)
+        // Another file under the name of a closed one is not taken for it.
+        try "x".write(toFile: "\(self.temporary.path)/volume-2", atomically: true, encoding: .utf8)
+        await #expect(throws: DiskError.notFound("volume-2")) { try await files[2].read(1, at: 0) }
+        for file in files { await file.close() }
+        #expect(try open().isEmpty)
+    }
+
     @Test("Bytes that bypass the page cache are written and read at any offset")
     func passing() async throws {
         let file = try await self.disk.open("passing")
