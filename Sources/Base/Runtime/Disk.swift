@@ -39,6 +39,15 @@ package enum CacheUse: Sendable {
     case passing
 }
 
+/// The I/O priority of a request to a disk; an earlier case goes first.
+package enum IOPriority: Int, Sendable, CaseIterable {
+    case client
+    /// Work that restores redundancy: repair, migration, and the scan of a disk that has returned.
+    case repair
+    /// Drain, compaction, scrub, and the freeing of space.
+    case upkeep
+}
+
 /// One open file.
 ///
 /// Calls may overlap; the caller orders calls with overlapping ranges.

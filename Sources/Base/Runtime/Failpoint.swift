@@ -49,4 +49,7 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case relay
     /// Before a request reads the rows of a bucket that it has found in a live move.
     case readThrough
+    /// Between the steps of a batch of moves or of holes, and before a scan, the scrub or a repair
+    /// round stores its position.
+    case batch
 }

@@ -173,6 +173,13 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case redoLogLeftToScan =
         "a node votes before the redo log of a reset volume is replayed (DISK-9)"
 
+    // Background work.
+    case movedBatchNotSynced = "the index names a batch of moved chunks before its sync (WORK-4)"
+    case holesBeforeMovedRows = "moved chunks are punched before their new rows are synced (WORK-4)"
+    case zeroesOverRecords = "the zeroes ahead of short records cover earlier records (WORK-7)"
+    case earlierCleanStopTrusted = "a start takes the counts of a stop before the last (WORK-8)"
+    case countResumedAcrossLoss = "a count goes on after a restart, although a disk was lost (F2)"
+
     // Layout changes.
     case fenceIgnored = "replicas accept requests of an older layout"
     case migrationBeforeSwitch = "rows are migrated as they were before the joint layout"

@@ -109,6 +109,9 @@ package protocol KeyValueEngine: Sendable {
     /// Syncs made since the engine was opened. For tests and metrics.
     var syncCount: Int { get }
 
+    /// The shortest of the last syncs, if they all were as slow as those of a spinning disk.
+    var slowSyncTime: Duration? { get }
+
     /// The sequence number of the last write that is known to be synced.
     ///
     /// No crash lowers it: after an opening it is that of the last write that has survived.
@@ -123,6 +126,8 @@ package protocol KeyValueEngine: Sendable {
 
 extension KeyValueEngine {
     package func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup { .wouldBlock }
+
+    package var slowSyncTime: Duration? { nil }
 
     package var syncedSequence: UInt64 { 0 }
 

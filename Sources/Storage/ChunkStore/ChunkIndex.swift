@@ -128,12 +128,14 @@ struct ChunkIndex: Sendable {
     func forEachTombstone(
         from first: [UInt8],
         to end: [UInt8],
+        pagesMax: Int = .max,
         _ body: (RecordPlace, UInt64) -> Void
     )
         async throws(ChunkStoreError)
     {
         var start = first
-        while start.lexicographicallyPrecedes(end) {
+        for _ in 0..<pagesMax {
+            guard start.lexicographicallyPrecedes(end) else { return }
             let page = try await onEngine { () async throws(EngineError) in
                 try await self.engine.scan(.node, from: start, to: end, limit: Self.pageTombstones)
             }

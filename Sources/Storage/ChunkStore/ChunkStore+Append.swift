@@ -7,56 +7,64 @@ import Wire
 
 /// Appending records to the active volume.
 extension ChunkStore {
-    /// Appends a record, syncs it, and inserts it into the index.
-    ///
-    /// `old` is the record that the new one replaces: a damaged one, or an intact one that
-    /// compaction moves. A move of a chunk that is dropped meanwhile has no effect.
+    /// Zeroes that are written ahead at once, in bytes: 12 ms of a spinning disk.
+    private static let zeroedBytes: UInt64 = 2 << 20
+    /// Short records in a row after which further ones are expected.
+    private static let shortRecordsMin = 4
+
+    /// Records that are durable in one volume, and not in the index yet.
+    struct Written: Sendable {
+        let records: [PendingRecord]
+        let volume: Volume
+
+        var rows: [(name: ChunkName, row: IndexRow)] {
+            self.records.map { record in
+                guard let row = record.row(in: self.volume) else {
+                    preconditionFailure("A record that is written has an offset.")
+                }
+                return (record.name, row)
+            }
+        }
+
+        /// Lets the volume's checkpoint pass the records, and its file close.
+        func release() {
+            for record in self.records { self.volume.release(record) }
+            self.volume.users.leave()
+        }
+    }
+
+    /// Appends a record, syncs it, and inserts it into the index in place of the damaged `old`.
     func append(
         _ pending: PendingRecord,
         replacing old: IndexRow?,
         _ cache: CacheUse,
-        isMove: Bool = false
+        _ priority: IOPriority
     ) async throws(ChunkStoreError) {
         defer { self.diskSet.endPlacement(of: pending.name) }
-        let (record, volume) = try await self.write(pending, cache: cache)
-        defer { volume.users.leave() }
-        do throws(ChunkStoreError) {
-            try await self.insert(record, in: volume, replacing: old, isMove: isMove)
-        } catch {
-            await self.abandon(record, in: volume)
-            volume.release(record)
+        let written = try await self.write(pending, cache, priority)
+        do throws(ChunkStoreError) { try await self.insert(written, replacing: old) } catch {
+            await self.giveUp(written)
             throw error
         }
-        volume.release(record)
-        try await self.checkpointIfDue(volume)
+        written.release()
+        try await self.checkpointIfDue(written.volume)
+        if old != nil { try await self.freeSpace() }
     }
 
     /// Writes a record durably; tries the next disk if one is full, fails or stalls.
     ///
-    /// The caller must release the returned record, and leave the volume's ``Volume/users``.
-    private func write(_ pending: PendingRecord, cache: CacheUse) async throws(ChunkStoreError)
-        -> (PendingRecord, Volume)
+    /// The caller must release the result or give it up, and end the record's placement.
+    func write(_ pending: PendingRecord, _ cache: CacheUse, _ priority: IOPriority)
+        async throws(ChunkStoreError) -> Written
     {
         var tried: [UInt8] = []
         var refusal = ChunkStoreError.full
-        while let disk = try await self.diskSet.place(
-            pending,
-            excluding: tried,
-            random: self.environment.random
-        ) {
+        while let disk = try await self.diskSet.place(pending, excluding: tried) {
             // A disk that has stalled may still write the record of the last attempt.
             let record = tried.isEmpty ? pending : pending.repeated
             tried.append(disk.number)
             do throws(ChunkStoreError) {
-                let volume = try await disk.writes.run(
-                    bytes: record.chunk.header.storedBytes,
-                    patience: self.diskSet.hasFastDisk(besides: tried) ? .short : .long
-                ) { () async throws(ChunkStoreError) in
-                    try await self.write(record, on: disk, cache: cache)
-                } abandoned: {
-                    await self.giveUp(record, in: $0)
-                }
-                return (record, volume)
+                return try await self.write([record], on: disk, after: tried, cache, priority)
             } catch {
                 guard error == .full || error == .busy else { throw error }
                 if error == .busy { refusal = .busy }
@@ -65,86 +73,99 @@ extension ChunkStore {
         throw refusal
     }
 
-    private func write(_ record: PendingRecord, on disk: VolumeDisk, cache: CacheUse)
-        async throws(ChunkStoreError) -> Volume
+    /// Writes records to a disk with one sync.
+    ///
+    /// It waits for a stalled disk only if no fast one is left besides those that were `tried`.
+    func write(
+        _ records: [PendingRecord],
+        on disk: VolumeDisk,
+        after tried: [UInt8],
+        _ cache: CacheUse,
+        _ priority: IOPriority
+    ) async throws(ChunkStoreError) -> Written {
+        try await disk.writes.run(
+            bytes: records.reduce(0) { $0 + $1.chunk.header.storedBytes },
+            priority: priority,
+            patience: self.diskSet.hasFastDisk(besides: tried) ? .short : .long
+        ) { () async throws(ChunkStoreError) in
+            let volume = try await self.allocate(for: records, on: disk, priority)
+            let written = Written(records: records, volume: volume)
+            do throws(ChunkStoreError) { try await self.write(records, to: volume, cache) } catch {
+                await self.giveUp(written)
+                throw error
+            }
+            return written
+        } abandoned: {
+            await self.giveUp($0)
+        }
+    }
+
+    /// Undoes the allocation of records, and frees the space of those that the index cannot have.
+    ///
+    /// An error here is ignored: the next recovery may then find a whole record, which is
+    /// harmless, since it is what was to be written.
+    func giveUp(_ written: Written) async {
+        let volume = written.volume
+        var hasHoles = false
+        for record in written.records {
+            guard let row = record.row(in: volume),
+                let found = try? await self.index.row(record.name), found != .row(row)
+            else { continue }
+            try? await volume.file.erase(row.extent)
+            hasHoles = true
+        }
+        // The record of a write that its caller has left is durable, so its hole must be, too.
+        if hasHoles, volume.disk.number > 0 { try? await self.sync(volume) }
+        written.release()
+    }
+
+    /// Inserts a single record into the index and the statistics.
+    private func insert(_ written: Written, replacing old: IndexRow?) async throws(ChunkStoreError)
     {
-        let volume = try await self.allocate(for: record, on: disk)
-        do throws(ChunkStoreError) {
-            try await self.write(record, to: volume, cache: cache)
-            return volume
-        } catch {
-            await self.giveUp(record, in: volume)
-            throw error
-        }
-    }
-
-    /// Undoes the allocation of a record that does not enter the index.
-    private func giveUp(_ record: PendingRecord, in volume: Volume) async {
-        await self.abandon(record, in: volume)
-        volume.release(record)
-        volume.users.leave()
-    }
-
-    /// Inserts the record into the index and the statistics.
-    private func insert(
-        _ record: PendingRecord,
-        in volume: Volume,
-        replacing old: IndexRow?,
-        isMove: Bool
-    ) async throws(ChunkStoreError) {
-        guard let row = record.row(in: volume) else {
-            preconditionFailure("A record that is written has an offset.")
-        }
+        let (name, row) = written.rows[0]
         guard let old else {
-            try await self.index.insert(record.name, row, with: record.attachment)
-            return self.countWrite(row, in: volume)
+            try await self.index.insert(name, row, with: written.records[0].attachment)
+            return self.countWrite(row, in: written.volume)
         }
         // A concurrent drop may have erased the old record, which must not be erased twice.
         try await self.dropping.run { () async throws(ChunkStoreError) in
-            let isThere = try await self.row(record.name) == old
-            guard isThere || !isMove else { return try await self.discard(row, in: volume) }
-            try await self.index.insert(record.name, row, replacing: isThere ? old : nil)
-            self.countWrite(row, in: volume)
+            let isThere = try await self.row(name) == old
+            try await self.index.insert(name, row, replacing: isThere ? old : nil)
+            self.countWrite(row, in: written.volume)
             guard isThere else { return }
-            try await self.erase([old])
-            if !isMove { self.reportRepair(record.name, row: row) }
+            await self.erase([old])
+            self.reportRepair(name, row: row)
         }
     }
 
-    /// Erases a record that never was in the index.
-    ///
-    /// Its tombstone comes first, so that recovery does not find the record either.
-    private func discard(_ row: IndexRow, in volume: Volume) async throws(ChunkStoreError) {
-        var batch = RowBatch()
-        batch.writeTombstone(row)
-        try await self.index.commit(batch, durable: true)
-        self.countWrite(row, in: volume)
-        try await self.erase([row])
-    }
-
-    private func countWrite(_ row: IndexRow, in volume: Volume) {
+    func countWrite(_ row: IndexRow, in volume: Volume) {
         self.count(row, in: volume)
         self.state.withLock { $0.statistics.chunksWritten += 1 }
     }
 
     /// Counts a record as live in its volume and on its disk.
     func count(_ row: IndexRow, in volume: Volume) {
-        volume.added(records: 1, bytes: Int64(row.recordBytes))
+        volume.added(row)
         volume.disk.state.withLock { disk in
             disk.chunks += 1
             disk.recordBytes += row.recordBytes
         }
     }
 
-    /// Writes a record durably.
-    private func write(
-        _ record: PendingRecord,
-        to volume: Volume,
-        cache: CacheUse
-    ) async throws(ChunkStoreError) {
-        if record.isCoalesced { return try await self.sync(volume, record) }
-        let cache = Self.cacheUse(cache, bytes: record.chunk.blocks.readableBytes)
-        if let error = await volume.write([record], cache) { throw volume.disk.error(error) }
+    /// Writes records durably.
+    private func write(_ records: [PendingRecord], to volume: Volume, _ cache: CacheUse)
+        async throws(ChunkStoreError)
+    {
+        if records.count == 1, records[0].isCoalesced {
+            return try await self.sync(volume, records[0])
+        }
+        let bytes = records.reduce(0) { $0 + $1.chunk.blocks.readableBytes }
+        if let error = await volume.write(records, Self.cacheUse(cache, bytes: bytes)) {
+            throw volume.disk.error(error)
+        }
+        #if INJECTED_BUGS
+        if records.count > 1, self.settings.injectedBugs.contains(.movedBatchNotSynced) { return }
+        #endif
         try await self.sync(volume)
     }
 
@@ -163,27 +184,14 @@ extension ChunkStore {
         }
     }
 
-    /// Frees the space of a record whose write has failed, unless the index may have it.
-    ///
-    /// An error here is ignored: the next recovery may then find the whole record, which is
-    /// harmless, since it is what was to be written.
-    private func abandon(_ record: PendingRecord, in volume: Volume) async {
-        guard let row = record.row(in: volume), let found = try? await self.index.row(record.name),
-            found != .row(row)
-        else { return }
-        try? await volume.file.erase(row.extent)
-        // The record of a write that its caller has left is durable, so its hole must be, too.
-        if volume.disk.number > 0 { try? await self.sync(volume) }
-    }
-
     /// Writes a checkpoint every ``ChunkStoreSettings/checkpointBytes``.
-    private func checkpointIfDue(_ volume: Volume) async throws(ChunkStoreError) {
+    func checkpointIfDue(_ volume: Volume) async throws(ChunkStoreError) {
         try await self.checkpoint(volume, after: self.settings.checkpointBytes)
     }
 
     /// Records how far the index is durable, if that is at least `bytes` beyond the last
     /// checkpoint.
-    private func checkpoint(
+    func checkpoint(
         _ volume: Volume,
         after bytes: UInt64
     ) async throws(ChunkStoreError) {
@@ -194,11 +202,11 @@ extension ChunkStore {
         try await self.index.checkpoint([volume.number: VolumeRow(volume, checkpoint: checkpoint)])
     }
 
-    /// Allocates space for a record; the caller must leave the returned volume's ``Volume/users``.
-    private func allocate(for record: PendingRecord, on disk: VolumeDisk)
+    /// Allocates space for records; the caller must leave the returned volume's ``Volume/users``.
+    private func allocate(for records: [PendingRecord], on disk: VolumeDisk, _ priority: IOPriority)
         async throws(ChunkStoreError) -> Volume
     {
-        let bytes = UInt64(record.shape.recordBytes)
+        let bytes = UInt64(records.reduce(0) { $0 + $1.shape.recordBytes })
         precondition(bytes + UInt64(VolumeHeader.byteCount) <= self.settings.volumeBytes)
         return try await disk.allocation.run { () async throws(ChunkStoreError) in
             try self.checkService()
@@ -207,11 +215,44 @@ extension ChunkStore {
             let volume: Volume
             if let active { volume = active } else { volume = try await self.addVolume(on: disk) }
             try await self.preallocate(volume.reservedEnd + bytes, in: volume)
+            let isShort = priority == .client && records.allSatisfy(\.isCoalesced)
+            if disk.number > 0 { await self.zeroAhead(of: bytes, in: volume, isShort: isShort) }
             // The disk may have failed meanwhile.
             guard self.acquire(volume.number) != nil else { throw .full }
-            volume.reserve(for: record)
+            for record in records { volume.reserve(for: record) }
             return volume
         }
+    }
+
+    /// Writes zeroes ahead of a series of short records on a disk whose syncs are slow.
+    ///
+    /// A sync of space that is only preallocated also commits the journal of the file system, which
+    /// costs a spinning disk four times as long as the sync of space that was written before.
+    ///
+    /// - Precondition: the caller holds the disk's allocation, so no record lies in that space.
+    private func zeroAhead(of bytes: UInt64, in volume: Volume, isShort: Bool) async {
+        let shortRecords = volume.disk.state.withLock { state in
+            state.shortRecords = isShort ? state.shortRecords + 1 : 0
+            return state.shortRecords
+        }
+        var start = volume.reservedEnd
+        guard shortRecords >= Self.shortRecordsMin, start + bytes > volume.zeroedEnd,
+            volume.disk.monitor.syncTime >= self.settings.slowSyncTime
+        else { return }
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.zeroesOverRecords) {
+            start = max(volume.zeroedEnd, UInt64(VolumeHeader.byteCount))
+        }
+        #endif
+        start = max(start, volume.zeroedEnd)
+        let end = min(start + Self.zeroedBytes, volume.preallocated)
+        let unit = Int(Self.zeroedBytes / 2)
+        let zeroes = stride(from: start, to: end, by: unit).map {
+            ByteBuffer.blank(min(unit, Int(end - $0)))
+        }
+        volume.zeroedEnd = end
+        // The record's own write meets the error of a disk, and reports it.
+        try? await volume.file.write(zeroes, at: start, .kept)
     }
 
     /// Preallocates the file up to `needed` at least, and further while the disk has space.
@@ -267,7 +308,10 @@ extension ChunkStore {
         let full = self.state.withLock { state in
             let full = disk.active.flatMap { state.volumes[$0] }
             state.volumes[number] = volume
-            disk.state.withLock { $0.active = number }
+            disk.state.withLock { disk in
+                disk.active = number
+                disk.shrunk.insert(number)
+            }
             return full
         }
         if let full { try await self.seal(full) }
@@ -284,19 +328,6 @@ extension ChunkStore {
                 "volume.bytes": "\(volume.end)",
             ]
         )
-    }
-
-    /// Makes the whole index durable, so that the next opening has nothing to recover.
-    ///
-    /// - Precondition: no other call is in flight, and none follows.
-    package func close() async throws(ChunkStoreError) {
-        let volumes = self.state.withLock { state in
-            state.volumes.values.sorted { $0.number < $1.number }
-        }
-        try self.checkService()
-        for volume in volumes { try await self.checkpoint(volume, after: 0) }
-        _ = self.fail("closed")
-        for volume in volumes { volume.users.leave() }
     }
 }
 

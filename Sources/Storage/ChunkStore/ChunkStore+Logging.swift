@@ -27,7 +27,10 @@ extension ChunkStore {
 
     /// Logs a read that the disk did not answer; the chunk then counts as damaged.
     func reportReadError(_ error: DiskError, in volume: Volume, at offset: UInt64) {
-        guard let suppressed = self.readErrorLog.admit() else { return }
+        // The file of a volume that was removed meanwhile cannot be opened again.
+        guard self.state.withLock({ $0.volumes[volume.number] === volume }),
+            let suppressed = self.readErrorLog.admit()
+        else { return }
         self.logger.warning(
             "disk read failed: check the disk's health (smartctl, kernel log)",
             metadata: [

@@ -1,3 +1,4 @@
+package import Runtime
 package import StoreModel
 
 /// Look-ups in the index alone; volumes are not read.
@@ -38,9 +39,11 @@ extension ChunkStore {
     }
 
     /// Whether the node has the chunk, and header and blocks are as written.
-    package func isIntact(_ name: ChunkName) async throws(ChunkStoreError) -> Bool {
+    package func isIntact(_ name: ChunkName, priority: IOPriority = .client)
+        async throws(ChunkStoreError) -> Bool
+    {
         try self.checkService()
         guard let row = try await self.row(name) else { return false }
-        return try await self.isIntact(name, row: row, .short)
+        return try await self.isIntact(name, row: row, priority, .short)
     }
 }

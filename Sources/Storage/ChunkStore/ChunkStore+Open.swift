@@ -22,8 +22,8 @@ extension ChunkStore {
     ///   - onSync: called after each sync of a volume with the number of writers that it served.
     /// - Returns: the store, recovered.
     /// - Throws: ``ChunkStoreError`` if the directory cannot be used.
-    /// - Complexity: reads the whole index and the ends of the volumes, at most
-    ///   ``ChunkStoreSettings/checkpointBytes`` and the preallocated space of each.
+    /// - Complexity: reads the ends of the volumes, at most ``ChunkStoreSettings/checkpointBytes``
+    ///   and the preallocated space of each; without a ``CleanStop`` also the whole index.
     package static func open(
         disk: any Disk,
         further: FurtherDisks = .none,
@@ -98,7 +98,7 @@ extension ChunkStore.State {
                 preallocated: recovered.size,
                 background: background
             )
-            volume.added(records: recovered.liveRecords, bytes: Int64(recovered.liveBytes))
+            volume.restore(records: recovered.liveRecords, bytes: recovered.liveBytes)
             if recovered.isScanning { volume.scanPosition = recovered.checkpoint }
             self.volumes[number] = volume
             // The last volume of a disk stays active while it has space for a small record.
@@ -106,6 +106,7 @@ extension ChunkStore.State {
                 recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
             recovered.disk.state.withLock { disk in
                 disk.nextNumber = number + 1
+                disk.shrunk.insert(number)
                 disk.active = hasSpace && !recovered.isScanning ? number : nil
                 if recovered.isScanning { disk.unscanned.append(number) }
                 disk.chunks += recovered.liveRecords

@@ -23,6 +23,7 @@ extension ChunkStore {
         _ name: ChunkName,
         blocks: Range<Int>?,
         _ cache: CacheUse = .kept,
+        priority: IOPriority = .client,
         hasOtherSources: Bool = false
     ) async throws(ChunkStoreError) -> ChunkSlice {
         // A scan that ends after the lookup may have found the chunk.
@@ -39,9 +40,8 @@ extension ChunkStore {
             guard !blocks.isEmpty, blocks.clamped(to: all) == blocks else {
                 throw .noSuchBlocks(blocks)
             }
-            if let slice = try await self.slice(row, blocks: blocks, cache: cache, patience) {
-                return slice
-            }
+            let slice = try await self.slice(row, blocks: blocks, cache: cache, priority, patience)
+            if let slice { return slice }
             // The record is damaged, or was just dropped or replaced; the next lookup tells which.
         }
         self.state.withLock { $0.statistics.damagedReads += 1 }
@@ -66,6 +66,7 @@ extension ChunkStore {
         _ row: IndexRow,
         blocks: Range<Int>,
         cache: CacheUse,
+        _ priority: IOPriority,
         _ patience: DiskQueue.Patience
     ) async throws(ChunkStoreError) -> ChunkSlice? {
         guard let volume = self.acquire(row.place.volume) else { return nil }
@@ -77,6 +78,7 @@ extension ChunkStore {
             at: row.place.offset + UInt64(start),
             of: volume,
             Self.cacheUse(cache, bytes: stored.count),
+            priority,
             patience
         )
         guard let bytes else { return nil }
@@ -97,12 +99,15 @@ extension ChunkStore {
         at offset: UInt64,
         of volume: Volume,
         _ cache: CacheUse,
+        _ priority: IOPriority,
         _ patience: DiskQueue.Patience
     ) async throws(ChunkStoreError) -> ByteBuffer? {
-        try await volume.disk.reads.run(bytes: count, patience: patience) {
+        try await volume.disk.reads.run(bytes: count, priority: priority, patience: patience) {
+            () async throws(ChunkStoreError) in
             do throws(DiskError) {
                 return try await volume.file.read(count, at: offset, cache)
             } catch {
+                guard !error.isExhaustion else { throw .busy }
                 if volume.disk.isInService { self.reportReadError(error, in: volume, at: offset) }
                 return nil
             }
@@ -130,9 +135,12 @@ extension ChunkStore {
     ///
     /// Reading a chunk does not need the header, but rebuilding a lost index does. A parity chunk
     /// must also agree with its stripe table (rule E11).
-    func isIntact(_ name: ChunkName, row: IndexRow, _ patience: DiskQueue.Patience)
-        async throws(ChunkStoreError) -> Bool
-    {
+    func isIntact(
+        _ name: ChunkName,
+        row: IndexRow,
+        _ priority: IOPriority,
+        _ patience: DiskQueue.Patience
+    ) async throws(ChunkStoreError) -> Bool {
         guard let volume = self.acquire(row.place.volume) else { return false }
         defer { volume.users.leave() }
         let bytes = row.shape.headerBytes
@@ -142,6 +150,7 @@ extension ChunkStore {
                 at: row.place.offset,
                 of: volume,
                 .kept,
+                priority,
                 patience
             ),
             let found = try? RecordHeader(
@@ -152,15 +161,16 @@ extension ChunkStore {
             found.name == name, found.shape == row.shape
         else { return false }
         let blocks = 0..<row.chunk.table.count
-        guard let slice = try await self.slice(row, blocks: blocks, cache: .passing, patience)
-        else { return false }
-        if name.isParity, let stripe = name.coded?.stripe,
-            StripeTable(in: slice, of: stripe)?.agrees(withParity: row.chunk) != true
-        {
-            return false
-        }
+        let slice = try await self.slice(row, blocks: blocks, cache: .passing, priority, patience)
+        guard let slice, Self.agreesWithStripe(slice, of: name, row: row) else { return false }
         // An earlier read may have failed for a passing reason.
         await self.diskSet.losses.forgetDamage(at: CollectionOfOne(row.place))
         return true
+    }
+
+    /// False for a parity chunk, given whole, that contradicts its own stripe table (rule E11).
+    static func agreesWithStripe(_ slice: ChunkSlice, of name: ChunkName, row: IndexRow) -> Bool {
+        guard name.isParity, let stripe = name.coded?.stripe else { return true }
+        return StripeTable(in: slice, of: stripe)?.agrees(withParity: row.chunk) == true
     }
 }

@@ -46,10 +46,10 @@ package final class ChunkStore: Sendable {
     let dropping = AsyncMutex()
     /// Drops that wait for ``dropping``; at most one for each request in flight.
     let drops = Mutex<[ManifestDrop]>([])
-    /// Serializes compaction.
-    let compacting = AsyncMutex()
     /// Allows one scrub at a time, because all scrubs advance the same stored position.
     let scrubbing = AsyncMutex()
+    /// The damaged records that the scrub has reported in its present pass.
+    let scrubReports = Mutex<Set<RecordPlace>>([])
     let state: Mutex<State>
 
     init(
@@ -115,6 +115,7 @@ package final class ChunkStore: Sendable {
         _ name: ChunkName,
         _ chunk: StoredChunk,
         _ cache: CacheUse = .kept,
+        priority: IOPriority = .client,
         attaching attachment: RecordAttachment? = nil
     ) async throws(ChunkStoreError) -> Bool {
         try self.checkService()
@@ -126,10 +127,12 @@ package final class ChunkStore: Sendable {
         await self.beginWriting(name)
         defer { self.endWriting(name) }
         let existing = try await self.row(name)
-        if let existing, try await self.isIntact(name, row: existing, .long) { return false }
+        if let existing, try await self.isIntact(name, row: existing, priority, .long) {
+            return false
+        }
         let attaches = existing == nil && self.diskSet.takesAttachments
         let record = PendingRecord(name, chunk, attachment: attaches ? attachment : nil)
-        try await self.append(record, replacing: existing, cache)
+        try await self.append(record, replacing: existing, cache, priority)
         return record.attachment != nil
     }
 
@@ -192,6 +195,64 @@ extension ChunkStore {
 
     func endWriting(_ name: ChunkName) {
         self.state.withLock { $0.writing.removeValue(forKey: name) }?.fulfil(())
+    }
+
+    /// The volumes of a disk, by number.
+    ///
+    /// - Complexity: looks at all volumes of the store.
+    func volumes(on disk: VolumeDisk) -> [Volume] {
+        self.state.withLock { $0.volumes.values.filter { $0.disk === disk } }.sorted {
+            $0.number < $1.number
+        }
+    }
+
+    /// Takes a disk out of service, and for disk 0 the store, if a volume's file has been deleted.
+    ///
+    /// An open file stays readable and takes further records, all of which the next start lacks.
+    func checkFiles(of disk: VolumeDisk) async {
+        let volumes = self.volumes(on: disk)
+        // The next request meets the error of a disk, and reports it.
+        guard let names = try? await disk.run({ disk throws(DiskError) in try await disk.list() })
+        else { return }
+        let listed = Set(names)
+        // The store removes a volume from its state before it deletes the file.
+        let gone = volumes.first { volume in
+            !listed.contains(VolumeHeader.fileName(volume.number))
+                && self.state.withLock { $0.volumes[volume.number] === volume }
+        }
+        guard let gone else { return }
+        let reason = "its file \(VolumeHeader.fileName(gone.number)) is gone"
+        guard disk.number == 0 else { return disk.fail(reason) }
+        self.diskSet.losses.recordDiskLoss()
+        _ = self.fail("\(disk.path): \(reason)")
+    }
+
+    /// Runs `work` for all these disks at once.
+    ///
+    /// - Returns: the results in the order of the disks.
+    /// - Throws: the first error in that order, after the work has ended on all disks.
+    @discardableResult
+    func onEach<Value: Sendable>(
+        of disks: [VolumeDisk],
+        _ work: @escaping @Sendable (VolumeDisk) async throws(ChunkStoreError) -> Value
+    ) async throws(ChunkStoreError) -> [Value] {
+        guard disks.count > 1 else {
+            guard let disk = disks.first else { return [] }
+            return [try await work(disk)]
+        }
+        let results = await withTaskGroup(of: (Int, Result<Value, ChunkStoreError>).self) { group in
+            for (index, disk) in disks.enumerated() {
+                group.addTask {
+                    do throws(ChunkStoreError) {
+                        return (index, .success(try await work(disk)))
+                    } catch { return (index, .failure(error)) }
+                }
+            }
+            return await group.reduce(into: []) { $0.append($1) }
+        }
+        var values: [Value] = []
+        for (_, result) in results.sorted(by: { $0.0 < $1.0 }) { values.append(try result.get()) }
+        return values
     }
 
     /// A volume whose file stays open until the caller leaves ``Volume/users``; nil if it has been

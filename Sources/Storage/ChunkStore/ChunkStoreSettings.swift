@@ -24,6 +24,14 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     package var waitingBytesMax: Int
     /// Bytes appended to a volume between two checkpoints: what recovery after a crash reads again.
     package var checkpointBytes: UInt64
+    /// A further disk whose syncs take this long gets zeroes written ahead of short records.
+    ///
+    /// It is half a rotation of a spinning disk.
+    package var slowSyncTime = Duration.milliseconds(4)
+    /// The dropped records that a disk queues for their holes; it finds further ones in the index.
+    package var unpunchedMax = 100_000
+    /// A store with fewer chunks reads its whole index at each start, which takes 3 µs for each.
+    package var cleanStopChunksMin = 50_000
     #if INJECTED_BUGS
     package var injectedBugs: Set<InjectedBug> = []
     #endif

@@ -33,6 +33,11 @@ extension DiskError {
     var isMediaError: Bool {
         if case .failed(_, errno: 5) = self { true } else { false }
     }
+
+    /// `ENOMEM`, `ENFILE` or `EMFILE`, which are no faults of a disk.
+    var isExhaustion: Bool {
+        if case .failed(_, let number) = self { [12, 23, 24].contains(number) } else { false }
+    }
 }
 
 extension ByteBuffer {

@@ -104,11 +104,13 @@ struct Recovery {
 
     private mutating func run() async throws(ChunkStoreError) {
         try await self.openVolumes()
-        let isIndexIntact = try await self.readIndex()
-        try await self.resetVolumes(isIndexIntact: isIndexIntact)
+        if try await !self.restoreCounts() {
+            let isIndexIntact = try await self.readIndex()
+            try await self.resetVolumes(isIndexIntact: isIndexIntact)
+        }
         try await self.readTombstones()
         await self.losses.forgetDamage { [volumes = self.volumes] in
-            volumes[$0]?.newest.isEmpty ?? true
+            volumes[$0]?.liveRecords ?? 0 == 0
         }
         for number in self.volumes.keys.sorted() { try await self.scan(number) }
         for number in self.volumes.keys.sorted() { try await self.punch(number) }
@@ -274,6 +276,31 @@ struct Recovery {
     private mutating func addHole(_ place: RecordPlace, bytes: UInt64) {
         self.volumes[place.volume]?.known[place.offset] = bytes
         self.volumes[place.volume]?.holes.append(place.offset..<(place.offset + bytes))
+    }
+
+    /// Takes the counts of all volumes from the last incarnation's clean stop.
+    ///
+    /// - Returns: false, with nothing changed, if the index has to be read instead.
+    private mutating func restoreCounts() async throws(ChunkStoreError) -> Bool {
+        let value = try await onEngine { () async throws(EngineError) in
+            try await self.index.engine.get(.node, CleanStop.key)
+        }
+        guard let value, let stop = try? CleanStop(sealed: value, under: CleanStop.key) else {
+            return false
+        }
+        // Any start in between may have changed the store, also one of an older release.
+        var isLast = stop.incarnation &+ 1 == self.losses.incarnation
+        var isProven = await stop.matches(self.volumes)
+        #if INJECTED_BUGS
+        if self.settings.injectedBugs.contains(.earlierCleanStopTrusted) { isLast = true }
+        if self.settings.injectedBugs.contains(.olderDiskTrusted) { isProven = true }
+        #endif
+        guard isLast, isProven else { return false }
+        for count in stop.counts {
+            self.volumes[count.volume]?.liveRecords = Int(count.records)
+            self.volumes[count.volume]?.liveBytes = count.bytes
+        }
+        return true
     }
 
     /// Counts the chunks of the index, and marks those behind checkpoints as known.

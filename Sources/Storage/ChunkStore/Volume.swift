@@ -24,6 +24,12 @@ final class Volume: Sendable {
         /// Live records that the last compaction could not move; nil before the first.
         var recordsAfterCompaction: Int?
         var scanPosition: UInt64?
+        /// Dropped records that wait for their holes.
+        var unpunched = 0
+        /// The end of the space that has been filled with zeroes ahead of the records.
+        var zeroedEnd: UInt64 = 0
+        /// Nil unless the scrubber is in this volume.
+        var scrub: VolumeScrub?
 
         var isWriting: Bool { self.reserved > 0 || !self.inFlight.isEmpty }
     }
@@ -69,9 +75,31 @@ final class Volume: Sendable {
         set { self.state.withLock { $0.scanPosition = newValue } }
     }
 
-    /// No live record, none being written, and none that may be unknown.
+    /// The number of live records, and their bytes.
+    var live: (records: Int, bytes: UInt64) {
+        self.state.withLock { ($0.liveRecords, UInt64(max(0, $0.liveBytes))) }
+    }
+
+    /// Whether no record is being written or punched, and none may be unknown.
+    var isSettled: Bool {
+        self.state.withLock { !$0.isWriting && $0.unpunched == 0 && $0.scanPosition == nil }
+    }
+
+    /// Whether the volume is settled and has no live record.
     var isEmpty: Bool {
-        self.state.withLock { $0.liveRecords == 0 && !$0.isWriting && $0.scanPosition == nil }
+        self.state.withLock {
+            $0.liveRecords + $0.unpunched == 0 && !$0.isWriting && $0.scanPosition == nil
+        }
+    }
+
+    /// Whether the index has every record of the volume, and a checkpoint at its end says so.
+    var isCheckpointed: Bool {
+        self.state.withLock { !$0.isWriting && $0.scanPosition == nil && $0.checkpoint == $0.end }
+    }
+
+    var zeroedEnd: UInt64 {
+        get { self.state.withLock { $0.zeroedEnd } }
+        set { self.state.withLock { $0.zeroedEnd = newValue } }
     }
 
     /// Whether compaction is worthwhile.
@@ -166,14 +194,52 @@ final class Volume: Sendable {
         }
     }
 
-    /// Counts live records; negative numbers for records erased.
-    func added(records: Int, bytes: Int64) {
+    /// Sets the live records that recovery has counted.
+    func restore(records: Int, bytes: UInt64) {
         self.state.withLock { state in
-            state.liveRecords += records
-            state.liveBytes += bytes
+            state.liveRecords = records
+            state.liveBytes = Int64(bytes)
+        }
+    }
+
+    /// Counts a record that has entered the index.
+    func added(_ row: IndexRow) {
+        self.state.withLock { state in
+            state.liveRecords += 1
+            state.liveBytes += Int64(row.recordBytes)
+            state.scrub?.added(at: row.place.offset)
+        }
+    }
+
+    /// Counts a record that has left the index, and waits for its hole.
+    func removed(_ row: IndexRow) {
+        self.state.withLock { state in
+            state.liveRecords -= 1
+            state.liveBytes -= Int64(row.recordBytes)
+            state.unpunched += 1
+            state.scrub?.removed(at: row.place.offset)
             precondition(state.liveRecords >= 0, "More records dropped than there were.")
         }
     }
+
+    /// Counts records that enter the disk's queue of holes; a negative number those that leave it.
+    func countUnpunched(_ records: Int) { self.state.withLock { $0.unpunched += records } }
+
+    /// Changes the state of the scrub, which begins with `stored` or else at the first record.
+    func scrubbing<Value: Sendable>(
+        from stored: VolumeScrub?,
+        _ change: (inout VolumeScrub) -> Value
+    ) -> Value {
+        self.state.withLock { state in
+            var scrub =
+                state.scrub.take() ?? stored
+                ?? VolumeScrub(end: state.end, liveRecords: state.liveRecords)
+            defer { state.scrub = scrub }
+            return change(&scrub)
+        }
+    }
+
+    func endScrub() { self.state.withLock { $0.scrub = nil } }
 
     /// The next checkpoint, if it is at least `bytes` beyond the last.
     func dueCheckpoint(after bytes: UInt64) -> UInt64? {

@@ -3,16 +3,18 @@ import Runtime
 import StoreModel
 import Wire
 
-/// Recovery scan of one volume: finds records behind its checkpoint that the index lacks.
+/// Reads a volume in order and finds its records, for recovery, compaction and the scrub.
 ///
 /// Writers run in parallel, so that complete records may follow a torn one: the scan checks every
 /// sector. Bytes that are neither known nor a complete record are remains of writes that were never
 /// acknowledged.
 struct VolumeScan {
     /// A complete record: header and all blocks.
-    struct Found: Hashable, Sendable {
+    struct Found: Sendable {
         let name: ChunkName
         let row: IndexRow
+        /// Nil unless the scan ``VolumeScan/keepsChunks``.
+        var chunk: StoredChunk?
     }
 
     private static let windowBytes = 1 << 20
@@ -24,8 +26,12 @@ struct VolumeScan {
     let size: UInt64
     /// The failed reads that it passes over; a page that fails twice counts as blank.
     let mediaErrorsMax: Int
+    /// Whether the caller uses the blocks. They then pass the page cache, and nothing is ``torn``.
+    var keepsChunks = false
 
     private(set) var found: [Found] = []
+    /// The records whose headers are intact and whose blocks are not.
+    private(set) var broken: [Found] = []
     /// The attachments of intact headers, also of records whose blocks are damaged.
     private(set) var attached: [(name: ChunkName, entry: [UInt8])] = []
     /// Torn writes: bytes that are not zero and belong to no record; adjacent extents are joined.
@@ -34,7 +40,11 @@ struct VolumeScan {
     private(set) var end: UInt64
     /// Where the next scan goes on; at least ``size`` once the volume is read.
     private(set) var position: UInt64
+    /// The first failed read that was passed over.
+    private(set) var mediaError: (error: DiskError, offset: UInt64)?
     private var mediaErrors = 0
+    /// The last bytes that were read beyond a window, so that none is read twice.
+    private var ahead: (offset: UInt64, bytes: ByteBuffer)?
 
     init(
         file: any DiskFile,
@@ -57,15 +67,41 @@ struct VolumeScan {
     mutating func run(bytes: UInt64 = .max, records: Int = .max) async throws(DiskError) {
         let start = self.position
         while self.position < self.size, self.position - start < bytes, self.found.count < records {
-            let count = min(Self.windowBytes, Int(self.size - self.position))
-            let extent = self.position..<(self.position + UInt64(count))
-            let window = try await self.window(extent)
+            let extent = self.position..<self.windowEnd(after: self.position + 1)
+            let window: ByteBuffer
+            if let (offset, bytes) = self.ahead, offset <= self.position,
+                let slice = bytes.getSlice(
+                    at: bytes.readerIndex + Int(self.position - offset),
+                    length: extent.count
+                )
+            {
+                window = slice
+            } else {
+                window = try await self.window(extent)
+            }
             if window.isBlank, !self.hasKnown(in: extent) {
                 self.position = extent.upperBound
             } else {
                 self.position = try await self.scan(window, at: extent.lowerBound)
             }
         }
+    }
+
+    /// Forgets what has been found, so that a scan that goes on does not grow.
+    mutating func forgetRecords() {
+        self.found = []
+        self.broken = []
+        self.attached = []
+        self.mediaError = nil
+        self.mediaErrors = 0
+    }
+
+    /// The next multiple of the window's size, or the end of the volume.
+    ///
+    /// Unaligned reads that pass the page cache break the read-ahead, and need a seek each.
+    private func windowEnd(after offset: UInt64) -> UInt64 {
+        let unit = UInt64(Self.windowBytes)
+        return min((offset + unit - 1) / unit * unit, self.size)
     }
 
     /// Reads an extent; beside a bad sector page by page.
@@ -84,12 +120,13 @@ struct VolumeScan {
     /// - Returns: nil for a bad sector that is tolerated.
     private mutating func read(_ extent: Volume.Extent) async throws(DiskError) -> ByteBuffer? {
         do throws(DiskError) {
-            // Reads that bypass the page cache break the read-ahead, and take 2.6 times as long.
-            return try await self.file.read(extent.count, at: extent.lowerBound, .kept)
+            let cache: CacheUse = self.keepsChunks ? .passing : .kept
+            return try await self.file.read(extent.count, at: extent.lowerBound, cache)
         } catch {
             self.mediaErrors += 1
             guard error.isMediaError, self.mediaErrors <= self.mediaErrorsMax
             else { throw error }
+            self.mediaError = self.mediaError ?? (error, extent.lowerBound)
             return nil
         }
     }
@@ -124,8 +161,11 @@ struct VolumeScan {
                 continue
             }
             let count = min(RecordShape.sectorBytes, window.readableBytes - offset)
-            let sector = window.getSlice(at: window.readerIndex + offset, length: count)
-            if sector?.isBlank == false { self.addTorn(position..<(position + UInt64(count))) }
+            if !self.keepsChunks,
+                window.getSlice(at: window.readerIndex + offset, length: count)?.isBlank == false
+            {
+                self.addTorn(position..<(position + UInt64(count)))
+            }
             position += UInt64(count)
         }
         return position
@@ -151,20 +191,24 @@ struct VolumeScan {
         }
         guard let header = found else { return nil }
         if header.shape.isPacked { self.attached.append((header.name, header.attachment)) }
-        guard position + UInt64(header.shape.usedBytes) <= self.size else { return nil }
-        try await self.extend(&bytes, at: position, to: header.shape.usedBytes)
+        let place = RecordPlace(volume: self.header.number, offset: position)
+        var record = Found(name: header.name, row: IndexRow(place: place, shape: header.shape))
+        if position + UInt64(header.shape.usedBytes) <= self.size {
+            try await self.extend(&bytes, at: position, to: header.shape.usedBytes)
+        }
         guard
             let blocks = bytes.getSlice(
                 at: bytes.readerIndex + header.shape.headerBytes,
                 length: header.chunk.storedBytes
-            )
-        else { return nil }
-        guard
+            ),
             let chunk = try? StoredChunk(header: header.chunk, blocks: blocks),
             (try? chunk.verify()) != nil
-        else { return nil }
-        let place = RecordPlace(volume: self.header.number, offset: position)
-        return Found(name: header.name, row: IndexRow(place: place, shape: header.shape))
+        else {
+            self.broken.append(record)
+            return nil
+        }
+        if self.keepsChunks { record.chunk = chunk }
+        return record
     }
 
     /// Makes the bytes that begin at a position at least `count` long.
@@ -172,10 +216,22 @@ struct VolumeScan {
         async throws(DiskError)
     {
         guard bytes.readableBytes < count else { return }
-        let missing = (position + UInt64(bytes.readableBytes))..<(position + UInt64(count))
-        let rest = try await self.window(missing)
-        bytes = bytes.slice()
-        bytes.writeImmutableBuffer(rest)
+        let start = position + UInt64(bytes.readableBytes)
+        let end = position + UInt64(count)
+        let rest = try await self.window(
+            start..<(self.keepsChunks ? self.windowEnd(after: end) : end)
+        )
+        self.ahead = (start, rest)
+        var joined = ByteBuffer()
+        joined.reserveCapacity(count)
+        joined.writeImmutableBuffer(bytes)
+        let missing = count - bytes.readableBytes
+        // After a header the blocks are still needed, so all that was read for it is kept.
+        let isHeader = count <= RecordShape.pageBytes
+        joined.writeImmutableBuffer(
+            isHeader ? rest : rest.getSlice(at: rest.readerIndex, length: missing) ?? rest
+        )
+        bytes = joined
     }
 
     private mutating func addTorn(_ extent: Volume.Extent) {

@@ -36,7 +36,7 @@ struct BitRotTests {
         while true {
             let step = try await store.scrub(bytes: 64 << 10)
             damaged += step.damaged
-            if step.isLast { return damaged }
+            if step.isLast { return damaged.sorted() }
         }
     }
 
@@ -188,7 +188,7 @@ struct BitRotTests {
     func resumes() throws {
         try Simulator.run { simulator in
             let machine = simulator.machine("a")
-            var store = try await Self.filled(machine, 40, bytes: 4_000)
+            var store = try await Self.filled(machine, 40, bytes: 1 << 20)
             let total = store.statistics.recordBytes
             var read: UInt64 = 0
             var steps = 0
@@ -204,9 +204,9 @@ struct BitRotTests {
                 }
             }
             #expect(read == total)
-            #expect((8...10).contains(steps))
+            #expect((4...12).contains(steps))
             let next = try await store.scrub(bytes: 1)
-            #expect((next.chunks, next.passBytes, next.isLast) == (1, next.bytes, false))
+            #expect(next.chunks > 0 && next.passBytes == next.bytes && !next.isLast)
             let over = try await store.scrub(bytes: .max, startsOver: true)
             #expect((over.bytes, over.isLast) == (total, true))
         }

@@ -117,12 +117,17 @@ extension DiskTests {
             isRight =
                 try Self.run { machine, store, names in
                     // A damaged index keeps its other rows, so their chunks can be dropped.
-                    try await store.close()
+                    _ = try await Self.restart(machine, [0, 1])
                     machine.engine.flipBitOfChunkIndex()
                     let store = try await Self.restart(machine, [0, 1], scans: false, bugs: bugs)
                     let dropped = try await Self.chunks(names, on: 1, of: store)[0]
+                    // A scan that has read its records by then waits until after the drop.
+                    machine.setFailpointHandler { _ in
+                        await machine.environment.time.sleep(for: .seconds(1))
+                    }
                     async let scans: Void = store.scanDisks()
                     await machine.environment.time.sleep(for: .microseconds(100 * delay))
+                    machine.setFailpointHandler(nil)
                     #expect(try await store.drop(dropped.manifest) == 1)
                     try await scans
                     return try await store.missing(names) == [dropped]

@@ -14,7 +14,8 @@ struct DiskTests {
         _ machine: SimulatedMachine,
         _ disks: [(any Disk)?],
         as node: UInt64 = 1,
-        bugs: Set<InjectedBug> = []
+        bugs: Set<InjectedBug> = [],
+        change: (inout ChunkStoreSettings) -> Void = { _ in }
     ) async throws -> ChunkStore {
         let locations = disks.enumerated().map { place, disk in
             DiskLocation(path: "/\(place)") { _ throws(DiskError) in
@@ -23,7 +24,9 @@ struct DiskTests {
             }
         }
         var settings = Samples.settings()
+        settings.cleanStopChunksMin = 0
         settings.injectedBugs = bugs
+        change(&settings)
         return try await ChunkStore.open(
             disk: machine.disk,
             further: FurtherDisks(locations, of: NodeID(high: 0, low: node)),
@@ -39,12 +42,13 @@ struct DiskTests {
         _ machine: SimulatedMachine,
         _ mounts: [Int?],
         scans: Bool = true,
-        bugs: Set<InjectedBug> = []
+        bugs: Set<InjectedBug> = [],
+        change: (inout ChunkStoreSettings) -> Void = { _ in }
     ) async throws -> ChunkStore {
         machine.crash()
         machine.restart()
         let disks = mounts.map { $0.map { machine.furtherDisks[$0] } }
-        let store = try await Self.open(machine, disks, bugs: bugs)
+        let store = try await Self.open(machine, disks, bugs: bugs, change: change)
         if scans { try await store.scanDisks() }
         return store
     }

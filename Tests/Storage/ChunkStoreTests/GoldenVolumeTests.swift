@@ -45,7 +45,13 @@ struct GoldenVolumeTests {
         let packedRow = IndexRow(place: Self.place, shape: Self.packedHeader.shape)
         let volume = VolumeRow(nonce: Self.nonce, checkpoint: 8_192)
         var mark = ScrubMark()
-        (mark.passBytes, mark.last) = (12_288, Self.name)
+        mark.passBytes = 12_288
+        mark.disks = [ScrubMark.DiskPosition(volumes: 2...3)]
+        mark.disks[0].scrub = VolumeScrub(end: 8_192, liveRecords: 1)
+        mark.suspects = [1]
+        var stop = CleanStop(incarnation: 7)
+        stop.counts = [CleanStop.Count(volume: 1, records: 1, bytes: 4_096, end: 8_192)]
+        stop.tails = [CleanStop.Tail(place: Self.place, bytes: 4_096, checksum: 0x0102_0304)]
         return [
             "volume-header": VolumeHeader(number: 1, nonce: Self.nonce).encoded,
             "record-header": Self.header.encoded,
@@ -53,6 +59,7 @@ struct GoldenVolumeTests {
             "packed-record-header": Self.packedHeader.encoded,
             "packed-index-row": packedRow.sealed(under: Self.name.encoded),
             "volume-row": volume.sealed(under: ChunkKey.volume(1)),
+            "clean-stop": stop.sealed(under: CleanStop.key),
             "scrub-mark": mark.sealed(under: ChunkKey.scrubMark),
             "tombstone": Tombstone(bytes: 4_096).sealed(under: ChunkKey.tombstone(Self.place)),
         ]

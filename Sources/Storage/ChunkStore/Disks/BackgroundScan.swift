@@ -39,7 +39,27 @@ struct BackgroundScan {
         guard let start = volume.scanPosition else {
             preconditionFailure("Volume \(volume.number) is listed as unscanned.")
         }
-        let scan = try await self.disk.run { _ throws(DiskError) in
+        let scan = try await self.disk.scheduler.run(.repair, cost: DiskShares.seekCost) {
+            () async throws(ChunkStoreError) in try await self.read(volume, from: start)
+        }
+        // After a crash of the process alone, records may be in the page cache only.
+        if volume.sync.count == 0 { try await self.store.sync(volume) }
+        await self.store.environment.failpoint(.batch)
+        let isLast = scan.position >= scan.size
+        // An older state of a volume may have tombstones beyond its end.
+        let holes = try await self.insert(
+            scan.found,
+            upTo: isLast ? .max : scan.position,
+            of: volume
+        )
+        if !holes.isEmpty { try await self.store.punch([(volume, holes)]) }
+        if isLast { try await self.finish(volume) } else { try await self.store.freeSpace() }
+    }
+
+    private func read(_ volume: Volume, from start: UInt64) async throws(ChunkStoreError)
+        -> VolumeScan
+    {
+        try await self.disk.run { _ throws(DiskError) in
             var scan = VolumeScan(
                 file: volume.file,
                 header: VolumeHeader(number: volume.number, nonce: volume.nonce),
@@ -52,17 +72,6 @@ struct BackgroundScan {
             try await scan.run(bytes: self.store.settings.checkpointBytes, records: Self.recordsMax)
             return scan
         }
-        // After a crash of the process alone, records may be in the page cache only.
-        if volume.sync.count == 0 { try await self.store.sync(volume) }
-        let isLast = scan.position >= scan.size
-        // An older state of a volume may have tombstones beyond its end.
-        let holes = try await self.insert(
-            scan.found,
-            upTo: isLast ? .max : scan.position,
-            of: volume
-        )
-        if !holes.isEmpty { try await self.store.punch(holes, in: volume) }
-        if isLast { try await self.finish(volume) }
     }
 
     // MARK: - Rows
@@ -101,7 +110,7 @@ struct BackgroundScan {
             volume.scanPosition = end
             for row in changes.inserted { self.store.count(row, in: volume) }
             self.store.state.withLock { $0.statistics.chunksRecovered += changes.inserted.count }
-            if !changes.replaced.isEmpty { try await self.store.erase(changes.replaced) }
+            await self.store.erase(changes.replaced)
             let holes = dropped.map { $0.key..<($0.key + $0.value) } + changes.second.map(\.extent)
             return holes.sorted { $0.lowerBound < $1.lowerBound }
         }

@@ -66,6 +66,8 @@ package struct DiskStatus: Hashable, Sendable {
     package var freeBytes: UInt64 = 0
     package var chunks = 0
     package var chunkBytes: UInt64 = 0
+    /// The bytes of chunks that have left the disk during its drain, since the node's start.
+    package var drainedBytes: UInt64 = 0
     package var speed = Speed.normal
     /// The service times of its operations in the last 15 to 30 s, those in flight included.
     package var meanLatency = Duration.zero

@@ -36,6 +36,8 @@ final class DiskMonitor: Sendable {
         var isClosed = false
         var latency = DiskLatency()
         var observer: Observer?
+        /// The times of the last ``DiskMonitor/recentSyncs`` syncs.
+        var syncTimes: [Duration] = []
     }
 
     /// What each operation throws once the disk is given up: ETIMEDOUT of Linux.
@@ -47,6 +49,7 @@ final class DiskMonitor: Sendable {
     /// This is less than the timeout of a chunk request, so that the caller learns the reason.
     private static let overdueTicks = 80
     private static let deadTicks = 600
+    private static let recentSyncs = 3
 
     /// False for the disk of the data directory, without which the node cannot go on.
     let failsAlone: Bool
@@ -84,6 +87,21 @@ final class DiskMonitor: Sendable {
             state.latency.advance(to: now)
             let running = state.running.isEmpty ? .zero : now.elapsed(since: state.oldestSince)
             return (state.latency, running)
+        }
+    }
+
+    /// The shortest time that one of the last syncs has taken; zero before there were enough.
+    var syncTime: Duration {
+        self.state.withLock {
+            $0.syncTimes.count == Self.recentSyncs ? $0.syncTimes.min() ?? .zero : .zero
+        }
+    }
+
+    func recordSync(since start: MonotonicInstant) {
+        let time = self.environment.time.now.elapsed(since: start)
+        self.state.withLock { state in
+            if state.syncTimes.count == Self.recentSyncs { state.syncTimes.removeFirst() }
+            state.syncTimes.append(time)
         }
     }
 

@@ -48,18 +48,24 @@ final class DiskQueue: Sendable {
     private static let requestBytesMin = 128 << 10
 
     private let monitor: DiskMonitor
+    private let scheduler: DiskScheduler
+    /// What each request costs the disk besides its bytes; see ``DiskShares``.
+    private let overhead: Int
     private let memory: MemoryLimiter
     private let state = Mutex(State())
 
-    init(bytes: Int, monitor: DiskMonitor) {
+    init(bytes: Int, overhead: Int, monitor: DiskMonitor, scheduler: DiskScheduler) {
         self.monitor = monitor
+        self.scheduler = scheduler
+        self.overhead = overhead
         self.memory = MemoryLimiter(bytes: bytes)
     }
 
-    /// Runs `work` once the disk has memory for it.
+    /// Runs `work` once its priority may use the disk, and the disk has memory for it.
     ///
     /// - Parameters:
     ///   - bytes: the size of what it reads or writes; with 0 it waits for no memory.
+    ///   - priority: see ``DiskScheduler``.
     ///   - patience: has no effect on the disk of the data directory.
     ///   - work: must take no lock that other disks need.
     ///   - abandoned: gets the result of work that has succeeded after its caller has left.
@@ -67,27 +73,26 @@ final class DiskQueue: Sendable {
     /// - Throws: the error of `work`, or ``ChunkStoreError/busy`` if the caller leaves.
     func run<Value: Sendable>(
         bytes: Int,
+        priority: IOPriority,
         patience: Patience,
         _ work: @escaping @Sendable () async throws(ChunkStoreError) -> Value,
         abandoned: @escaping @Sendable (Value) async -> Void = { _ in }
     ) async throws(ChunkStoreError) -> Value {
-        let share = min(max(bytes, Self.requestBytesMin), self.memory.total)
         guard self.monitor.failsAlone else {
             guard let number = self.enter(.long, abort: nil) else { throw .busy }
             defer { self.leave(number) }
-            await self.memory.take(share)
-            defer { self.memory.release(share) }
-            return try await work()
+            return try await self.schedule(bytes: bytes, priority: priority, work)
         }
         let result = await suspended { (wakeup: Wakeup<Result<Value, ChunkStoreError>>) in
             let abort: @Sendable () -> Void = { wakeup.resume(returning: .failure(.busy)) }
             guard let number = self.enter(patience, abort: abort) else { return abort() }
             let task = self.monitor.environment.background.run {
-                if bytes > 0 { await self.memory.take(share) }
-                defer { if bytes > 0 { self.memory.release(share) } }
-                guard self.isWaiting(number) else { return }
                 do throws(ChunkStoreError) {
-                    let value = try await work()
+                    let value = try await self.schedule(bytes: bytes, priority: priority) {
+                        () async throws(ChunkStoreError) in
+                        guard self.isWaiting(number) else { throw .busy }
+                        return try await work()
+                    }
                     guard self.leave(number) else { return await abandoned(value) }
                     wakeup.resume(returning: .success(value))
                 } catch {
@@ -97,6 +102,22 @@ final class DiskQueue: Sendable {
             if task == nil, self.leave(number) { abort() }
         }
         return try result.get()
+    }
+
+    private func schedule<Value>(
+        bytes: Int,
+        priority: IOPriority,
+        _ work: () async throws(ChunkStoreError) -> Value
+    ) async throws(ChunkStoreError) -> Value {
+        let cost = bytes == 0 ? DiskShares.seekCost : bytes + self.overhead
+        return try await self.scheduler.run(priority, cost: cost) {
+            () async throws(ChunkStoreError) in
+            guard bytes > 0 else { return try await work() }
+            let share = min(max(bytes, Self.requestBytesMin), self.memory.total)
+            await self.memory.take(share)
+            defer { self.memory.release(share) }
+            return try await work()
+        }
     }
 
     /// Ends the waits that a disk in this state must not have, if so many disks are stalled.

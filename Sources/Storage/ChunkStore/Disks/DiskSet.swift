@@ -229,8 +229,10 @@ final class DiskSet: Sendable {
     /// proportion to its free space. A stalled disk comes last of all, and so does a slow one
     /// beside a fast one. Without a fast one all are overloaded, and stripes stay apart.
     ///
+    /// Records with the same random `ticket` go to the same disk, as far as their stripes allow.
+    ///
     /// - Returns: nil if every disk that gets new chunks is among `tried`.
-    func place(_ record: PendingRecord, excluding tried: [UInt8], random: any RandomSource)
+    func place(_ record: PendingRecord, excluding tried: [UInt8], ticket: UInt64? = nil)
         async throws(ChunkStoreError) -> VolumeDisk?
     {
         // The first further disk may have been added since the record has got its attachment.
@@ -244,9 +246,10 @@ final class DiskSet: Sendable {
         let timely = untried.filter { !avoided.contains($0.number) }
         let candidates = timely.isEmpty ? untried : timely
         assert(!candidates.contains { $0.number == 0 }, "Disk 0 is left to the metadata.")
-        guard record.name.coded != nil else { return Self.draw(from: candidates, [:], random) }
+        let ticket = ticket ?? self.environment.random.next()
+        guard record.name.coded != nil else { return Self.draw(from: candidates, [:], ticket) }
         return try await self.placing.run { () async throws(ChunkStoreError) in
-            let disk = Self.draw(from: candidates, try await self.siblings(of: record.name), random)
+            let disk = Self.draw(from: candidates, try await self.siblings(of: record.name), ticket)
             self.state.withLock { state in
                 state.placed[record.name] = disk?.number
                 // The stripe may be crowded now, and is spread once these disks have recovered.
@@ -291,14 +294,14 @@ final class DiskSet: Sendable {
     private static func draw(
         from disks: [VolumeDisk],
         _ siblings: [UInt8: Int],
-        _ random: any RandomSource
+        _ ticket: UInt64
     ) -> VolumeDisk? {
         let roomy = disks.map { (disk: $0, room: $0.roomBytes) }.filter { $0.room > 0 }
         let fewest = roomy.map { siblings[$0.disk.number, default: 0] }.min()
         let best = roomy.filter { siblings[$0.disk.number, default: 0] == fewest }
         // A disk without room may still have preallocated space, or room again.
         guard !best.isEmpty else { return disks.first }
-        var ticket = random.next() % best.reduce(0) { $0 + $1.room }
+        var ticket = ticket.multipliedFullWidth(by: best.reduce(0) { $0 + $1.room }).high
         for (disk, room) in best {
             if ticket < room { return disk }
             ticket -= room

@@ -36,7 +36,7 @@ final class LossLog: Sendable {
     }
 
     private let index: ChunkIndex
-    private let incarnation: UInt32
+    let incarnation: UInt32
     private let state = Mutex(State())
 
     init(index: ChunkIndex, incarnation: UInt32) {

@@ -91,7 +91,9 @@ private struct MonitoredFile: DiskFile {
     }
 
     func sync() async throws(DiskError) {
+        let start = self.monitor.environment.time.now
         try await self.monitor.run { () async throws(DiskError) in try await self.file.sync() }
+        self.monitor.recordSync(since: start)
     }
 
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {

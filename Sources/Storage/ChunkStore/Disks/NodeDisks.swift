@@ -20,6 +20,8 @@ package struct NodeDisks: Sendable {
     private static let pageRows = 512
     /// Index rows that one call of ``spreadStripes()`` checks.
     private static let searchRows = 2_048
+    /// A call of ``moveDrained()`` begins no volume after this time, so a later drain joins soon.
+    private static let drainTime = Duration.seconds(60)
     /// A probe waits for 3 s at most, which is longer than a disk takes to count as stalled.
     private static let probePause = Duration.milliseconds(10)
     private static let probePolls = 300
@@ -32,6 +34,9 @@ package struct NodeDisks: Sendable {
 
     /// Whether the settings name further disks, or the node has had some.
     package var areConfigured: Bool { !self.all.further.locations.isEmpty || self.all.hasFurther }
+
+    /// The disks that the settings name, with that of the data directory.
+    package var configuredCount: Int { 1 + self.all.further.locations.count }
 
     /// Whether a volume may serve as a redo log (rule E33).
     package var takeAttachments: Bool { self.all.takesAttachments }
@@ -83,6 +88,7 @@ package struct NodeDisks: Sendable {
             status.freeBytes = state.space.freeBytes
             status.chunks = state.chunks
             status.chunkBytes = state.recordBytes
+            status.drainedBytes = state.drainedBytes
             status.sharesFileSystemWith = twin?.path
             status.speed = speed
             status.meanLatency = speed == .stalled ? max(latency.mean, running) : latency.mean
@@ -113,6 +119,10 @@ package struct NodeDisks: Sendable {
     ///
     /// It reads the index only if there is such a disk.
     package func isSlow(_ chunk: ChunkName, beyond delay: Duration) async -> Bool {
+        guard self.areConfigured else {
+            let (ended, running) = self.all.first.monitor.latency
+            return running >= delay || ended.isSlow && chunk.coded == nil
+        }
         let disks = self.all.inService
         // If all disks are slow they are overloaded, and a degraded read would add to that.
         var isOverloaded: Bool { disks.dropFirst().allSatisfy(\.isSlow) }
@@ -242,7 +252,10 @@ package struct NodeDisks: Sendable {
             self.all.state.withLock { $0.rows[disk.number] } ?? DiskRow(nonce: 0, path: disk.path)
         row.state = isDraining ? .draining : .active
         try await self.all.store(row, as: disk.number)
-        disk.state.withLock { $0.isDraining = isDraining }
+        disk.state.withLock { state in
+            state.isDraining = isDraining
+            if !isDraining { state.drainedBytes = 0 }
+        }
     }
 
     /// Gives up a disk for good that is out of service, or has been drained.
@@ -303,7 +316,12 @@ package struct NodeDisks: Sendable {
 
     /// Starts a check of each further disk.
     package func check() {
-        for disk in self.all.inService.dropFirst() { disk.startCheck { await disk.check() } }
+        for disk in self.all.inService.dropFirst() {
+            disk.startCheck {
+                await disk.check()
+                await self.store.checkFiles(of: disk)
+            }
+        }
     }
 
     /// Has all disks sync, and waits until each has done so, has failed, or is stalled.
@@ -316,6 +334,7 @@ package struct NodeDisks: Sendable {
             try? await first.monitor.run { [index = self.store.index] in
                 try? await index.commit(RowBatch(), durable: true)
             }
+            await self.store.checkFiles(of: first)
         }
         self.check()
         for _ in 0..<Self.probePolls {
@@ -339,19 +358,19 @@ package struct NodeDisks: Sendable {
         return try await BackgroundScan(store: self.store, disk: disk).step()
     }
 
-    /// Frees the space that drops have left to this call, because its disk was slow.
+    /// Frees the space that drops have left to this call, because its disk was slow or busy.
     package func freeSpace() async throws(ChunkStoreError) {
         while try await self.store.freeBacklog(), !Task.isCancelled {}
     }
 
-    /// Moves the chunks of draining disks to the others, as far as these have room.
+    /// Moves chunks of all draining disks to the others, as far as these have room.
     package func moveDrained() async throws(ChunkStoreError) {
         let draining = self.all.inService.filter { $0.isDraining && !$0.isStalled }
         guard !draining.isEmpty, self.all.hasFurther else { return }
         for disk in draining {
             await disk.allocation.run { disk.state.withLock { $0.active = nil } }
         }
-        _ = try await self.store.compactSparseVolumes()
+        _ = try await self.store.compactSparseVolumes(within: Self.drainTime)
         try await self.store.freeSpace()
     }
 

@@ -15,6 +15,8 @@ final class VolumeDisk: Sendable {
         var active: UInt32?
         var nextNumber: UInt32
         var isDraining = false
+        /// The bytes of records that have left the disk during its drain, since the start.
+        var drainedBytes: UInt64 = 0
         var chunks = 0
         var recordBytes: UInt64 = 0
         /// The last measurement.
@@ -23,14 +25,21 @@ final class VolumeDisk: Sendable {
         /// The numbers of the volumes that a ``BackgroundScan`` has yet to finish, ascending.
         var unscanned: [UInt32] = []
         /// Dropped records whose holes are not punched yet.
-        var unpunched: [IndexRow] = []
-        /// Whether drops leave their holes to the background, because the disk was slow.
+        var unpunched: [Hole] = []
+        /// No record before this place has been left out of a full ``unpunched``; nil if none has.
+        var firstUnqueued: RecordPlace?
+        /// Whether records have left ``unpunched``, and their holes are not durable yet.
+        var isPunching = false
+        /// The volumes that may be empty or sparse, so that a drop need not look at all others.
+        var shrunk: Set<UInt32> = []
+        /// The volumes in which compaction has not found all live records.
+        var withUnseenRecords: Set<UInt32> = []
+        /// How many of the last records of clients were short, without a long one in between.
+        var shortRecords = 0
+        /// Whether drops leave their holes to the background, because the disk was slow or busy.
         var hasBacklog = false
         fileprivate(set) var isChecking = false
     }
-
-    /// ENOMEM, ENFILE and EMFILE, which are no faults of a disk.
-    private static let exhaustionErrors: Set<Int32> = [12, 23, 24]
 
     let number: UInt8
     let path: String
@@ -40,7 +49,10 @@ final class VolumeDisk: Sendable {
     let allocation = AsyncMutex()
     /// Serializes the punching of holes, since packed records share pages.
     let punching = AsyncMutex()
+    /// Is held while the disk's volumes are compacted.
+    let compacting = AsyncMutex()
     let monitor: DiskMonitor
+    let scheduler: DiskScheduler
     let reads: DiskQueue
     let writes: DiskQueue
     let state: Mutex<State>
@@ -65,8 +77,20 @@ final class VolumeDisk: Sendable {
         self.device = directory.device
         let bytes = number == 0 ? settings.waitingBytesMax : settings.waitingBytesMax / 2
         self.monitor = directory.monitor
-        self.reads = DiskQueue(bytes: bytes, monitor: directory.monitor)
-        self.writes = DiskQueue(bytes: bytes, monitor: directory.monitor)
+        self.scheduler = DiskScheduler(time: directory.monitor.environment.time)
+        self.reads = DiskQueue(
+            bytes: bytes,
+            overhead: DiskShares.seekCost,
+            monitor: directory.monitor,
+            scheduler: self.scheduler
+        )
+        // About 16 writes share the seeks of one sync.
+        self.writes = DiskQueue(
+            bytes: bytes,
+            overhead: DiskShares.seekCost / 16,
+            monitor: directory.monitor,
+            scheduler: self.scheduler
+        )
         self.losses = losses
         self.settings = settings
         self.logger = logger
@@ -126,10 +150,7 @@ final class VolumeDisk: Sendable {
     /// - Returns: ``ChunkStoreError/full`` in all cases, on which a write tries the next disk.
     func error(_ error: DiskError) -> ChunkStoreError {
         guard self.number > 0, error != .full else { return ChunkStoreError(error) }
-        if case .failed(_, let number) = error, Self.exhaustionErrors.contains(number) {
-            return .full
-        }
-        self.fail(error.text)
+        if !error.isExhaustion { self.fail(error.text) }
         return .full
     }
 

@@ -55,6 +55,7 @@ enum RowTarget {
         Sort(VolumeRow.self),
         Sort(Tombstone.self),
         Sort(ScrubMark.self),
+        Sort(CleanStop.self),
         Sort(DetachedListRow.self),
         Sort(Identity.self),
         Sort(FloorDomain.self),
