@@ -78,6 +78,10 @@ package enum MessageKind: UInt8, Hashable, Sendable, CaseIterable {
     case relayChunk = 41
     /// Like `pullChunk`, for a chunk that a relay has just stored.
     case pullRelayedChunk = 42
+    /// Like `readChunk`, `writeChunk` and `pullChunk`, at the I/O priority of repair.
+    case readChunkForRepair = 43
+    case writeChunkForRepair = 44
+    case pullChunkForRepair = 45
     /// A forwarded change of a register → changeReply.
     case change = 18
 

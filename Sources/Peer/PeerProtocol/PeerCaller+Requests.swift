@@ -301,10 +301,12 @@ extension PeerCaller {
     package func writeChunk(
         _ chunk: StoredChunk,
         as name: ChunkName,
+        isRepair: Bool = false,
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(.writeChunk(name, chunk), node: node, under: nil, within: timeout)
+        let request = PeerRequest.writeChunk(name, chunk, isRepair: isRepair)
+        try await self.execute(request, node: node, under: nil, within: timeout)
     }
 
     /// Like ``writeChunk(_:as:on:within:)``, with the accept that creates the chunk's manifest.
@@ -346,13 +348,14 @@ extension PeerCaller {
         _ name: ChunkName,
         blocks: Range<Int>? = nil,
         isShort: Bool = false,
+        isRepair: Bool = false,
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> ChunkSlice {
         let count = isShort ? PullRequest.shortBytes / Limit.blockBytes : Limit.chunkBlocks
         // No stored block is longer than its content, and its entry has fewer than 64 bytes.
         let bytes = (blocks?.count ?? count) * (Limit.blockBytes + 64)
-        let request = PeerRequest.readChunk(name, blocks: blocks)
+        let request = PeerRequest.readChunk(name, blocks: blocks, isRepair: isRepair)
         return try await self.request(request, node, nil, timeout, expectedReplyBytes: bytes) {
             if case .blocks(let slice) = $0 { slice } else { nil }
         }

@@ -209,8 +209,8 @@ extension PeerReply {
             .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
             .usage,
             .batch, .admin, .pullShortChunk, .pullRelayedChunk, .writeChunkAndManifest, .relayChunk,
-            .heartbeat, .rebuildChunks,
-            .redundancy:
+            .heartbeat, .rebuildChunks, .readChunkForRepair, .writeChunkForRepair,
+            .pullChunkForRepair, .redundancy:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -12,13 +12,13 @@ package enum PeerRequest: Sendable {
     case scan(ScanRequest)
     /// Accepts of the bucket's objects with a lower generation are refused from now on.
     case fence(BucketID, generation: UInt64)
-    case writeChunk(ChunkName, StoredChunk)
+    case writeChunk(ChunkName, StoredChunk, isRepair: Bool = false)
     /// Also the accept that creates the chunk's manifest: 1 if the node has accepted it, or 0.
     case writeChunkAndManifest(ChunkName, StoredChunk, RegisterValue)
     /// Like `writeChunk`; the node also keeps the chunk in memory for this many pulls of others.
     case relayChunk(ChunkName, StoredChunk, pulls: UInt8)
     /// All blocks if `blocks` is nil.
-    case readChunk(ChunkName, blocks: Range<Int>?)
+    case readChunk(ChunkName, blocks: Range<Int>?, isRepair: Bool = false)
     case pullChunk(PullRequest)
     case composeChunk(ComposeRequest)
     case rebuildChunks(RebuildRequest)
@@ -90,7 +90,7 @@ extension PeerRequest {
         case .fence(let bucket, let generation):
             bucket.encode(into: &writer)
             writer.write(generation)
-        case .writeChunk(let name, let chunk):
+        case .writeChunk(let name, let chunk, _):
             name.encode(into: &writer)
             chunk.header.encode(into: &writer)
             body = chunk.blocks
@@ -104,7 +104,7 @@ extension PeerRequest {
             chunk.header.encode(into: &writer)
             writer.write(pulls)
             body = chunk.blocks
-        case .readChunk(let name, let blocks):
+        case .readChunk(let name, let blocks, _):
             name.encode(into: &writer)
             writer.writeOptional(blocks) {
                 $0.write(UInt32($1.lowerBound))
@@ -160,13 +160,14 @@ extension PeerRequest {
         case .register: .register
         case .scan: .scan
         case .fence: .fence
-        case .writeChunk: .writeChunk
+        case .writeChunk(_, _, let isRepair): isRepair ? .writeChunkForRepair : .writeChunk
         case .writeChunkAndManifest: .writeChunkAndManifest
         case .relayChunk: .relayChunk
-        case .readChunk: .readChunk
+        case .readChunk(_, _, let isRepair): isRepair ? .readChunkForRepair : .readChunk
         case .pullChunk(let request):
             switch request.kind {
             case .ordinary: .pullChunk
+            case .repair: .pullChunkForRepair
             case .short: .pullShortChunk
             case .relayed: .pullRelayedChunk
             }
@@ -227,9 +228,12 @@ extension PeerRequest {
         case .scan: self = .scan(try ScanRequest(from: &reader))
         case .fence:
             self = .fence(try BucketID(from: &reader), generation: try reader.read())
-        case .writeChunk:
-            let name = try ChunkName(from: &reader)
-            self = .writeChunk(name, try Self.chunk(&reader, body: message.body))
+        case .writeChunk, .writeChunkForRepair:
+            self = .writeChunk(
+                try ChunkName(from: &reader),
+                try Self.chunk(&reader, body: message.body),
+                isRepair: kind == .writeChunkForRepair
+            )
         case .writeChunkAndManifest:
             self = .writeChunkAndManifest(
                 try ChunkName(from: &reader),
@@ -242,11 +246,15 @@ extension PeerRequest {
                 try Self.chunk(&reader, body: message.body),
                 pulls: try reader.read()
             )
-        case .readChunk:
-            let name = try ChunkName(from: &reader)
-            self = .readChunk(name, blocks: try reader.readOptional(Self.blocks))
-        case .pullChunk, .pullShortChunk, .pullRelayedChunk:
+        case .readChunk, .readChunkForRepair:
+            self = .readChunk(
+                try ChunkName(from: &reader),
+                blocks: try reader.readOptional(Self.blocks),
+                isRepair: kind == .readChunkForRepair
+            )
+        case .pullChunk, .pullChunkForRepair, .pullShortChunk, .pullRelayedChunk:
             var request = try PullRequest(from: &reader)
+            if kind == .pullChunkForRepair { request.kind = .repair }
             if kind == .pullShortChunk { request.kind = .short }
             if kind == .pullRelayedChunk { request.kind = .relayed }
             self = .pullChunk(request)
@@ -322,7 +330,9 @@ extension PeerRequest {
             throw .unknownTag(message.kind)
         }
         try reader.finish()
-        let hasBody = kind == .writeChunk || kind == .writeChunkAndManifest || kind == .relayChunk
+        let hasBody =
+            kind == .writeChunk || kind == .writeChunkForRepair || kind == .writeChunkAndManifest
+            || kind == .relayChunk
         guard hasBody || message.body.readableBytes == 0 else {
             throw .trailingBytes(message.body.readableBytes)
         }

@@ -7,7 +7,9 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     /// Decides how the receiver admits the pull; the kind of the message has it.
     package enum Kind: Sendable {
         case ordinary
-        /// The chunk has at most ``PullRequest/shortBytes``, so the node pulls more at once.
+        /// The pull belongs to repair, which has memory of its own and a lower I/O priority.
+        case repair
+        /// A repair of a chunk of at most ``PullRequest/shortBytes``; the node pulls more at once.
         case short
         /// The pull is part of an upload, and must not wait behind repairs and copies.
         case relayed
@@ -18,6 +20,8 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     /// Nodes to read from, best first; the receiver prefers itself, and then near primary replicas.
     package let sources: [NodeID]
     package var kind = Kind.ordinary
+
+    package var isRepair: Bool { self.kind == .repair || self.kind == .short }
 
     /// Maximum bytes of content in a short chunk.
     package static let shortBytes = 256 << 10

@@ -42,6 +42,8 @@ package struct StorageCondition: Sendable {
     package var isScanning = false
     package var isStalled = false
     package var takesNoChunks = false
+    /// The disks that the settings name, with that of the data directory.
+    package var disks = 1
     /// The rows that the node has refused for lack of space since its start.
     package var refusedRows = 0
     package var damagedPartitions: Set<PartitionID> = []

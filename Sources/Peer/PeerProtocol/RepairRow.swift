@@ -6,25 +6,76 @@ import Wire
 
 /// What repair keeps across restarts, in the column family `node` under 0x0D; sealed.
 ///
-///     version u8 = 1 | last survey with all members? | is a scrub requested u8
+///     version u8 = 2 | last survey with all members? | is a scrub requested u8
+///     | optional: survey, next partition | list of partition to repair | the urgent ones
+///     | optional chunk name: the search for handoffs
+///     | list of (list of the orphan search u8 | position)
 package struct RepairRecord: Hashable, Sendable, BinaryRecord {
+    /// A count of missing copies that has not ended.
+    package struct PartialCount: Hashable, Sendable {
+        /// It has the parts of all its partitions, and the manifests of those before ``next``.
+        package let survey: Survey
+        package let next: PartitionID
+
+        package init(_ survey: Survey, next: PartitionID) {
+            self.survey = survey
+            self.next = next
+        }
+    }
+
+    private static let version: UInt8 = 2
+
     package var fullSurvey: Survey?
     /// Whether a scrub at full speed was requested and has not ended.
     package var isScrubForced = false
+    package var count: PartialCount?
+    /// The partitions in which a count has found missing copies that repair has not reached yet.
+    package var unrepaired: Set<PartitionID> = []
+    /// Those of them with content that has no spare.
+    package var urgent: Set<PartitionID> = []
+    /// The last chunk that an unfinished search for handoffs has passed.
+    package var handoffPosition: ChunkName?
+    /// Where the orphan search is in each of its long lists, by the number of the list.
+    package var orphanPositions: [UInt8: [UInt8]] = [:]
 
     package init() {}
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
+        guard version == Self.version else { throw .unsupportedVersion(version) }
         self.fullSurvey = try reader.readOptional(Survey.init(from:))
         self.isScrubForced = try reader.readBool()
+        self.count = try reader.readOptional { reader throws(RecordError) in
+            PartialCount(try Survey(from: &reader), next: try PartitionID(from: &reader))
+        }
+        self.unrepaired = Set(
+            try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:))
+        )
+        self.urgent = Set(
+            try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:))
+        )
+        self.handoffPosition = try reader.readOptional(ChunkName.init(from:))
+        let positions = try reader.readList(limit: 256) { reader throws(RecordError) in
+            (try reader.read(UInt8.self), try reader.readBytes(limit: ScanRequest.longestMarker))
+        }
+        self.orphanPositions = Dictionary(positions) { first, _ in first }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
+        writer.write(Self.version)
         writer.writeOptional(self.fullSurvey) { $1.encode(into: &$0) }
         writer.write(self.isScrubForced)
+        writer.writeOptional(self.count) { writer, count in
+            count.survey.encode(into: &writer)
+            count.next.encode(into: &writer)
+        }
+        writer.writeList(self.unrepaired.sorted()) { $1.encode(into: &$0) }
+        writer.writeList(self.urgent.sorted()) { $1.encode(into: &$0) }
+        writer.writeOptional(self.handoffPosition) { $1.encode(into: &$0) }
+        writer.writeList(self.orphanPositions.sorted { $0.key < $1.key }) { writer, position in
+            writer.write(position.key)
+            writer.writeBytes(position.value)
+        }
     }
 }
 

@@ -33,6 +33,10 @@ extension NodeConfiguration {
         settings.codec = self.codec
         settings.addsDisks = self.node.addsDisks
         if let bytes = self.memory?.relayBytes { settings.relayBytesMax = bytes }
+        if let bytes = self.memory?.repairBytes {
+            let share = bytes / (1 + self.node.disks.count)
+            settings.repairBytesPerDisk = min(settings.repairBytesPerDisk, share)
+        }
         return settings
     }
 

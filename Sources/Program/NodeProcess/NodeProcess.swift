@@ -273,6 +273,7 @@ package enum NodeProcess {
                 try RocksEngine(
                     path: path,
                     settings: settings,
+                    time: SystemTime(),
                     makeRoom: { ballast.makeRoom(for: $0) },
                     onSync: { syncs.synced(writes: $0) }
                 )

@@ -28,6 +28,8 @@ package struct MemoryBudget: Hashable, Sendable {
     package var readAheadBytes: Int { self.share(32, in: 4...32) }
     /// Chunks that wait on a relay for their pulls; its own pulls take twice as much.
     package var relayBytes: Int { self.share(64, in: 4...16) }
+    /// The chunks that repair pulls and reconstructs, for all disks together.
+    package var repairBytes: Int { self.share(32, in: 8...1_040) }
     /// Long requests of other nodes, and as much for their replies.
     package var peerBytes: Int { self.share(16, in: 16...64) }
 

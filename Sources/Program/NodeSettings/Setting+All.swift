@@ -34,8 +34,8 @@ extension Setting {
             "node.disks",
             .list,
             "[none]",
-            "Directories for content, one on each further disk. With them node.data, best on an "
-                + "SSD, keeps only the metadata. A new one needs triolet disk add."
+            "Directories for content, one on each further disk. With them node.data, which needs "
+                + "an SSD, keeps only the metadata. A new one needs triolet disk add."
         ),
         Setting(
             "node.add_disks",
@@ -412,7 +412,7 @@ extension Setting {
             "tuning.parallel_pulls",
             .count(1...64),
             "\(CoordinatorSettings().chunks.parallelPulls)",
-            "Parallel chunk transfers of one independent copy."
+            "Parallel chunk transfers of one independent copy, and the least of repair."
         ),
         Setting(
             "tuning.register_timeout",

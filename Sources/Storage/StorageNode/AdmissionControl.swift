@@ -14,12 +14,15 @@ final class AdmissionControl: Sendable {
     private let inFlight = Mutex(0)
     private let rows: MemoryLimiter
     private let pulls: MemoryLimiter
+    private let repairs: MemoryLimiter
     private let relayPulls: MemoryLimiter
 
-    init(_ settings: StorageNodeSettings) {
+    /// `disks` counts that of the data directory, too.
+    init(_ settings: StorageNodeSettings, disks: Int) {
         self.requestsMax = settings.requestsMax
         self.rows = MemoryLimiter(bytes: settings.rowBytesMax)
         self.pulls = MemoryLimiter(bytes: settings.pullBytesMax)
+        self.repairs = MemoryLimiter(bytes: settings.repairBytesPerDisk * disks)
         self.relayPulls = MemoryLimiter(bytes: 2 * settings.relayBytesMax)
     }
 
@@ -54,14 +57,19 @@ final class AdmissionControl: Sendable {
         case .pullChunk(let request):
             switch request.kind {
             case .ordinary: return (self.pulls, Limit.chunkBytes)
-            case .short: return (self.pulls, PullRequest.shortBytes)
+            case .repair: return (self.repairs, Limit.chunkBytes)
+            case .short: return (self.repairs, PullRequest.shortBytes)
             case .relayed: return (self.relayPulls, Limit.chunkBytes)
             }
         // The content, and the encoded chunk.
         case .composeChunk: return (self.pulls, 2 * Limit.chunkBytes)
-        // The results, and one source.
+        // The results, and one source. Without the stripe table of a parity chunk, the results get
+        // buffers of the largest size.
         case .rebuildChunks(let request):
-            return (self.pulls, (request.stripe.code.parity + 1) * Limit.chunkBytes)
+            let code = request.stripe.code
+            let hasParity = request.sources.keys.contains { $0 >= code.data }
+            let bytes = hasParity ? request.chunkBytes + Limit.blockBytes : Limit.chunkBytes
+            return (self.repairs, (code.parity + 1) * min(bytes, Limit.chunkBytes))
         case .writeChunk, .relayChunk, .writeChunkAndManifest, .readChunk, .scrubChunks: return nil
         case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
             .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,

@@ -21,9 +21,14 @@ extension ChunkPuller {
             let found = try? await self.hedged(request.sources[place] ?? [], since: self.time.now) {
                 source throws(PeerFailure) -> (ChunkSlice, isRemote: Bool) in
                 guard source != self.own else {
-                    return (try await self.reader.source(name, blocks: blocks), false)
+                    return (
+                        try await self.reader.source(name, blocks: blocks, priority: .repair), false
+                    )
                 }
-                return (try await self.request(name, blocks: blocks, from: source), true)
+                return (
+                    try await self.request(name, blocks: blocks, priority: .repair, from: source),
+                    true
+                )
             }
             if let (slice, isRemote) = found, isRemote { moved += slice.blocks.readableBytes }
             return found?.0

@@ -26,8 +26,8 @@ final class ChunkPuller: Sendable {
     let reader: ChunkReader
     let own: NodeID
     let time: any TimeSource
-    /// Returns the codec of composed chunks.
-    let codec: @Sendable () -> BlockCodec
+    /// Returns the format that all members read.
+    private let format: @Sendable () -> ClusterFormat
     let threads: any ThreadPool
     private let roundTrips: RoundTripTimes
     private let fetchTimes: TransferTimes
@@ -43,7 +43,7 @@ final class ChunkPuller: Sendable {
         reader: ChunkReader,
         own: NodeID,
         roundTrips: RoundTripTimes,
-        codec: @escaping @Sendable () -> BlockCodec,
+        format: @escaping @Sendable () -> ClusterFormat,
         environment: Environment,
         settings: StorageNodeSettings,
         instruments: NodeInstruments,
@@ -54,7 +54,7 @@ final class ChunkPuller: Sendable {
         self.own = own
         self.roundTrips = roundTrips
         self.fetchTimes = TransferTimes(own: own, time: environment.time)
-        self.codec = codec
+        self.format = format
         self.time = environment.time
         self.threads = environment.threads
         self.background = environment.background
@@ -62,6 +62,9 @@ final class ChunkPuller: Sendable {
         self.instruments = instruments
         self.logger = logger
     }
+
+    /// The codec of composed chunks.
+    func codec() -> BlockCodec { self.settings.codec.written(under: self.format()) }
 
     /// Sets the connection to other nodes; nil while there is no network.
     func use(_ caller: PeerCaller?) { self.caller.withLock { $0 = caller } }
@@ -73,7 +76,9 @@ final class ChunkPuller: Sendable {
     func pull(_ request: PullRequest) async throws(PeerFailure) -> UInt64 {
         let (fetched, isOwn) = try await self.coalesced(request.target) {
             () throws(PeerFailure) in
-            if try await self.isStored(request.target) { return Fetched(bytes: 0) }
+            if try await self.isStored(request.target, priority: request.priority) {
+                return Fetched(bytes: 0)
+            }
             do throws(PeerFailure) {
                 let bytes = try await self.hedged(request.sources, since: self.time.now) {
                     source throws(PeerFailure) in try await self.fetch(request, from: source)
@@ -114,9 +119,11 @@ final class ChunkPuller: Sendable {
     }
 
     /// - Throws: `overloaded` if the chunk lies on a stalled disk, for which a write would wait.
-    func isStored(_ name: ChunkName) async throws(PeerFailure) -> Bool {
+    func isStored(_ name: ChunkName, priority: IOPriority = .client) async throws(PeerFailure)
+        -> Bool
+    {
         do throws(ChunkStoreError) {
-            return try await self.chunks.isIntact(name)
+            return try await self.chunks.isIntact(name, priority: priority)
         } catch {
             guard error != .busy else { throw PeerFailure(error) }
             // The write that follows meets the same error and returns it.
@@ -130,19 +137,25 @@ final class ChunkPuller: Sendable {
     ) async throws(PeerFailure) -> UInt64 {
         let slice =
             if source == self.own {
-                try await self.reader.source(request.source, blocks: nil, .passing)
+                try await self.reader.source(
+                    request.source,
+                    blocks: nil,
+                    .passing,
+                    priority: request.priority
+                )
             } else {
                 try await self.request(
                     request.source,
                     blocks: nil,
                     isShort: request.kind == .short,
+                    priority: request.priority,
                     from: source
                 )
             }
         guard let chunk = StoredChunk(whole: slice) else {
             throw PeerFailure(.sourceUnavailable, "reply is no whole chunk")
         }
-        try await self.write(request.target, chunk)
+        try await self.write(request.target, chunk, priority: request.priority)
         guard source != self.own else { return 0 }
         let bytes = chunk.header.storedBytes
         self.instruments.pulled(storedBytes: bytes)
@@ -152,18 +165,20 @@ final class ChunkPuller: Sendable {
     /// Writes a chunk after verification, so that bytes damaged in transit are never stored.
     ///
     /// The copy does not stay in the page cache: it is unlikely to be read soon.
-    func write(_ name: ChunkName, _ chunk: StoredChunk) async throws(PeerFailure) {
+    func write(_ name: ChunkName, _ chunk: StoredChunk, priority: IOPriority = .client)
+        async throws(PeerFailure)
+    {
         try await onChunks { () async throws(ChunkStoreError) in
-            try await self.chunks.write(name, chunk, .passing)
+            try await self.chunks.write(name, chunk, .passing, priority: priority)
         }
     }
 
-    /// Stores a chunk on any node.
+    /// Stores a reconstructed chunk on any node.
     ///
     /// - Throws: `full` if the node has no room. Any other failure of another node is `overloaded`,
     ///   since its own code would be taken for the state of this node.
     func write(_ name: ChunkName, _ chunk: StoredChunk, on node: NodeID) async throws(PeerFailure) {
-        guard node != self.own else { return try await self.write(name, chunk) }
+        guard node != self.own else { return try await self.write(name, chunk, priority: .repair) }
         guard let caller = self.caller.withLock({ $0 }) else {
             throw PeerFailure(.unconfirmed, "no network yet")
         }
@@ -171,6 +186,7 @@ final class ChunkPuller: Sendable {
             try await caller.writeChunk(
                 chunk,
                 as: name,
+                isRepair: true,
                 on: node,
                 within: self.settings.sourceTimeout
             )
@@ -184,6 +200,7 @@ final class ChunkPuller: Sendable {
         _ name: ChunkName,
         blocks: Range<Int>?,
         isShort: Bool = false,
+        priority: IOPriority = .client,
         from source: NodeID
     ) async throws(PeerFailure) -> ChunkSlice {
         guard let caller = self.caller.withLock({ $0 }) else {
@@ -194,6 +211,7 @@ final class ChunkPuller: Sendable {
                 name,
                 blocks: blocks,
                 isShort: isShort,
+                isRepair: priority == .repair && self.format() >= .second,
                 on: source,
                 within: self.settings.sourceTimeout
             )
@@ -307,6 +325,10 @@ extension ChunkPuller {
             "\(source.short): \(error.text)"
         )
     }
+}
+
+extension PullRequest {
+    fileprivate var priority: IOPriority { self.isRepair ? .repair : .client }
 }
 
 extension StoredChunk {

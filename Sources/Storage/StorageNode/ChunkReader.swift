@@ -22,21 +22,32 @@ final class ChunkReader: Sendable {
     func use(_ handler: (any ChangeHandler)?) { self.handler.withLock { $0 = handler } }
 
     /// Some blocks of a chunk as stored, verified; nil reads all.
-    func read(_ name: ChunkName, blocks: Range<Int>?) async throws(PeerFailure) -> ChunkSlice {
+    func read(_ name: ChunkName, blocks: Range<Int>?, priority: IOPriority)
+        async throws(PeerFailure) -> ChunkSlice
+    {
         try await self.reportingDamage(of: name) { () async throws(ChunkStoreError) in
-            try await self.chunks.read(name, blocks: blocks)
+            try await self.chunks.read(name, blocks: blocks, priority: priority)
         }
     }
 
     /// Blocks of the own copy for a pull, which turns to other sources if the disk is stalled.
     ///
-    /// - Throws: as ``read(_:blocks:)``, but `unconfirmed` for a stalled disk.
-    func source(_ name: ChunkName, blocks: Range<Int>?, _ cache: CacheUse = .kept)
-        async throws(PeerFailure) -> ChunkSlice
-    {
+    /// - Throws: as ``read(_:blocks:priority:)``, but `unconfirmed` for a stalled disk.
+    func source(
+        _ name: ChunkName,
+        blocks: Range<Int>?,
+        _ cache: CacheUse = .kept,
+        priority: IOPriority = .client
+    ) async throws(PeerFailure) -> ChunkSlice {
         do throws(PeerFailure) {
             return try await self.reportingDamage(of: name) { () async throws(ChunkStoreError) in
-                try await self.chunks.read(name, blocks: blocks, cache, hasOtherSources: true)
+                try await self.chunks.read(
+                    name,
+                    blocks: blocks,
+                    cache,
+                    priority: priority,
+                    hasOtherSources: true
+                )
             }
         } catch { throw error.code.leavesDoubt ? PeerFailure(.unconfirmed, error.text) : error }
     }

@@ -23,7 +23,7 @@ final class DiskReserve: Disk {
     }
 
     private let disk: any Disk
-    private let engine: any KeyValueEngine
+    let engine: any KeyValueEngine
     private let bytes: UInt64
     private let state = Mutex(State())
 

@@ -37,14 +37,19 @@ extension StorageNode {
                 try await self.rows.raise(floors, of: partition)
             }
             return .done(0)
-        case .writeChunk(let name, let chunk):
+        case .writeChunk(let name, let chunk, let isRepair):
             // Clients often read back through the node that they wrote through, which prefers its
             // local copy. So only the coordinator's copy of a long chunk stays in the page cache.
             // A coded data chunk has no other copy, and parity is rarely read.
             let isRead = name.coded == nil ? node == self.id : !name.isParity
-            let cache: CacheUse = isRead ? .kept : .passing
+            let cache: CacheUse = isRead && !isRepair ? .kept : .passing
             try await onChunks { () async throws(ChunkStoreError) in
-                try await self.chunks.write(name, chunk, cache)
+                try await self.chunks.write(
+                    name,
+                    chunk,
+                    cache,
+                    priority: isRepair ? .repair : .client
+                )
             }
             self.instruments.written(storedBytes: chunk.blocks.readableBytes)
             return .done(0)
@@ -58,13 +63,17 @@ extension StorageNode {
             let isAccepted = try await self.write(chunk, as: name, creating: manifest, under: epoch)
             self.instruments.written(storedBytes: chunk.blocks.readableBytes)
             return .done(isAccepted ? 1 : 0)
-        case .readChunk(let name, let blocks):
+        case .readChunk(let name, let blocks, let isRepair):
             let slice: ChunkSlice
             if blocks == nil, let chunk = self.relayed.take(name) {
                 await self.environment.failpoint(.relay)
                 slice = chunk.whole
             } else {
-                slice = try await self.reader.read(name, blocks: blocks)
+                slice = try await self.reader.read(
+                    name,
+                    blocks: blocks,
+                    priority: isRepair ? .repair : .client
+                )
             }
             self.instruments.served(storedBytes: slice.blocks.readableBytes)
             return .blocks(slice)

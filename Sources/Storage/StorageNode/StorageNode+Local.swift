@@ -22,6 +22,7 @@ extension StorageNode: LocalStorage {
         condition.isScanning = self.chunks.isScanning
         condition.isStalled = self.chunks.disks.isAnyStalled
         condition.takesNoChunks = self.chunks.disks.takeNoChunks
+        condition.disks = self.chunks.disks.configuredCount
         let losses = self.chunks.losses
         condition.events.incarnation = self.incarnation
         condition.events.diskLoss = losses.diskLoss

@@ -81,13 +81,13 @@ package final class StorageNode: PeerHandler {
             reader: self.reader,
             own: rows.node,
             roundTrips: self.roundTrips,
-            codec: { settings.codec.written(under: rows.clusterFormat) },
+            format: { rows.clusterFormat },
             environment: environment,
             settings: settings,
             instruments: self.instruments,
             logger: logger
         )
-        self.admission = AdmissionControl(settings)
+        self.admission = AdmissionControl(settings, disks: chunks.disks.configuredCount)
         self.logger = logger
         self.environment = environment
         self.fullRowsLog = LogLimiter(environment.time, messagesMax: 1)
@@ -188,9 +188,15 @@ package final class StorageNode: PeerHandler {
         self.adminHandler.withLock { $0 = nil }
     }
 
-    /// Refuses further writes of rows, and stores a checkpoint, so that the next start reads none.
+    /// Refuses further writes, and stores checkpoints, so that the next start reads no index.
     package func close() async {
         guard self.isInService, let layout = self.layouts.layout else { return }
+        do throws(ChunkStoreError) { try await self.chunks.close() } catch {
+            self.logger.warning(
+                "counts of the volumes not written: the next start reads the chunk index",
+                metadata: ["error": "\(error)"]
+            )
+        }
         do throws(MetadataError) {
             try await self.rows.close(
                 keeping: PartitionID.all.filter { layout.replicaSet(of: $0).contains(self.id) }
@@ -202,6 +208,9 @@ package final class StorageNode: PeerHandler {
             )
         }
     }
+
+    /// The time of a sync of the metadata; nil unless it is that of a spinning disk.
+    package var slowMetadataSync: Duration? { self.reserve.engine.slowSyncTime }
 
     /// The node's entry in a layout.
     package var description: LayoutNode { self.settings.node(self.id) }

@@ -22,6 +22,8 @@ package struct StorageNodeSettings: Hashable, Sendable {
     /// Enough for four, one per file thread: more would only wait for the disk. Separate from
     /// the memory of reads, so that two nodes that pull from each other cannot deadlock.
     package var pullBytesMax: Int
+    /// Memory of the chunks that repair pulls and reconstructs, in bytes for each disk of the node.
+    package var repairBytesPerDisk = 16 << 20
     /// Memory of relayed chunks that wait for their pulls, in bytes; further ones are read again.
     ///
     /// The node's own pulls from relays have twice as much.

@@ -42,6 +42,8 @@ package final class RocksEngine: KeyValueEngine {
         var isWriterScheduled = false
         var failure: EngineError?
         var syncCount = 0
+        /// The syncs in a row that were slow, and the shortest of them.
+        var slowSyncs: (count: Int, shortest: Duration)?
         var syncedSequence: UInt64 = 0
         /// Calls in flight.
         var callCount = 0
@@ -52,12 +54,19 @@ package final class RocksEngine: KeyValueEngine {
         var closing: Wakeup<Void>?
     }
 
+    /// A spinning disk needs one rotation for a sync at least, and an SSD a fraction of that.
+    private static let slowSync = Duration.milliseconds(8)
+    /// An SSD may have fewer slow syncs in a row while it is busy.
+    private static let slowSyncsMin = 32
+
     private let database: RocksDatabase
     private let writer: NIOThreadPool
     private let readers: NIOThreadPool
     private let budget: MemoryLimiter
     /// Called after each sync of the log with the number of durable commits that it served.
     private let onSync: @Sendable (Int) -> Void
+    /// Times the syncs.
+    private let time: (any TimeSource)?
     private let makeRoom: @Sendable (Int) -> Bool
     private let state = Mutex(State())
 
@@ -71,6 +80,7 @@ package final class RocksEngine: KeyValueEngine {
     package init(
         path: String,
         settings: RocksSettings = RocksSettings(),
+        time: (any TimeSource)? = nil,
         makeRoom: @escaping @Sendable (Int) -> Bool = { _ in true },
         onSync: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(EngineError) {
@@ -79,6 +89,7 @@ package final class RocksEngine: KeyValueEngine {
         self.readers = NIOThreadPool(numberOfThreads: settings.readerCount)
         self.budget = MemoryLimiter(bytes: settings.waitingBytesMax)
         self.onSync = onSync
+        self.time = time
         self.makeRoom = makeRoom
         self.state.withLock { $0.syncedSequence = self.database.sequence }
         self.writer.start()
@@ -94,6 +105,12 @@ package final class RocksEngine: KeyValueEngine {
     }
 
     package var syncCount: Int { self.state.withLock { $0.syncCount } }
+
+    package var slowSyncTime: Duration? {
+        self.state.withLock { $0.slowSyncs }.flatMap {
+            $0.count >= Self.slowSyncsMin ? $0.shortest : nil
+        }
+    }
 
     package var syncedSequence: UInt64 { self.state.withLock { $0.syncedSequence } }
 
@@ -273,11 +290,17 @@ extension RocksEngine {
         guard self.makeRoom(group.reduce(0) { $0 + $1.batch.byteCount }) else { return .full }
         do throws(EngineError) {
             if durableCount > 0 { self.state.withLock { $0.syncCount += 1 } }
+            let start = self.time?.now
             try self.database.write(group.map(\.batch), durable: durableCount > 0)
             guard durableCount > 0 else { return nil }
             // No other thread writes.
             let sequence = self.database.sequence
-            self.state.withLock { $0.syncedSequence = sequence }
+            let time = start.flatMap { self.time?.now.elapsed(since: $0) } ?? .zero
+            self.state.withLock { state in
+                let (count, shortest) = state.slowSyncs ?? (0, time)
+                state.syncedSequence = sequence
+                state.slowSyncs = time < Self.slowSync ? nil : (count + 1, min(shortest, time))
+            }
             self.onSync(durableCount)
             return nil
         } catch {

@@ -26,7 +26,7 @@ enum MessageTarget {
             try Self.compare(message, reply.message(epoch: 7))
         } else {
             guard let request = try? PeerRequest(message) else { return }
-            if case .writeChunk(_, let chunk) = request { _ = try? chunk.verify() }
+            if case .writeChunk(_, let chunk, _) = request { _ = try? chunk.verify() }
             try require(request.kind.rawValue == kind, "the kind differs: \(request)")
             try Self.compare(message, request.message(epoch: 7))
         }
