@@ -31,6 +31,8 @@ package struct MaintenanceSettings: Sendable {
     var pollInterval: Duration { self.probeInterval / 20 }
     /// Pause after a repair round that has postponed something.
     package var repairRetry: Duration = .seconds(60)
+    /// A long pass of a repair round stores its position with the first partition after this time.
+    package var positionPause: Duration = .seconds(5)
     /// The scrubber verifies every chunk of the node once in this period.
     package var chunkScrubPeriod: Duration = .seconds(30 * 86_400)
     /// Pause between two steps of the scrubber.

@@ -10,6 +10,9 @@ final class ScanPosition: Sendable {
     /// Pages read since the beginning of the list.
     var pages: Int { self.state.withLock { $0.pages } }
 
+    /// Goes on at a stored position, as if the pass had read this many pages.
+    func restore(_ value: [UInt8], pages: Int) { self.state.withLock { $0 = (value, pages) } }
+
     func move(to value: [UInt8]?) {
         self.state.withLock { $0 = (value, value == nil ? 0 : $0.pages + 1) }
     }

@@ -25,7 +25,7 @@ extension OrphanSearch {
                 || self.state.recordYoungChunks(of: manifest) >= OrphanSearchState.oldPasses
         }
         if page.next == nil { self.state.finishChunkPass() }
-        let outcomes = await self.metadata.inParallel(due) { key -> ChunkFinding in
+        let outcomes = await self.check(due, of: self.state.chunks) { key -> ChunkFinding in
             guard case .manifest(let manifest) = key else { return .postponed }
             return await self.logger.attempt("check chunks of \(manifest)") {
                 try await self.checkChunks(of: manifest)

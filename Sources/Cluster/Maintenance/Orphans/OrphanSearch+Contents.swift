@@ -20,7 +20,7 @@ extension OrphanSearch {
             return
         }
         let due = page.rows.map(\.key).filter { self.metadata.turn(of: $0) == 0 }
-        let outcomes = await self.metadata.inParallel(due) { key in
+        let outcomes = await self.check(due, of: self.state.contents) { key in
             await self.logger.attempt("check versions of \(key)") {
                 try await self.addMissingReferences(of: key)
             }

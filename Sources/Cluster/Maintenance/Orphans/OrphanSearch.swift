@@ -43,6 +43,12 @@ package final class OrphanSearch: MaintenancePart, Worker {
         self.uploads = uploads
         self.compactor = compactor
         self.missingLimiter = LogLimiter(context.manifests.metadata.environment.time)
+        let stored = context.local.repairRow.record.orphanPositions
+        for (number, list) in self.state.lists.enumerated() {
+            if let position = stored[UInt8(number)] {
+                list.restore(position, pages: Self.longPages)
+            }
+        }
     }
 
     package var name: String { "search-orphans" }
@@ -52,17 +58,21 @@ package final class OrphanSearch: MaintenancePart, Worker {
     package func step() async -> NextStep {
         _ = await self.search()
         await self.searchLongLists()
+        await self.local.repairRow.change { record in
+            for (number, list) in self.state.lists.enumerated() {
+                let isLong = list.pages >= Self.longPages
+                record.orphanPositions[UInt8(number)] = isLong ? list.value : nil
+            }
+        }
         return .after(self.settings.orphanSearchInterval)
     }
 
-    /// Searches further pages of long lists, for a twentieth of the interval.
+    /// Searches further pages of long lists, for a tenth of the interval.
     ///
     /// With one page a minute a pass over 100 million manifests would take 139 days.
     private func searchLongLists() async {
-        let end = self.environment.time.now.advanced(by: self.settings.orphanSearchInterval / 20)
-        let lists = [
-            self.state.references, self.state.chunks, self.state.contents, self.state.parts,
-        ]
+        let end = self.environment.time.now.advanced(by: self.settings.orphanSearchInterval / 10)
+        let lists = self.state.lists
         for _ in 0..<Self.extraPagesMax {
             guard lists.contains(where: { $0.pages >= Self.longPages }), !Task.isCancelled,
                 self.environment.time.now < end
@@ -80,6 +90,16 @@ package final class OrphanSearch: MaintenancePart, Worker {
         if self.state.parts.pages >= least { await self.searchParts(into: &summary) }
         self.instruments.record(summary)
         return summary
+    }
+
+    /// Checks the keys of a page; those of a long list in batches, since round trips would add up.
+    func check<Outcome: Sendable>(
+        _ keys: [RegisterKey],
+        of list: ScanPosition,
+        _ body: @escaping @Sendable (RegisterKey) async -> Outcome
+    ) async -> [(key: RegisterKey, outcome: Outcome)] {
+        list.pages >= Self.longPages
+            ? await self.metadata.inBatches(keys, body) : await self.metadata.inParallel(keys, body)
     }
 
     /// The next page of a list; nil if the local node cannot read it now.

@@ -3,7 +3,7 @@ import Synchronization
 
 /// Positions of the orphan search in its lists, and the manifests that it has met before.
 ///
-/// Only in memory: after a restart the search starts again.
+/// The search stores its positions in long lists; the rest is only in memory.
 final class OrphanSearchState: Sendable {
     /// Manifests remembered of one pass, at most; further ones count as new.
     private static let manifestsMax = 100_000
@@ -41,6 +41,9 @@ final class OrphanSearchState: Sendable {
     let contents = ScanPosition()
     let parts = ScanPosition()
     private let state = Mutex(State())
+
+    /// All lists, in the order of the numbers under which their positions are stored.
+    var lists: [ScanPosition] { [self.references, self.chunks, self.contents, self.parts] }
 
     /// Records that a manifest has unconfirmed references.
     ///

@@ -34,7 +34,7 @@ package final class RedundancyMonitor: MaintenancePart {
         self.repairState = repairState
     }
 
-    /// Tells the members at once if a local disk has failed, also during a long repair round.
+    /// Tells the members at once if a local disk has failed.
     var worker: any Worker {
         PeriodicWorker("announce-losses", every: self.settings.pollInterval) {
             let told = self.state.withLock { $0.last?.told[self.local.id] } ?? 0
@@ -93,7 +93,10 @@ package final class RedundancyMonitor: MaintenancePart {
     func publish(_ survey: Survey, by layout: Layout) async {
         self.state.withLock { $0.lastSurvey = survey }
         guard survey.nodes.count == layout.members.count else { return }
-        await self.local.repairRow.change { $0.fullSurvey = survey }
+        await self.local.repairRow.change { record in
+            record.fullSurvey = survey
+            record.count = nil
+        }
     }
 
     // MARK: - The cluster

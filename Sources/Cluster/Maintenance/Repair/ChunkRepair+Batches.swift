@@ -7,6 +7,7 @@ import PeerProtocol
 import Placement
 import Runtime
 package import StoreModel
+import Synchronization
 
 /// Repair of the copies that primary replicas lack, one batch at a time.
 extension ChunkRepair {
@@ -83,9 +84,6 @@ extension ChunkRepair {
         }
     }
 
-    /// Short chunks that are pulled at the same time: they share syncs.
-    private static let shortPullsMax = 64
-
     /// A missing copy.
     private struct Pull: Sendable {
         let chunk: ChunkName
@@ -93,6 +91,12 @@ extension ChunkRepair {
         let node: NodeID
         /// Nodes that have the chunk by their index.
         let sources: [NodeID]
+
+        /// Whether the chunk has no spare copy.
+        var isUrgent: Bool { self.sources.count <= 1 }
+
+        /// Its part of the ``RepairWindow``; 64 short pulls begin at once, and share syncs.
+        var cost: Int { (Limit.chunkBytes + RepairWindow.seekCost) / (self.isShort ? 16 : 1) }
     }
 
     /// Repairs the replicated chunks of a batch, and returns those that stay incomplete.
@@ -113,15 +117,12 @@ extension ChunkRepair {
                 Pull(chunk: entry.chunk, isShort: entry.isShort, node: $0, sources: sources)
             }
         }
-        var deleted: Set<ManifestID> = []
-        for start in stride(from: 0, to: pulls.count, by: RequestBatcher.requestsMax) {
-            let some = Array(pulls[start...].prefix(RequestBatcher.requestsMax))
-            let pulled = await self.execute(some, in: batch.mode, sparing: summary.full)
-            deleted.formUnion(await self.deleted(among: some.map { ($0.chunk, [$0.node]) }))
-            for (pull, outcome) in pulled where !deleted.contains(pull.chunk.manifest) {
-                summary.count(outcome, on: pull.node)
-                if outcome.isIntact { replicas[pull.chunk, default: 0] += 1 }
-            }
+        pulls = pulls.filter(\.isUrgent) + pulls.filter { !$0.isUrgent }
+        let outcomes = await self.execute(pulls, in: batch.mode, sparing: summary.full)
+        let deleted = await self.deleted(among: pulls.map { ($0.chunk, [$0.node]) })
+        for (pull, outcome) in zip(pulls, outcomes) where !deleted.contains(pull.chunk.manifest) {
+            summary.count(outcome, on: pull.node, isUrgent: pull.isUrgent)
+            if outcome.isIntact { replicas[pull.chunk, default: 0] += 1 }
         }
         let incomplete = batch.entries.filter {
             replicas[$0.chunk, default: 0] < $0.primaryReplicas.count
@@ -164,28 +165,49 @@ extension ChunkRepair {
 
     /// Has nodes pull chunks, except for those that are known to be `full`.
     private func execute(_ pulls: [Pull], in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
-        async -> [(pull: Pull, outcome: CopyOutcome)]
+        async -> [CopyOutcome]
     {
-        guard mode != .survey else { return pulls.map { ($0, .deferred) } }
-        var pulled: [(pull: Pull, outcome: CopyOutcome)] = []
-        for isShort in [true, false] {
-            let some = pulls.filter { $0.isShort == isShort }
-            let width = isShort ? Self.shortPullsMax : self.manifests.chunks.settings.parallelPulls
-            let outcomes = await self.environment.background.map(some, width: width) {
-                full.contains($0.node)
-                    ? .full
-                    : await self.pull($0.chunk, isShort: isShort, to: $0.node, from: $0.sources)
-            }
-            assert(outcomes.count == some.count, "Each pull has an outcome.")
-            pulled += zip(some, outcomes).map { ($0, $1 ?? .postponed) }
+        guard mode != .survey else { return pulls.map { _ in .deferred } }
+        let full = FullNodes(full)
+        return await self.window.map(pulls, cost: \.cost) { pull -> CopyOutcome in
+            guard mode == .all || pull.isUrgent else { return .deferred }
+            guard !full.nodes.contains(pull.node) else { return .full }
+            let outcome = await self.pull(
+                pull.chunk,
+                isShort: pull.isShort,
+                to: pull.node,
+                from: pull.sources
+            )
+            if outcome == .full { full.insert([pull.node]) }
+            self.recordProgress(outcome)
+            return outcome
+        }.map { $0 ?? .postponed }
+    }
+
+    /// Counts a copy in the status at once, since its batch may take a minute.
+    func recordProgress(_ outcome: CopyOutcome) {
+        guard case .intact(let bytes) = outcome else { return }
+        self.state.update { state in
+            state.repair.copiesMade += 1
+            state.repair.bytes += bytes
         }
-        return pulled
     }
 }
 
+/// The nodes that have refused a chunk for lack of room, which the tasks of one batch share.
+final class FullNodes: Sendable {
+    private let state: Mutex<Set<NodeID>>
+
+    init(_ nodes: Set<NodeID>) { self.state = Mutex(nodes) }
+
+    var nodes: Set<NodeID> { self.state.withLock { $0 } }
+
+    func insert(_ nodes: Set<NodeID>) { self.state.withLock { $0.formUnion(nodes) } }
+}
+
 extension RepairSummary {
-    /// Counts the outcome for the copy of a primary replica.
-    mutating func count(_ outcome: ChunkRepair.CopyOutcome, on node: NodeID) {
+    /// Counts the outcome for the copy of a primary replica; it `isUrgent` without a spare.
+    mutating func count(_ outcome: ChunkRepair.CopyOutcome, on node: NodeID, isUrgent: Bool) {
         switch outcome {
         case .intact(let bytes):
             self.repaired += 1
@@ -194,6 +216,7 @@ extension RepairSummary {
         case .deferred:
             self.underReplicated += 1
             self.deferred += 1
+            if isUrgent { self.urgent += 1 }
         case .postponed, .withoutSource, .full:
             self.underReplicated += 1
             self.postponed += 1

@@ -141,7 +141,8 @@ extension ChunkRepair {
         guard let layout = self.metadata.layouts.layout else { return .postponed }
         let others = layout.searchList(of: chunk).filter { !known.contains($0) }
         var request = PullRequest(source: chunk, target: chunk, sources: known + others)
-        request.kind = isShort ? .short : .ordinary
+        if self.local.clusterFormat >= .second { request.kind = .repair }
+        if isShort { request.kind = .short }
         return await self.copyOutcome(of: "repair \(chunk) on \(node.short)") { [request] in
             try await self.metadata.caller.pullChunk(request, on: node, within: self.chunkTimeout)
         }

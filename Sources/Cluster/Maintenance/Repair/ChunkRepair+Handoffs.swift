@@ -16,8 +16,23 @@ import StoreModel
 /// all of them have one that is intact and durable. Source: docs/protocol/content.md, "Repair".
 extension ChunkRepair {
     /// Returns the handoffs among all chunks of the local node, until the placement epoch changes.
+    ///
+    /// A search that was interrupted is finished first, so that the last chunks get their turn.
     func returnHandoffs(under epoch: UInt64, into summary: inout RepairSummary) async {
-        var after: ChunkName?
+        if let position = self.local.repairRow.record.handoffPosition {
+            await self.returnHandoffs(after: position, under: epoch, into: &summary)
+            guard self.local.repairRow.record.handoffPosition == nil else { return }
+        }
+        await self.returnHandoffs(after: nil, under: epoch, into: &summary)
+    }
+
+    private func returnHandoffs(
+        after start: ChunkName?,
+        under epoch: UInt64,
+        into summary: inout RepairSummary
+    ) async {
+        var after = start
+        var lastStore = self.environment.time.now
         repeat {
             guard epoch == self.manifests.chunks.placementEpoch,
                 let layout = self.metadata.layouts.layout,
@@ -28,20 +43,30 @@ extension ChunkRepair {
             }
             // During a layout change the old replicas keep their chunks.
             guard !layout.isJoint else { return }
-            var stripes: Set<Stripe> = []
-            for chunk in chunks where !Task.isCancelled {
-                if let (stripe, place) = chunk.coded {
-                    guard layout.locations(of: stripe)?[place] != self.local.id,
-                        stripes.insert(stripe).inserted
-                    else { continue }
-                    await self.returnHandoffs(of: stripe, by: layout, into: &summary)
-                    continue
+            let full = FullNodes(summary.full)
+            let results = await self.window.map(await self.handoffs(among: chunks, by: layout)) {
+                _ in
+                Limit.chunkBytes + RepairWindow.seekCost
+            } _: { chunk in
+                var one = RepairSummary()
+                one.full = full.nodes
+                if let (stripe, _) = chunk.coded {
+                    await self.returnHandoffs(of: stripe, by: layout, into: &one)
+                } else {
+                    await self.returnHandoff(chunk, by: layout, into: &one)
                 }
-                guard self.mayBeHandoff(chunk, by: layout) else { continue }
-                await self.returnHandoff(chunk, by: layout, into: &summary)
+                full.insert(one.full)
+                return one
             }
+            for case let one? in results { summary.add(handoff: one) }
+            guard !Task.isCancelled else { return }
             after = chunks.count < Limit.chunkNames ? nil : chunks.last
-        } while after != nil && !Task.isCancelled
+            let now = self.environment.time.now
+            if after == nil || now.elapsed(since: lastStore) >= self.settings.positionPause {
+                await self.local.repairRow.change { [after] in $0.handoffPosition = after }
+                lastStore = now
+            }
+        } while after != nil
     }
 
     private func ownChunks(after chunk: ChunkName?) async -> [ChunkName]? {
@@ -50,15 +75,61 @@ extension ChunkRepair {
         }
     }
 
-    /// False if the local node is certainly a primary replica of the chunk.
+    /// The chunks of which the local node may be no primary replica; one of each stripe.
+    private func handoffs(among chunks: [ChunkName], by layout: Layout) async -> [ChunkName] {
+        var stripes: Set<Stripe> = []
+        var handoffs: [ChunkName] = []
+        // The storage class of their manifests says whether these have a third primary replica.
+        var third: [(chunk: ChunkName, place: Int)] = []
+        for chunk in chunks {
+            if let (stripe, place) = chunk.coded {
+                let isOwn = layout.locations(of: stripe)?[place] == self.local.id
+                if !isOwn, stripes.insert(stripe).inserted { handoffs.append(chunk) }
+            } else if let place = layout.replicaSet(of: chunk.partition).firstIndex(
+                of: self.local.id
+            ) {
+                if place >= StorageClass.reducedRedundancy.replicas { third.append((chunk, place)) }
+            } else {
+                handoffs.append(chunk)
+            }
+        }
+        let classes = await self.storageClasses(of: Set(third.map(\.chunk.manifest)), by: layout)
+        return handoffs
+            + third.filter { $0.place >= classes[$0.chunk.manifest]?.replicas ?? 0 }.map(\.chunk)
+    }
+
+    /// The storage classes of manifests, without those that their replica does not deliver.
     ///
-    /// Reads no manifest, whose storage class says how many primary replicas there are.
-    private func mayBeHandoff(_ chunk: ChunkName, by layout: Layout) -> Bool {
-        let replicas = layout.replicaSet(of: chunk.partition)
-        guard let place = replicas.firstIndex(of: self.local.id) else { return true }
-        if place < StorageClass.reducedRedundancy.replicas { return false }
-        guard let storageClass = self.state.storageClass(of: chunk.manifest) else { return true }
-        return place >= storageClass.replicas
+    /// A class never changes, so any one replica tells it: the local node if it is one.
+    private func storageClasses(of manifests: Set<ManifestID>, by layout: Layout) async
+        -> [ManifestID: StorageClass]
+    {
+        let up = self.state.update { $0.up }
+        let classes = await self.metadata.inBatches(manifests.sorted()) {
+            manifest -> StorageClass? in
+            let key = RegisterKey.manifest(manifest)
+            let replicas = layout.replicaSet(of: key.partition)
+            let reply: RegisterReply?
+            if replicas.contains(self.local.id) {
+                reply = try? await self.local.register(key, .read)
+            } else if let node = replicas.first(where: up.contains) ?? replicas.first {
+                let timeout = self.metadata.settings.registerTimeout
+                reply = try? await self.metadata.caller.register(
+                    key,
+                    .read,
+                    on: node,
+                    within: timeout
+                )
+            } else {
+                reply = nil
+            }
+            guard case .row(_, let value) = reply, let body = value?.body,
+                let record = try? ManifestRecord(decoding: body), record.state != .deleted
+            else { return nil }
+            return record.storageClass
+        }
+        return Dictionary(classes.map { ($0.key, $0.outcome) }) { first, _ in first }
+            .compactMapValues(\.self)
     }
 
     private func returnHandoff(
@@ -78,7 +149,6 @@ extension ChunkRepair {
         guard let body = state.body, let record = try? ManifestRecord(decoding: body),
             record.state == .sealed
         else { return }
-        self.state.remember(record.storageClass, of: chunk.manifest)
         let primaryReplicas = layout.primaryReplicas(of: chunk, as: record.storageClass)
         guard !primaryReplicas.contains(self.local.id) else { return }
         guard !primaryReplicas.contains(where: summary.full.contains) else {

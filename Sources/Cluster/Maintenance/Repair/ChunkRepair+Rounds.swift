@@ -11,12 +11,36 @@ import Runtime
 import StoreModel
 
 /// The passes of a repair round over the parts and manifests of this node's share.
+///
+///     count ──────────────────────► survey
+///        └─► backlog ─► repair: without a spare first ─────► last pass ─► survey
+///
+/// A round that finds nothing to repair ends with its count.
+/// Source: docs/protocol/background-work.md.
 extension ChunkRepair {
+    /// What the passes of one round share.
+    private struct Round: Sendable {
+        let redundancy: Redundancy
+        /// The ``ChunkReplicas/placementEpoch`` of the round; a later one ends it.
+        let epoch: UInt64
+        let share: Set<PartitionID>
+        /// Whether the node has fetched the rows that it lacked.
+        let hasRows: Bool
+        /// Whether a node has lost chunks since the last survey.
+        let isAfterLoss: Bool
+        let backlog = RepairBacklog()
+
+        var wholeShare: RepairBacklog.Scope { .init(hasParts: true, partitions: self.share) }
+    }
+
     /// One pass in progress.
     private struct Pass {
-        let redundancy: Redundancy
-        /// The ``ChunkReplicas/placementEpoch`` of the round; a later one ends the pass.
-        let epoch: UInt64
+        enum Purpose { case count, repair, last }
+
+        let round: Round
+        let purpose: Purpose
+        /// The rows that it has yet to check, with those of the batch.
+        var scope: RepairBacklog.Scope
         var survey: Survey
         var summary: RepairSummary
         var batch: RepairBatch
@@ -26,78 +50,250 @@ extension ChunkRepair {
         var upload: (manifest: ManifestID, storageClass: StorageClass?)?
         /// Whether it has checked every row so far, so that its survey may be published.
         var isWhole: Bool
+        /// When the pass began, or last stored its position.
+        var lastStore: MonotonicInstant
+
+        var redundancy: Redundancy { self.round.redundancy }
     }
 
-    /// Checks and repairs the chunks of this node's share, and publishes a survey after each pass.
-    ///
-    /// After a loss the first pass only counts, so that operators have the figures early. The next
-    /// repairs no stripe that has a spare chunk, so that those without come first (rule E18).
+    /// A count with fewer missing copies leaves a survey that is in force to the last pass, since
+    /// most of them are writes in flight.
+    private static let publishedCopiesMin = 1_000
+
+    /// Checks and repairs the chunks of this node's share, and publishes surveys.
     func repairMissing(after redundancy: Redundancy, under epoch: UInt64) async -> RepairSummary {
         let share = redundancy.share(of: self.local.id)
-        let hasRows = await self.antiEntropy.fetchContent(of: share, from: redundancy.up)
-        let isAfterLoss = !redundancy.followsLosses(
-            self.redundancy.lastSurvey ?? self.local.repairRow.record.fullSurvey
+        let stored = self.local.repairRow.record
+        let round = Round(
+            redundancy: redundancy,
+            epoch: epoch,
+            share: share,
+            hasRows: await self.antiEntropy.fetchContent(of: share, from: redundancy.up),
+            isAfterLoss: !redundancy.followsLosses(self.redundancy.lastSurvey ?? stored.fullSurvey)
         )
-        var summary = RepairSummary()
-        for mode in (isAfterLoss ? [.survey] : []) + [RepairBatch.Mode.urgent, .all] {
-            var pass = Pass(
-                redundancy: redundancy,
-                epoch: epoch,
-                survey: Survey(
-                    epoch: redundancy.layout.epoch,
-                    nodes: redundancy.reports.mapValues(\.events),
-                    partitions: share
-                ),
-                summary: RepairSummary(after: summary),
-                batch: RepairBatch(mode),
-                isWhole: hasRows
-            )
-            // Parts come first: an upload that is completed meanwhile is met among the manifests.
-            await self.scan(.partRows, in: &pass)
-            await self.scan(.manifests, in: &pass)
-            await self.finishBatch(of: &pass)
+        round.backlog.restore(from: stored, in: share)
+        async let counted = self.count(round)
+        let repaired = await self.repairBacklog(of: round)
+        var summary = await counted
+        if let repaired {
+            var pass = self.pass(.last, of: round, mode: .all, over: round.wholeShare)
+            pass.summary = RepairSummary(after: repaired)
+            self.state.update { $0.repair.isInLastPass = true }
+            await self.run(&pass)
+            summary = await self.publish(pass)
+        }
+        await self.local.repairRow.change { round.backlog.store(in: &$0) }
+        return summary
+    }
+
+    private func pass(
+        _ purpose: Pass.Purpose,
+        of round: Round,
+        mode: RepairBatch.Mode,
+        over scope: RepairBacklog.Scope
+    ) -> Pass {
+        Pass(
+            round: round,
+            purpose: purpose,
+            scope: scope,
+            survey: Survey(
+                epoch: round.redundancy.layout.epoch,
+                nodes: round.redundancy.reports.mapValues(\.events),
+                partitions: round.share
+            ),
+            summary: RepairSummary(),
+            batch: RepairBatch(mode),
+            isWhole: round.hasRows,
+            lastStore: self.environment.time.now
+        )
+    }
+
+    /// Counts the missing copies, and adds their partitions to the backlog.
+    private func count(_ round: Round) async -> RepairSummary {
+        defer { round.backlog.endCount() }
+        var pass = self.pass(.count, of: round, mode: .survey, over: round.wholeShare)
+        if let stored = self.local.repairRow.record.count { self.resume(stored, in: &pass) }
+        await self.run(&pass)
+        let missing = pass.summary.deferred
+        let last = self.redundancy.lastSurvey
+        let isLastInForce =
+            last.map { round.redundancy.isCurrent($0) && $0.partitions == round.share } == true
+            && !round.redundancy.hasDroppedWrite(after: last)
+        let isNews = !isLastInForce || missing == 0 || missing >= Self.publishedCopiesMin
+        let summary = isNews ? await self.publish(pass) : pass.summary
+        let isPublished = isNews && pass.isWhole && !self.isOver(round)
+        self.state.update { $0.count = isPublished ? .published : .ended }
+        return summary
+    }
+
+    /// Goes on with a count of an earlier round or start, unless a loss has followed its beginning.
+    ///
+    /// Its survey keeps the events of that beginning (rule F2).
+    private func resume(_ stored: RepairRecord.PartialCount, in pass: inout Pass) {
+        var survey = stored.survey
+        #if INJECTED_BUGS
+        if self.settings.injects(.countResumedAcrossLoss) { survey.nodes = pass.survey.nodes }
+        #endif
+        guard pass.round.isAfterLoss, survey.epoch == pass.survey.epoch,
+            survey.partitions == pass.round.share, Set(survey.nodes.keys) == pass.redundancy.up,
+            pass.redundancy.followsLosses(survey)
+        else { return }
+        pass.survey = survey
+        pass.summary.stripes = survey.deficit.stripes
+        // Repair has changed what was counted before, so another round has to follow.
+        pass.summary.postponed += 1
+        pass.scope = .init(partitions: survey.partitions.filter { $0 >= stored.next })
+        self.state.update { $0.repair.copiesFound = survey.deficit.missingCopies }
+    }
+
+    /// Repairs what the count finds, content without a spare first (rule E18).
+    ///
+    /// - Returns: nil if there was nothing.
+    private func repairBacklog(of round: Round) async -> RepairSummary? {
+        var summary: RepairSummary?
+        while let (scope, mode) = await round.backlog.next() {
+            var pass = self.pass(.repair, of: round, mode: mode, over: scope)
+            pass.summary = RepairSummary(after: summary ?? RepairSummary())
+            await self.run(&pass)
             summary = pass.summary
-            guard !self.isOver(pass) else {
-                summary.postponed += 1
-                break
-            }
-            if pass.isWhole {
-                pass.survey.deficit.stripes = summary.stripes
-                for node in summary.silent { pass.survey.nodes[node] = nil }
-                await self.redundancy.publish(pass.survey, by: redundancy.layout)
-            } else {
-                summary.postponed += 1
-            }
-            if summary.deferred == 0 { break }
+            guard !self.isOver(round) else { break }
+            // The last pass meets the rows that cannot be read now.
+            let isPreempted = self.isPreempted(pass)
+            round.backlog.finish(isPreempted ? scope.subtracting(pass.scope) : scope, in: mode)
         }
         return summary
     }
 
-    /// Whether the task is cancelled, or a new layout or a lost disk calls for another round.
-    private func isOver(_ pass: Pass) -> Bool {
-        Task.isCancelled || self.manifests.chunks.placementEpoch != pass.epoch
-            || self.metadata.layouts.epoch != pass.survey.epoch
+    /// Publishes the survey of a pass that has checked every row.
+    private func publish(_ pass: Pass) async -> RepairSummary {
+        var summary = pass.summary
+        guard pass.isWhole, !self.isOver(pass.round) else {
+            summary.postponed += 1
+            return summary
+        }
+        var survey = pass.survey
+        survey.deficit.stripes = summary.stripes
+        for node in summary.silent { survey.nodes[node] = nil }
+        await self.redundancy.publish(survey, by: pass.redundancy.layout)
+        return summary
     }
 
-    private func scan(_ subject: ScanRequest.Subject, in pass: inout Pass) async {
+    /// Whether the task is cancelled, or a new layout or a lost disk calls for another round.
+    private func isOver(_ round: Round) -> Bool {
+        Task.isCancelled || self.manifests.chunks.placementEpoch != round.epoch
+            || self.metadata.layouts.epoch != round.redundancy.layout.epoch
+    }
+
+    /// Whether the count has found content that goes before the rest of this pass.
+    private func isPreempted(_ pass: Pass) -> Bool {
+        pass.purpose == .repair && pass.batch.mode == .all && pass.round.backlog.hasUrgent
+    }
+
+    // MARK: - Rows
+
+    /// Checks the rows of the pass's scope, and leaves there those that it has not finished.
+    private func run(_ pass: inout Pass) async {
+        // Parts come first: an upload that is completed meanwhile is met among the manifests.
+        var isComplete = pass.scope.hasParts ? await self.scanParts(in: &pass) : true
+        if isComplete { isComplete = await self.scanManifests(in: &pass) }
+        await self.finishBatch(of: &pass)
+        guard isComplete else {
+            pass.isWhole = false
+            return
+        }
+        pass.scope = RepairBacklog.Scope()
+        if pass.purpose != .repair { self.state.update { $0.repair.partitions = Limit.partitions } }
+    }
+
+    /// Nil if the pass has to end.
+    private func page(_ subject: ScanRequest.Subject, after: [UInt8]?, of pass: Pass) async
+        -> ScanPage?
+    {
+        guard !self.isOver(pass.round), !self.isPreempted(pass) else { return nil }
+        return await self.ownRows(ScanRequest(subject, after: after, limit: Limit.scanRows))
+    }
+
+    /// - Returns: whether it has reached the last row.
+    private func scanParts(in pass: inout Pass) async -> Bool {
         #if INJECTED_BUGS
-        if subject == .partRows, self.settings.injects(.partsNotRepaired) { return }
+        if self.settings.injects(.partsNotRepaired) { return true }
         #endif
         var after: [UInt8]?
         repeat {
-            let scan = ScanRequest(subject, after: after, limit: Limit.scanRows)
-            guard !self.isOver(pass), let page = await self.ownRows(scan) else {
-                pass.isWhole = false
-                return
+            guard let page = await self.page(.partRows, after: after, of: pass) else {
+                return false
             }
-            for row in page.rows where pass.survey.partitions.contains(row.key.partition) {
+            for row in page.rows where pass.round.share.contains(row.key.partition) {
                 await self.add(await self.replacingDamaged(row), to: &pass)
-            }
-            if subject == .manifests, let last = page.rows.last {
-                self.recordProgress(upTo: last.key, pass.summary)
             }
             after = page.next
         } while after != nil
+        return true
+    }
+
+    /// Reads the manifests in the order of their partitions, and skips those of others.
+    ///
+    /// - Returns: whether it has reached the last row.
+    private func scanManifests(in pass: inout Pass) async -> Bool {
+        var after: [UInt8] = []
+        // The partition of the last row. If the pass does not want it, the scan jumps ahead.
+        var current: PartitionID?
+        let partitions = pass.scope.partitions.sorted()
+        while let next = partitions.first(where: { $0 >= current ?? $0 }) {
+            if next != current { after = Self.marker(before: next) }
+            guard let page = await self.page(.manifests, after: after, of: pass) else {
+                return false
+            }
+            if next != current { await self.enter(next, in: &pass) }
+            current = next
+            for row in page.rows {
+                let partition = row.key.partition
+                defer { current = partition }
+                guard pass.scope.partitions.contains(partition) else { continue }
+                if partition != current { await self.enter(partition, in: &pass) }
+                await self.add(await self.replacingDamaged(row), to: &pass)
+            }
+            guard let marker = page.next else { break }
+            after = marker
+        }
+        return true
+    }
+
+    /// The marker of a scan that begins with the first manifest of a partition.
+    private static func marker(before partition: PartitionID) -> [UInt8] {
+        let first = ManifestID(partition: partition, creationBallot: .zero)
+        return Array(RegisterKey.manifest(first).row.prefix(1 + partition.encoded.count))
+    }
+
+    /// Precedes the first manifest of a partition; a long pass stores its position here.
+    private func enter(_ partition: PartitionID, in pass: inout Pass) async {
+        if pass.purpose != .repair {
+            self.state.update { $0.repair.partitions = partition.index ?? 0 }
+        }
+        guard
+            self.environment.time.now.elapsed(since: pass.lastStore) >= self.settings.positionPause
+        else { return }
+        await self.finishBatch(of: &pass)
+        guard !self.isOver(pass.round) else { return }
+        let done = RepairBacklog.Scope(
+            hasParts: pass.scope.hasParts,
+            partitions: pass.scope.partitions.filter { $0 < partition }
+        )
+        let backlog = pass.round.backlog
+        pass.scope = pass.scope.subtracting(done)
+        if pass.purpose == .repair { backlog.finish(done, in: pass.batch.mode) }
+        var survey = pass.survey
+        survey.deficit.stripes = pass.summary.stripes
+        let isResumable =
+            pass.purpose == .count && pass.round.isAfterLoss && pass.isWhole
+            && pass.summary.silent.isEmpty
+            && survey.nodes.count == pass.redundancy.layout.members.count
+        await self.environment.failpoint(.batch)
+        await self.local.repairRow.change { [survey] record in
+            backlog.store(in: &record)
+            if isResumable { record.count = RepairRecord.PartialCount(survey, next: partition) }
+        }
+        pass.lastStore = self.environment.time.now
     }
 
     /// The chosen value in place of a damaged row, if a quorum has one.
@@ -155,12 +351,12 @@ extension ChunkRepair {
             guard pass.batch.isFull else { return }
             await self.finishBatch(of: &pass)
             pass.rows[manifest] = [(key, runs)]
-            if case .manifest = key { self.recordProgress(upTo: key, pass.summary) }
         }
         pass.rows[manifest, default: []].append((key, runs))
+        let chunkBytes = runs.map { $0.bytes(ofChunk: 0) }.max() ?? Limit.chunkBytes
         for stripe in runs.stripes {
             guard let locations = layout.locations(of: stripe.stripe) else { continue }
-            pass.batch.add(stripe, at: locations)
+            pass.batch.add(stripe, at: locations, chunkBytes: chunkBytes)
             await finishBatchIfFull()
         }
         for chunk in runs.replicatedChunks {
@@ -176,13 +372,19 @@ extension ChunkRepair {
         let rows = pass.rows
         pass.batch = RepairBatch(batch.mode)
         pass.rows = [:]
-        guard !self.isOver(pass) else { return }
+        guard !self.isOver(pass.round) else { return }
+        // Only a survey needs the same nodes throughout; a repair of days asks each one again.
+        if pass.purpose == .repair { pass.summary.silent = [] }
         let up = pass.redundancy.up.subtracting(pass.summary.silent)
+        let before = pass.summary
+        var found = RepairBacklog.Scope()
         var isOpen: [RegisterKey: Bool] = [:]
         for entry in await self.repair(batch, up: up, into: &pass.summary) {
             let first = entry.chunk
             let row = rows[first.manifest]?.first { $0.runs.contains { $0.contains(first) } }
+            found.partitions.insert(first.manifest.partition)
             if let row, case .part = row.key {
+                found.hasParts = true
                 // A part that cannot be read again counts as open.
                 if isOpen[row.key] == nil {
                     isOpen[row.key] = (try? await self.isOpen(row.runs, ofPart: row.key)) ?? true
@@ -196,13 +398,11 @@ extension ChunkRepair {
             }
             #endif
         }
-    }
-
-    private func recordProgress(upTo key: RegisterKey, _ summary: RepairSummary) {
-        self.state.update {
-            $0.repair.partitions = key.partition.index ?? 0
-            $0.repair.bytes = summary.bytes
-        }
+        let copies = pass.summary.deferred - before.deferred
+        guard pass.purpose == .count, copies > 0 else { return }
+        self.state.update { $0.repair.copiesFound += copies }
+        found.partitions.formIntersection(pass.round.share)
+        pass.round.backlog.add(found, isUrgent: pass.summary.urgent > before.urgent)
     }
 }
 

@@ -7,30 +7,39 @@ import Runtime
 /// `chunkScrubPeriod`.
 ///
 /// Latent sector errors surface only when data is read, and a second failure before the first is
-/// noticed loses the chunk. Damaged chunks are queued for repair. The bytes of a step are limited,
-/// so that client requests are not delayed. Source: docs/protocol/content.md, "Repair".
+/// noticed loses the chunk. Damaged chunks are queued for repair. The steps are spread over half
+/// the period, and all disks share each one.
+/// Source: docs/protocol/background-work.md.
 extension ChunkRepair {
     /// Bytes of one step at least: a small node completes a pass at once.
     private static let stepBytesMin: UInt64 = 4 << 20
 
-    /// Bytes of one step at most.
-    private static let stepBytesMax: UInt64 = 256 << 20
+    /// Bytes of one step at most for each disk: a spinning one reads fewer during a pause.
+    private static let stepBytesMaxPerDisk: UInt64 = 4 << 30
+
+    /// Bytes of one step of a requested pass for each disk: a second or two of a spinning one.
+    private static let forcedBytesPerDisk: UInt64 = 256 << 20
 
     /// Pause between two steps of a pass that an operator has requested.
     private static let forcedPause = Duration.milliseconds(10)
 
     /// Verifies some chunks in each step.
-    struct ScrubWorker: Worker {
+    struct ScrubWorker: WakeableWorker {
         let name = "scrub-chunks"
         let repair: ChunkRepair
 
-        var firstPause: Duration { self.repair.settings.chunkScrubPause }
+        private var pause: Duration { self.repair.settings.chunkScrubPause }
+
+        var firstPause: Duration { self.repair.scrubStatus.isForced ? .seconds(1) : self.pause }
+        var isRequested: Bool { self.repair.state.update { $0.isScrubRequested } }
 
         func step() async -> NextStep {
+            let start = self.repair.environment.time.now
             if !self.repair.isAheadOfSchedule() { await self.repair.scrubChunks() }
-            return .after(
-                self.repair.scrubStatus.isForced ? ChunkRepair.forcedPause : self.firstPause
-            )
+            guard !self.repair.scrubStatus.isForced else { return .after(ChunkRepair.forcedPause) }
+            // The time of a step counts as a part of the pause, so that busy disks keep the period.
+            let elapsed = self.repair.environment.time.now.elapsed(since: start)
+            return .after(max(ChunkRepair.forcedPause, self.pause - elapsed))
         }
     }
 
@@ -52,7 +61,11 @@ extension ChunkRepair {
             defer { state.isScrubRequested = false }
             return (state.scrub.isForced, state.isScrubRequested, state.scrub.totalBytes)
         }
-        let bytes = isForced ? Self.stepBytesMax / 4 : self.stepBytes(total)
+        let disks = self.local.condition.disks
+        let bytes =
+            isForced
+            ? Self.forcedBytesPerDisk * UInt64(disks)
+            : Self.stepBytes(of: total, disks: disks, self.settings)
         let scrubbed = await self.logger.attempt("scrub chunks") {
             try await self.local.scrubChunks(ScrubRequest(bytes: bytes, startsOver: startsOver))
         }
@@ -94,10 +107,11 @@ extension ChunkRepair {
 
     /// The bytes to read in one step so that a pass takes half the period: a node that is down half
     /// the time still verifies all chunks within it.
-    private func stepBytes(_ total: UInt64) -> UInt64 {
-        let period = max(1, self.settings.chunkScrubPeriod.wholeMicroseconds)
-        let pause = self.settings.chunkScrubPause.wholeMicroseconds
-        let share = 2 * Double(total) * Double(pause) / Double(period)
-        return min(max(UInt64(share), Self.stepBytesMin), Self.stepBytesMax)
+    static func stepBytes(of total: UInt64, disks: Int, _ settings: MaintenanceSettings) -> UInt64 {
+        let period = max(1, settings.chunkScrubPeriod.wholeMicroseconds)
+        let pause = settings.chunkScrubPause.wholeMicroseconds
+        let share = min(1, 2 * Double(pause) / Double(period))
+        let bytes = max(UInt64(Double(total) * share), Self.stepBytesMin)
+        return min(bytes, Self.stepBytesMaxPerDisk * UInt64(disks))
     }
 }

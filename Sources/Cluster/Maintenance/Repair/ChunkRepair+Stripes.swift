@@ -16,6 +16,8 @@ extension ChunkRepair {
     /// A stripe whose primary locations lack chunks or do not respond.
     private struct Damage: Sendable {
         let sized: SizedStripe
+        /// The most content that one of its chunks has.
+        let chunkBytes: Int
         /// The responding nodes that have the chunk at each place, by their indexes.
         var holders: [Int: [NodeID]] = [:]
         /// The primary location of each place.
@@ -48,7 +50,7 @@ extension ChunkRepair {
         async -> [UnderReplicatedChunk]
     {
         var damaged: [Damage] = []
-        for (sized, locations) in batch.stripes {
+        for (sized, locations, chunkBytes) in batch.stripes {
             let lacking = sized.places.filter { answers.missing[sized.stripe.chunk(at: $0)] != nil }
             let isReachable = sized.places.allSatisfy { answers.up.contains(locations[$0]) }
             guard !lacking.isEmpty || !isReachable else {
@@ -57,35 +59,35 @@ extension ChunkRepair {
             }
             let wanted = Dictionary(uniqueKeysWithValues: lacking.map { ($0, locations[$0]) })
             damaged.append(
-                Damage(sized: sized, locations: locations, wanted: wanted, isReachable: isReachable)
+                Damage(
+                    sized: sized,
+                    chunkBytes: chunkBytes,
+                    locations: locations,
+                    wanted: wanted,
+                    isReachable: isReachable
+                )
             )
         }
         await self.findHolders(of: &damaged, answers, into: &summary)
         damaged.sort { ($0.spare, $0.sized.stripe) < ($1.spare, $1.sized.stripe) }
 
         var incomplete: [Damage] = []
-        let width = self.manifests.chunks.settings.parallelPulls
-        for start in stride(from: 0, to: damaged.count, by: RequestBatcher.requestsMax) {
-            let some = Array(damaged[start...].prefix(RequestBatcher.requestsMax))
-            let outcomes = await self.environment.background.map(some, width: width) {
-                [full = summary.full] in await self.repair($0, in: batch.mode, sparing: full)
-            }
-            let suspect = some.filter { !$0.wanted.isEmpty || $0.spare < 0 }
-            let deleted = await self.deleted(
-                among: suspect.map { ($0.sized.stripe.first, Array($0.wanted.values)) }
-            )
-            for (damage, copies) in zip(some, outcomes)
-            where !deleted.contains(damage.sized.stripe.first.manifest) {
+        let outcomes = await self.repair(damaged, in: batch.mode, sparing: summary.full)
+        let suspect = damaged.filter { !$0.wanted.isEmpty || $0.spare < 0 }
+        let deleted = await self.deleted(
+            among: suspect.map { ($0.sized.stripe.first, Array($0.wanted.values)) }
+        )
+        for (damage, copies) in zip(damaged, outcomes)
+        where !deleted.contains(damage.sized.stripe.first.manifest) {
+            for (place, node) in damage.wanted {
                 // A cancelled round has no outcomes.
-                for (place, node) in damage.wanted {
-                    summary.count(copies?[place] ?? .postponed, on: node)
-                }
-                let isRepaired = damage.wanted.keys.allSatisfy { copies?[$0]?.isIntact == true }
-                if isRepaired, damage.isReachable {
-                    summary.stripes[damage.sized.stripe.code.parity, default: 0] += 1
-                } else {
-                    incomplete.append(damage)
-                }
+                summary.count(copies[place] ?? .postponed, on: node, isUrgent: damage.spare <= 0)
+            }
+            let isRepaired = damage.wanted.keys.allSatisfy { copies[$0]?.isIntact == true }
+            if isRepaired, damage.isReachable {
+                summary.stripes[damage.sized.stripe.code.parity, default: 0] += 1
+            } else {
+                incomplete.append(damage)
             }
         }
         if batch.mode != .survey {
@@ -116,13 +118,30 @@ extension ChunkRepair {
         )
     }
 
-    /// - Returns: the outcome for each wanted place.
-    private func repair(_ damage: Damage, in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
-        async -> [Int: CopyOutcome]
+    /// - Returns: for each stripe the outcomes of its wanted places.
+    private func repair(_ damaged: [Damage], in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
+        async -> [[Int: CopyOutcome]]
     {
-        guard mode == .all || mode == .urgent && damage.spare <= 0 else {
-            return damage.wanted.mapValues { _ in .deferred }
+        var outcomes = damaged.map { $0.wanted.mapValues { _ in CopyOutcome.deferred } }
+        let due = damaged.indices.filter { index in
+            !damaged[index].wanted.isEmpty
+                && (mode == .all || mode == .urgent && damaged[index].spare <= 0)
         }
+        let full = FullNodes(full)
+        let results = await self.window.map(due.map { damaged[$0] }) {
+            $0.chunkBytes + RepairWindow.seekCost
+        } _: { damage in
+            let copies = await self.repair(damage, sparing: full.nodes)
+            full.insert(Set(damage.wanted.filter { copies[$0.key] == .full }.values))
+            for outcome in copies.values { self.recordProgress(outcome) }
+            return copies
+        }
+        for (index, copies) in zip(due, results) { outcomes[index] = copies ?? [:] }
+        return outcomes
+    }
+
+    /// - Returns: the outcome for each wanted place.
+    private func repair(_ damage: Damage, sparing full: Set<NodeID>) async -> [Int: CopyOutcome] {
         let stripe = damage.sized.stripe
         var outcomes: [Int: CopyOutcome] = [:]
         for (place, node) in damage.wanted.sorted(by: { $0.key < $1.key }) {
@@ -139,6 +158,7 @@ extension ChunkRepair {
             lost,
             of: stripe,
             dataChunks: damage.sized.dataChunks,
+            chunkBytes: damage.chunkBytes,
             from: damage.holders
         )
         for (number, place) in lost.keys.sorted().enumerated() {
@@ -196,6 +216,7 @@ extension ChunkRepair {
         _ wanted: [Int: NodeID],
         of stripe: Stripe,
         dataChunks: Int?,
+        chunkBytes: Int = Limit.chunkBytes,
         from holders: [Int: [NodeID]]
     ) async -> CopyOutcome {
         let sources = holders.filter { wanted[$0.key] == nil }
@@ -205,6 +226,7 @@ extension ChunkRepair {
         let request = RebuildRequest(
             stripe,
             dataChunks: dataChunks,
+            chunkBytes: chunkBytes,
             wanted: wanted,
             sources: sources
         )

@@ -28,6 +28,7 @@ package final class ChunkRepair: MaintenancePart {
     package let queue: RepairQueue
     package let redundancy: RedundancyMonitor
     let antiEntropy: AntiEntropy
+    let window: RepairWindow
     /// Limits the warnings about copies that cannot be repaired.
     let failureLimiter: LogLimiter
 
@@ -42,6 +43,10 @@ package final class ChunkRepair: MaintenancePart {
         self.context = context
         self.state = state
         self.queue = context.manifests.chunks.repairs
+        self.window = RepairWindow(
+            chunks: context.manifests.chunks.settings.parallelPulls,
+            environment: context.manifests.metadata.environment
+        )
         self.failureLimiter = LogLimiter(
             context.manifests.metadata.environment.time,
             messagesMax: 1,
@@ -73,17 +78,27 @@ package final class ChunkRepair: MaintenancePart {
         return await self.runRound(after: redundancy)
     }
 
-    /// `redundancy` is the result of a check that has just ended.
+    /// `redundancy` is the result of a check that has just ended; a cancelled round is not counted.
     func runRound(after redundancy: Redundancy) async -> RepairSummary {
         self.state.update {
             $0.repair.isRunning = true
             $0.repair.partitions = 0
+            $0.repair.copiesFound = 0
+            $0.repair.copiesMade = 0
+            $0.repair.isInLastPass = false
             $0.repair.bytes = 0
+            $0.count = .running
         }
+        self.window.reset()
         let epoch = self.manifests.chunks.placementEpoch
         var summary = await self.repairMissing(after: redundancy, under: epoch)
         await self.returnHandoffs(under: epoch, into: &summary)
         let completed = summary
+        guard !Task.isCancelled else {
+            self.state.update { $0.repair.isRunning = false }
+            self.instruments.recordCopies(summary)
+            return summary
+        }
         self.state.update { state in
             state.repair.isRunning = false
             state.repair.rounds += 1

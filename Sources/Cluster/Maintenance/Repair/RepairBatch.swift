@@ -8,7 +8,7 @@ package struct RepairBatch: Sendable {
     package enum Mode: Sendable {
         /// None; they are only counted.
         case survey
-        /// All but those of stripes that have a spare chunk.
+        /// Those of content without a spare: with one copy, or with as many chunks as it needs.
         case urgent
         case all
     }
@@ -23,8 +23,8 @@ package struct RepairBatch: Sendable {
 
     /// In the order in which they were added.
     private(set) var entries: [Entry] = []
-    /// Each with the primary location of each place.
-    private(set) var stripes: [(sized: SizedStripe, locations: [NodeID])] = []
+    /// Each with the primary location of each place, and the most content that a chunk has.
+    private(set) var stripes: [(sized: SizedStripe, locations: [NodeID], chunkBytes: Int)] = []
     let mode: Mode
     /// The chunks of ``entries`` and ``stripes``, grouped by node.
     private(set) var chunks: [NodeID: [ChunkName]] = [:]
@@ -42,8 +42,12 @@ package struct RepairBatch: Sendable {
         self.chunks.values.contains { $0.count + 3 > Limit.chunkNames }
     }
 
-    package mutating func add(_ sized: SizedStripe, at locations: [NodeID]) {
-        self.stripes.append((sized, locations))
+    package mutating func add(
+        _ sized: SizedStripe,
+        at locations: [NodeID],
+        chunkBytes: Int = Limit.chunkBytes
+    ) {
+        self.stripes.append((sized, locations, chunkBytes))
         for place in sized.places {
             self.chunks[locations[place], default: []].append(sized.stripe.chunk(at: place))
         }

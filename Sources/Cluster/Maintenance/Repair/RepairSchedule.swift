@@ -13,6 +13,7 @@ enum RepairReason: String, Sendable {
     case interval
     case rowsFetched = "anti-entropy has fetched rows"
     case retry
+    case interrupted = "the last round was interrupted"
 
     /// Whether rounds for this reason follow each other so fast that the log has only those that
     /// repair something.
@@ -37,13 +38,22 @@ struct RepairSchedule {
         /// Of the present layout: it assigns chunks to primary replicas.
         let epoch: UInt64
         /// The reason for which another part has requested a round.
-        let requested: RepairReason?
+        var requested: RepairReason?
         /// Whether a node responds that did not respond to the last probe.
-        let isNodeBack: Bool
-        let wasSuspended: Bool
+        var isNodeBack: Bool
+        var wasSuspended: Bool
         /// Whether the last round, or the repair queue of any node since then, has left copies out.
         let isIncomplete: Bool
         var survey = SurveyState.isCurrent
+
+        /// Keeps the events of an earlier probe, to which no round has responded yet.
+        mutating func keepEvents(of earlier: Probe) {
+            if self.requested?.isFrequent ?? true {
+                self.requested = earlier.requested ?? self.requested
+            }
+            self.isNodeBack = self.isNodeBack || earlier.isNodeBack
+            self.wasSuspended = self.wasSuspended || earlier.wasSuspended
+        }
     }
 
     /// Pause for each manifest of the last round, if that is longer than the interval.
@@ -54,7 +64,7 @@ struct RepairSchedule {
     let interval: Duration
     /// Pause after an incomplete round.
     let retryPause: Duration
-    private var last: (end: MonotonicInstant, epoch: UInt64, manifests: Int)?
+    private var last: (end: MonotonicInstant, epoch: UInt64, manifests: Int, hasRepaired: Bool)?
 
     /// Since when the survey has had other nodes.
     private var otherNodesSince: MonotonicInstant?
@@ -66,7 +76,7 @@ struct RepairSchedule {
 
     /// The reason for a round now; nil if none is due.
     mutating func reason(for probe: Probe, at now: MonotonicInstant) -> RepairReason? {
-        self.otherNodesSince = probe.survey == .hasOtherNodes ? self.otherNodesSince ?? now : nil
+        let needsSurvey = self.needsSurvey(probe, at: now)
         if probe.survey == .precedesLoss { return .chunksLost }
         if let requested = probe.requested, !requested.isFrequent { return requested }
         guard let last = self.last else { return .started }
@@ -76,14 +86,35 @@ struct RepairSchedule {
         let waited = now.elapsed(since: last.end)
         if waited >= max(self.interval, Self.manifestPause * last.manifests) { return .interval }
         if let requested = probe.requested { return requested }
+        if needsSurvey { return .surveyOutdated }
+        // A round that has repaired nothing, as while a node is down, takes a tenth of a core.
+        let idlePause = last.hasRepaired ? .zero : Self.manifestPause * last.manifests / 10
+        return probe.isIncomplete && waited >= max(self.retryPause, idlePause) ? .retry : nil
+    }
+
+    /// Whether the round in progress has to give way to a new one, which goes on with its repair.
+    ///
+    /// A rebuild takes days, in which surveys must follow the cluster. An outdated survey counts
+    /// only once the round's own count is over.
+    mutating func interrupts(_ probe: Probe, isCountOver: Bool, at now: MonotonicInstant) -> Bool {
+        let needsSurvey = self.needsSurvey(probe, at: now)
+        return probe.isNodeBack || probe.requested == .nodeRestarted || isCountOver && needsSurvey
+    }
+
+    private mutating func needsSurvey(_ probe: Probe, at now: MonotonicInstant) -> Bool {
+        self.otherNodesSince = probe.survey == .hasOtherNodes ? self.otherNodesSince ?? now : nil
         // A node that only restarts is back before a round without it would be of any use.
         let isDownForLong = self.otherNodesSince.map { now.elapsed(since: $0) >= self.retryPause }
-        if probe.survey == .isOutdated || isDownForLong == true { return .surveyOutdated }
-        return probe.isIncomplete && waited >= self.retryPause ? .retry : nil
+        return probe.survey == .precedesLoss || probe.survey == .isOutdated || isDownForLong == true
     }
 
     /// Records the end of a round that has started under the layout of `epoch`.
-    mutating func completed(at now: MonotonicInstant, under epoch: UInt64, manifests: Int) {
-        self.last = (now, epoch, manifests)
+    mutating func completed(
+        at now: MonotonicInstant,
+        under epoch: UInt64,
+        manifests: Int,
+        hasRepaired: Bool = false
+    ) {
+        self.last = (now, epoch, manifests, hasRepaired)
     }
 }

@@ -6,6 +6,12 @@ import Synchronization
 
 /// What repair remembers between its rounds, and what other parts request of it.
 final class RepairState: Sendable {
+    enum CountState: Sendable {
+        case running, published
+        /// It has ended without a survey.
+        case ended
+    }
+
     struct State: Sendable {
         var repair = RepairStatus()
         var scrub = ScrubStatus()
@@ -28,9 +34,8 @@ final class RepairState: Sendable {
         var up: Set<NodeID> = []
         /// The newest incarnation of each other member that has announced one.
         var incarnations: [NodeID: UInt32] = [:]
-        /// Storage classes of manifests whose chunks are here: they never change.
-        var storageClasses = BoundedCache<ManifestID, StorageClass>(countMax: 65_536)
-
+        /// How far the count of the round in progress has come.
+        var count = CountState.running
     }
 
     private let state = Mutex(State())
@@ -51,13 +56,5 @@ final class RepairState: Sendable {
     /// Requests a round now; an earlier request stays.
     func requestRound(_ reason: RepairReason) {
         self.state.withLock { $0.requestedRound = $0.requestedRound ?? reason }
-    }
-
-    func storageClass(of manifest: ManifestID) -> StorageClass? {
-        self.state.withLock { $0.storageClasses.value(for: manifest) }
-    }
-
-    func remember(_ storageClass: StorageClass, of manifest: ManifestID) {
-        self.state.withLock { $0.storageClasses.insert(storageClass, for: manifest) }
     }
 }

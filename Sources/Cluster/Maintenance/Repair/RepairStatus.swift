@@ -18,8 +18,9 @@ package struct RepairSummary: Hashable, Sendable {
     package var postponed = 0
     /// The stripes of the manifests by their spare chunks; under -1 those that cannot be read.
     package var stripes: [Int: Int] = [:]
-    /// Copies that a pass has left to the next one.
+    /// Copies that a pass has left to a later one, and those of them that are urgent.
     var deferred = 0
+    var urgent = 0
     /// The nodes that have not answered a request of the pass.
     var silent: Set<NodeID> = []
     /// The nodes that have refused a chunk for lack of room; the round sends them no further one.
@@ -33,14 +34,26 @@ package struct RepairSummary: Hashable, Sendable {
         self.bytes = last.bytes
         self.full = last.full
     }
+
+    /// Adds what the return of one handoff has done.
+    mutating func add(handoff: RepairSummary) {
+        self.handoffsReturned += handoff.handoffsReturned
+        self.postponed += handoff.postponed
+        self.full.formUnion(handoff.full)
+    }
 }
 
 /// The state of a node's repair, with counts since its start.
 package struct RepairStatus: Hashable, Sendable {
     /// Whether a round is in progress.
     package var isRunning = false
-    /// Partitions that the round in progress has checked, and the stored bytes that it has sent.
+    /// The partitions that the count of the round in progress has passed, or its last pass.
     package var partitions = 0
+    var isInLastPass = false
+    /// The missing copies that the count has found so far.
+    var copiesFound = 0
+    /// The copies that the round has made, and the stored bytes that it has sent for them.
+    var copiesMade = 0
     package var bytes: UInt64 = 0
     /// Rounds completed.
     package var rounds = 0
@@ -58,7 +71,18 @@ package struct RepairStatus: Hashable, Sendable {
     package var givenUp = 0
     /// Chunks that no responding node had when a layout change completed without them.
     package var lost = 0
+
     package init() {}
+
+    /// An estimate of the bytes that the round sends in all; nil unless it is making copies.
+    package var expectedBytes: UInt64? {
+        guard !self.isInLastPass, self.copiesMade > 0, self.bytes > 0, self.partitions > 0 else {
+            return nil
+        }
+        // Manifests are spread evenly over the partitions.
+        let copies = Double(self.copiesFound * Limit.partitions) / Double(self.partitions)
+        return UInt64(max(1, copies / Double(self.copiesMade)) * Double(self.bytes))
+    }
 }
 
 /// The state of a node's scrubber, with counts since its start.

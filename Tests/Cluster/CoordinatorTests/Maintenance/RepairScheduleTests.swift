@@ -71,6 +71,36 @@ struct RepairScheduleTests {
         #expect(schedule.reason(for: probe, at: Self.at(560)) == .surveyOutdated)
     }
 
+    @Test("While a node stays down, the rounds of a large store take a tenth of a core")
+    func idleRetry() {
+        var schedule = Self.afterRound(manifests: 10_000_000)
+        let probe = Self.probe(isIncomplete: true)
+        #expect(schedule.reason(for: probe, at: Self.at(3_099)) == nil)
+        #expect(schedule.reason(for: probe, at: Self.at(3_100)) == .retry)
+        schedule.completed(at: Self.at(100), under: 1, manifests: 10_000_000, hasRepaired: true)
+        #expect(schedule.reason(for: probe, at: Self.at(160)) == .retry)
+    }
+
+    @Test("A node that is back interrupts a round; a later loss does so once the count has ended")
+    func interruptions() {
+        var schedule = Self.afterRound()
+        var loss = Self.probe()
+        loss.survey = .precedesLoss
+        let found = [
+            (Self.probe(isNodeBack: true), false), (loss, true), (loss, false),
+            (Self.probe(requested: .requested, isIncomplete: true), true),
+        ].map { schedule.interrupts($0, isCountOver: $1, at: Self.at(101)) }
+        #expect(found == [true, true, false, false])
+    }
+
+    @Test("A scrub of 240 TB reads them within half its period")
+    func scrubPace() {
+        let settings = MaintenanceSettings()
+        let steps = settings.chunkScrubPeriod / settings.chunkScrubPause / 2
+        let bytes = ChunkRepair.stepBytes(of: 240_000_000_000_000, disks: 13, settings)
+        #expect(Double(bytes) * steps > 239.9e12)
+    }
+
     @Test("An incomplete round is repeated after a minute")
     func retry() {
         var schedule = Self.afterRound()
