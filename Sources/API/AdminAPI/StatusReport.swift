@@ -138,6 +138,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var fullAt: Double?
     /// Seconds by which the clock is ahead; null unless that is a warning.
     package var clockSkew: Double?
+    /// Seconds that a sync of the metadata takes at least; null unless that is too slow for an SSD.
+    package var metadataSyncSeconds: Double?
     package var certificateExpires: Double?
     /// Replicas of chunks that are missing in the node's share, or overdue in its repair queue;
     /// null while that is being checked.
@@ -177,15 +179,17 @@ package struct TaskReport: Hashable, Sendable, Codable {
         case migrateChunks = "migrate-chunks"
         case repair
         case scrub
+        /// All disks that the node is draining.
+        case drain
     }
 
     package var kind: Kind
     package var node: String
-    /// Both 0 for a scrub, which counts bytes only.
+    /// Both 0 for a task that counts bytes only: a scrub, a drain, and a repair that makes copies.
     package var partitionsDone = 0
     package var partitions = 0
     package var bytesDone: UInt64 = 0
-    /// An estimate, except for a scrub; null if there is none.
+    /// An estimate, except for a scrub and a drain; null if there is none.
     package var bytes: UInt64?
     /// Both null until the node has seen progress.
     package var bytesPerSecond: Double?

@@ -1,6 +1,7 @@
 """A disk that hangs, is slow, returns or is drained is only that disk's problem (docs/protocol/disks.md)."""
 
 import contextlib
+import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -161,3 +162,39 @@ def test_automatic_additions_undo_neither_a_drain_nor_its_end(cluster):
     assert states_after_restart() == ["active", "unused"]
     cluster.command("disk", "add", disk)
     assert states_after_restart() == ["active", "active"]
+
+
+def has_time_left(cluster, kind):
+    tasks = [task for node in cluster.status()["nodes"] for task in node["status"]["tasks"] if task["kind"] == kind]
+    return any(task.get("seconds_left") and task.get("bytes_per_second") for task in tasks)
+
+
+def test_a_drain_shows_its_time_left_and_goes_on_after_a_kill(cluster):
+    put(cluster, range(48), 4 * MIB)
+    wait_until(lambda: cluster.may_stop(3), "all copies are stored")
+    with cluster.delayed(600, cluster.disks[1][1]):
+        cluster.command("disk", "drain", str(cluster.disks[1][0]))
+        wait_until(lambda: has_time_left(cluster, "drain"), "status has the time left")
+        cluster.kill(1)
+    start_again(cluster, 1)
+    wait_until(lambda: [report["chunks"] for report in disk_list(cluster, 1)] == [0, 48], "the disk is empty")
+    check(cluster, range(48), 4 * MIB)
+
+
+def test_a_rebuild_is_counted_before_its_end_and_shows_its_time_left(cluster):
+    put(cluster, range(240))
+    wait_until(lambda: cluster.may_stop(3), "all copies are stored")
+    with cluster.delayed(900, cluster.disks[1][1]):
+        shutil.rmtree(cluster.disks[1][0])
+        wait_until(lambda: has_time_left(cluster, "repair"), "status has the time left")
+        assert cluster.status()["content"]["missing_replicas"] > 0
+    wait_until(lambda: disk_list(cluster, 1)[1]["chunks"] == 240, "the other disk has all chunks")
+
+
+def test_status_says_that_the_metadata_needs_an_ssd(cluster):
+    def is_named():
+        put(cluster, range(16), 10)
+        return "put node.data on an SSD" in output(cluster, "status")
+
+    with cluster.delayed(10, cluster.data(1)):
+        wait_until(is_named, "status names the slow syncs")

@@ -11,6 +11,7 @@ const TASKS = {
     "migrate-chunks": "Migrating content",
     repair: "Repairing",
     scrub: "Scrubbing",
+    drain: "Draining disks",
 };
 
 /** Whether a node refuses content: it has less than two chunks of free space. */

@@ -70,6 +70,7 @@ final class NodeMonitor: Sendable {
         if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
             status.clockSkew = skew.seconds
         }
+        status.metadataSyncSeconds = self.admin.node.slowMetadataSync.map { $0 / .seconds(1) }
         status.subscriptions = coordinator.subscriptionReports
         status.replications = coordinator.replicationReports
         status.pointTargets = coordinator.pointTargetReports
@@ -80,7 +81,9 @@ final class NodeMonitor: Sendable {
             as: self.admin.node.id
         )
         status.rotating = self.secrets.filter { $0.valid.count > 1 }.map(\.kind)
-        let tasks = [self.migration(), self.repair(repair), self.scrub()].compactMap(\.self)
+        let tasks = [self.migration(), self.repair(repair), self.scrub(), self.drain()].compactMap(
+            \.self
+        )
         status.tasks = self.trends.withLock { $0.progress.measure(tasks, at: now) }
         return status
     }
@@ -115,13 +118,22 @@ final class NodeMonitor: Sendable {
     private func repair(_ status: RepairStatus) -> TaskReport? {
         guard status.isRunning else { return nil }
         var task = TaskReport(.repair, on: self.name)
+        task.bytesDone = status.bytes
+        task.bytes = status.expectedBytes
+        guard task.bytes == nil else { return task }
         task.partitionsDone = status.partitions
         task.partitions = Limit.partitions
-        task.bytesDone = status.bytes
-        // Manifests are spread evenly.
-        if status.partitions > 0 {
-            task.bytes = status.bytes / UInt64(status.partitions) * UInt64(Limit.partitions)
-        }
+        return task
+    }
+
+    private func drain() -> TaskReport? {
+        let disks = self.admin.node.disks.store.status.filter { $0.state == .draining }
+        let left = disks.reduce(0) { $0 + $1.chunkBytes }
+        guard left > 0 else { return nil }
+        var task = TaskReport(.drain, on: self.name)
+        task.bytesDone = disks.reduce(0) { $0 + $1.drainedBytes }
+        task.bytes = task.bytesDone + left
+        if self.admin.node.disks.store.takeNoChunks { task.waitsFor = "another disk with room" }
         return task
     }
 
@@ -131,7 +143,7 @@ final class NodeMonitor: Sendable {
         guard status.isForced else { return nil }
         var task = TaskReport(.scrub, on: self.name)
         task.bytesDone = status.passBytes
-        task.bytes = status.totalBytes
+        task.bytes = max(status.passBytes, self.admin.node.chunkStatistics.recordBytes)
         return task
     }
 }

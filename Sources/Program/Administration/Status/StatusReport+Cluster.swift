@@ -147,6 +147,14 @@ extension StatusReport {
             }
         }
         warnings += (status.disks ?? []).flatMap(Self.warnings(ofDiskInService:))
+        if let seconds = status.metadataSyncSeconds {
+            var warning = Warning(
+                "\(name) needs \(Int(seconds * 1_000)) ms for each sync of its metadata",
+                cure: "put node.data on an SSD: every write and copy waits for several syncs"
+            )
+            warning.isAdvice = true
+            warnings.append(warning)
+        }
         for text in (status.disks ?? []).compactMap(\.sharingWarning) {
             var warning = Warning(text, cure: "give each disk a device of its own")
             warning.isAdvice = true
