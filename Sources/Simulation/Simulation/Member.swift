@@ -220,6 +220,9 @@ final class Member: Sendable {
             waitingBytesMax: 16 << 20,
             checkpointBytes: 1 << 20
         )
+        settings.chunks.cleanStopChunksMin = 0
+        // Most of the syncs of a simulated disk take longer.
+        settings.chunks.slowSyncTime = .milliseconds(1)
         #if INJECTED_BUGS
         settings.chunks.injectedBugs = coordinator.injectedBugs
         #endif

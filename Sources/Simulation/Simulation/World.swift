@@ -203,6 +203,7 @@ package struct World: Sendable {
         settings.maintenance.repairRetry = .seconds(4)
         settings.maintenance.chunkScrubPeriod = .seconds(40)
         settings.maintenance.chunkScrubPause = .seconds(2)
+        if scenario.seed.isMultiple(of: 3) { settings.maintenance.positionPause = .milliseconds(1) }
         settings.maintenance.repairPause = .milliseconds(500)
         settings.membership.contentTimeout = .seconds(5)
         settings.membership.isAutomatic = scenario.layoutChanges?.isAutomatic == true

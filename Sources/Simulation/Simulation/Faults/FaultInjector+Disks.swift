@@ -1,6 +1,7 @@
 import ChunkStore
 import Content
 import PeerProtocol
+import Placement
 import Register
 import Runtime
 import SimulatedRuntime
@@ -72,6 +73,36 @@ extension FaultInjector {
             self.log.record("a disk of \(member.name) is missing at the next start")
             self.crash(member)
         }
+    }
+
+    /// Cancels the drains of a machine, and begins that of a random disk at once.
+    func drainNextDisk(of member: Member) {
+        let paths = member.machine.furtherDisks.indices.map { "/disk\($0 + 1)" }
+        guard member.coordinator != nil, let disks = member.node?.disks.store, !paths.isEmpty
+        else { return }
+        let path = self.draw { $0.pick(paths) }
+        self.log.record("\(path) of \(member.name) is drained")
+        member.machine.environment.background.run {
+            for disk in disks.status where disk.state == .draining {
+                try? await disks.add(disk.path)
+            }
+            try? await disks.drain(path)
+            try? await disks.moveDrained()
+            // The checks at the end expect the stripes to be spread over all disks.
+            if disks.status.contains(where: { $0.path == path && $0.state == .draining }) {
+                try? await disks.add(path)
+            }
+        }
+    }
+
+    /// Checks that moves and restarts alone have cost a node no chunk, which repair would hide.
+    func checkOwnLosses(of member: Member) {
+        guard self.plan.has(.drains) || self.plan.has(.cleanStops), !self.plan.damagesReplicas,
+            member.coordinator != nil, let events = member.node?.condition.events,
+            events.diskLoss > 0 || events.damage > 0
+        else { return }
+        let violation = Violation(.contentAtRisk, "\(member.name) has lost a chunk on intact disks")
+        self.state.withLock { $0.violations.append(violation) }
     }
 
     func stallDisk(of member: Member) {

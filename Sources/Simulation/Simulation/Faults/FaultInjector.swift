@@ -1,5 +1,6 @@
 import Runtime
 import SimulatedRuntime
+import StorageNode
 import StoreModel
 import Synchronization
 
@@ -99,7 +100,7 @@ final class FaultInjector: Sendable {
         }
         let sudden: [FaultPlan.Kind] = [
             .cuts, .isolation, .clogs, .crashes, .blackouts, .failedSyncs, .bitFlips, .pauses,
-            .failedDisks, .stalledDisks, .damagedIndexes,
+            .failedDisks, .stalledDisks, .damagedIndexes, .drains, .cleanStops,
         ]
         let kinds = sudden.filter { self.plan.has($0) }
         while self.simulator.nanoseconds < end {
@@ -160,6 +161,8 @@ final class FaultInjector: Sendable {
         case .failedDisks: self.failDisk(of: self.victim)
         case .stalledDisks: self.stallDisk(of: self.victim)
         case .damagedIndexes: self.damageIndex(of: self.victim)
+        case .drains: self.drainNextDisk(of: self.victim)
+        case .cleanStops: self.stopCleanly(self.draw { $0.pick(self.members) })
         }
     }
 
@@ -172,10 +175,24 @@ final class FaultInjector: Sendable {
     }
 
     func crash(_ member: Member) {
-        guard !self.state.withLock({ $0.isOver }), member.crash(self.network) else { return }
+        guard !self.state.withLock({ $0.isOver }) else { return }
+        self.checkOwnLosses(of: member)
+        guard member.crash(self.network) else { return }
         self.state.withLock { state in state.failing.removeAll { $0 == member.name } }
         self.log.record("\(member.name) crashes")
         self.restartLater(member)
+    }
+
+    /// Closes the stores beside the requests in flight, and then cuts the power.
+    private func stopCleanly(_ member: Member) {
+        guard member.coordinator != nil, let node = member.node else { return }
+        let life = member.machine.crashes
+        self.log.record("\(member.name) stops")
+        self.state.withLock { $0.failing.append(member.name) }
+        member.machine.environment.background.run {
+            await node.close()
+            self.simulator.after(.zero) { if member.machine.crashes == life { self.crash(member) } }
+        }
     }
 
     private func restartLater(_ member: Member) {
@@ -212,6 +229,7 @@ final class FaultInjector: Sendable {
             return state.failing
         }
         for member in self.members {
+            self.checkOwnLosses(of: member)
             if failing.contains(member.name) { _ = member.crash(self.network) }
             member.machine.disk.adjust { $0 = SimulatedDisk.Settings() }
             member.machine.furtherDisks.first?.adjust { settings in

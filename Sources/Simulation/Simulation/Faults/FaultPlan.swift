@@ -44,6 +44,10 @@ package struct FaultPlan: Hashable, Sendable {
         case stalledDisks
         /// That machine crashes, and a row of its chunk index is damaged at the next start.
         case damagedIndexes
+        /// The further disks of that machine are drained in turn, so that its chunks keep moving.
+        case drains
+        /// A machine closes its stores, as a process does at its end, and then restarts.
+        case cleanStops
     }
 
     /// In the order of ``Kind``.
@@ -106,7 +110,7 @@ package struct FaultPlan: Hashable, Sendable {
         // Only runs with further disks or coded content draw them.
         case .failedDisks, .corruptReplies: 0
         // They are drawn with the features.
-        case .stalledDisks, .damagedIndexes: 0
+        case .stalledDisks, .damagedIndexes, .drains, .cleanStops: 0
         }
     }
 

@@ -51,7 +51,7 @@ struct BuggyNode: PeerHandler {
     }
 
     func handle(_ request: PeerMessage, from sender: NodeID) async -> PeerMessage {
-        if self.corruptsReplies(), case .readChunk(let name, _)? = try? PeerRequest(request),
+        if self.corruptsReplies(), case .readChunk(let name, _, _)? = try? PeerRequest(request),
             name.coded != nil, !name.isParity
         {
             let reply = await self.node.handle(request, from: sender)

@@ -8,7 +8,7 @@ extension InjectedBug {
         ![
             .handoffTrustsIndex, .eraseDuringLayoutChange, .uploadTrustsCachedBucket,
             .partTrustsFirstRead, .completionTrustsHint, .dropOvertakesScan,
-            .scanPositionBeforeRows,
+            .scanPositionBeforeRows, .earlierCleanStopTrusted, .countResumedAcrossLoss,
         ].contains($0)
     }
 
@@ -67,7 +67,8 @@ extension InjectedBug {
             .writeAcrossLossTrusted, .olderDiskTrusted, .copysetsIgnored, .relayAnswersForFollowers,
             .finishWithoutAllNodes, .runnerNotConfirmed, .interruptedPageNotDecided,
             .absenceNotCommitted, .ownReadNotHedged, .stalledDiskCounted, .unscannedReportedLost,
-            .surveyOutlastsScan, .unscannedVolumeRemoved, .redoLogLeftToScan:
+            .surveyOutlastsScan, .unscannedVolumeRemoved, .redoLogLeftToScan, .movedBatchNotSynced,
+            .holesBeforeMovedRows, .zeroesOverRecords:
             true
         default: false
         }

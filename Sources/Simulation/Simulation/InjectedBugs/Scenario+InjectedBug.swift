@@ -32,7 +32,8 @@ extension Scenario {
         self.drills = []
         self.frozenJobs = []
         self.faults.kinds.removeAll {
-            [.failedDisks, .corruptReplies, .stalledDisks, .damagedIndexes].contains($0)
+            [.failedDisks, .corruptReplies, .stalledDisks, .damagedIndexes, .drains, .cleanStops]
+                .contains($0)
         }
         self.nodes = min(self.nodes, 5)
         self.hasLocks = false

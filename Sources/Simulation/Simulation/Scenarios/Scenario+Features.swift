@@ -69,6 +69,11 @@ extension Scenario {
         if random.chance(permille: 250), self.faults.has(.crashes) {
             self.addFault(.damagedIndexes)
         }
+        if random.chance(permille: 300), self.faults.has(.crashes) { self.addFault(.cleanStops) }
+        if random.chance(permille: 600), self.furtherDisks > 0 { self.addFault(.drains) }
+        if random.chance(permille: self.faults.has(.drains) ? 700 : 150) {
+            self.injectedDelays[.batch] = InjectedDelay(200, 100...20_000, crashPermille: 300)
+        }
     }
 
     /// Adds a feature to any seed.

@@ -72,6 +72,13 @@ extension Scenario {
         case .lostDiskCounted:
             self.writeStripes(under: [.failedDisks])
             self.furtherDisks = 2
+        case .movedBatchNotSynced, .holesBeforeMovedRows, .zeroesOverRecords:
+            self.writeStripes(under: [.crashes, .drains])
+            self.furtherDisks = 2
+            self.faults.downMilliseconds = 20...60
+            self.workload.clients = 1
+            self.workload.weights = [(.put, 50), (.get, 50)]
+            self.injectedDelays[.batch] = InjectedDelay(200, 1...100, crashPermille: 1_000)
         case .redoLogOnDataDisk:
             self.writeStripes(under: [.failedDisks, .crashes])
             self.furtherDisks = 2
