@@ -173,4 +173,5 @@ int main(int count, char** arguments) {
         // The checkpoint of the last stop does not describe the rows any more.
         check(node.database->Delete(WriteOptions(), node.families["node"], "\x0c"));
     }
+    return 0;
 }
