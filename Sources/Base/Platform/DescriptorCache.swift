@@ -80,7 +80,9 @@ final class DescriptorCache: Sendable {
             self.state.withLock { $0.synced = max($0.synced, changes) }
         }
 
-        /// Closes the file for good; may block. Operations in flight keep their descriptor.
+        /// Closes the file for good; may block.
+        ///
+        /// Operations in flight keep their descriptor.
         func close() {
             let (descriptor, cache) = self.state.withLock {
                 ($0.descriptor.take(), $0.cache.take())

@@ -9,8 +9,9 @@ package import StoreModel
 package struct PurgeKeyChange: RegisterChange {
     private let writesAlways: Bool
 
-    /// With `writesAlways` it also writes a record that has nothing to drop. That supersedes a late
-    /// write which only a replica outside its quorum has.
+    /// With `writesAlways` it also writes a record that has nothing to drop.
+    ///
+    /// That supersedes a late write which only a replica outside its quorum has.
     package init(writesAlways: Bool = false) { self.writesAlways = writesAlways }
 
     package func apply(

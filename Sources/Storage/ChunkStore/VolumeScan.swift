@@ -26,7 +26,9 @@ struct VolumeScan {
     let size: UInt64
     /// The failed reads that it passes over; a page that fails twice counts as blank.
     let mediaErrorsMax: Int
-    /// Whether the caller uses the blocks. They then pass the page cache, and nothing is ``torn``.
+    /// Whether the caller uses the blocks.
+    ///
+    /// They then pass the page cache, and nothing is ``torn``.
     var keepsChunks = false
 
     private(set) var found: [Found] = []
