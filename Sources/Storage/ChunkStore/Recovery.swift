@@ -290,12 +290,13 @@ struct Recovery {
         }
         // Any start in between may have changed the store, also one of an older release.
         var isLast = stop.incarnation &+ 1 == self.losses.incarnation
-        var isProven = await stop.matches(self.volumes)
+        var needsProof = true
         #if INJECTED_BUGS
         if self.settings.injectedBugs.contains(.earlierCleanStopTrusted) { isLast = true }
-        if self.settings.injectedBugs.contains(.olderDiskTrusted) { isProven = true }
+        if self.settings.injectedBugs.contains(.olderDiskTrusted) { needsProof = false }
         #endif
-        guard isLast, isProven else { return false }
+        guard isLast else { return false }
+        if needsProof, await !stop.matches(self.volumes) { return false }
         for count in stop.counts {
             self.volumes[count.volume]?.liveRecords = Int(count.records)
             self.volumes[count.volume]?.liveBytes = count.bytes

@@ -32,6 +32,7 @@ final class Volume: Sendable {
         var scrub: VolumeScrub?
 
         var isWriting: Bool { self.reserved > 0 || !self.inFlight.isEmpty }
+        var isSettled: Bool { !self.isWriting && self.unpunched == 0 && self.scanPosition == nil }
     }
 
     let number: UInt32
@@ -81,16 +82,10 @@ final class Volume: Sendable {
     }
 
     /// Whether no record is being written or punched, and none may be unknown.
-    var isSettled: Bool {
-        self.state.withLock { !$0.isWriting && $0.unpunched == 0 && $0.scanPosition == nil }
-    }
+    var isSettled: Bool { self.state.withLock { $0.isSettled } }
 
     /// Whether the volume is settled and has no live record.
-    var isEmpty: Bool {
-        self.state.withLock {
-            $0.liveRecords + $0.unpunched == 0 && !$0.isWriting && $0.scanPosition == nil
-        }
-    }
+    var isEmpty: Bool { self.state.withLock { $0.isSettled && $0.liveRecords == 0 } }
 
     /// Whether the index has every record of the volume, and a checkpoint at its end says so.
     var isCheckpointed: Bool {

@@ -271,9 +271,7 @@ package struct NodeDisks: Sendable {
                 var row = self.all.state.withLock({ $0.rows[number] })
             else { throw self.unknown(path, valid: added.map(\.path)) }
             let disk = self.all[number].flatMap { $0.isInService ? $0 : nil }
-            let hasVolumes = self.store.state.withLock {
-                $0.volumes.values.contains { $0.disk === disk }
-            }
+            let hasVolumes = disk.map { !self.store.volumes(on: $0).isEmpty } ?? false
             guard status.unscannedBytes == nil else {
                 throw DiskRefusal(
                     "\(path) is still being scanned: its chunks are unknown until then"
