@@ -1,6 +1,6 @@
-"""A file system on an emulated spinning disk (spindle.c).
+"""XFS on an emulated spinning disk (spindle.c).
 
-Needs root, cc, iproute2, FUSE, loop devices, and mkfs.xfs or mkfs.ext4. Images are sparse files; they are best kept in memory.
+Needs root, FUSE, loop devices, and the Debian packages of PACKAGES. Images are sparse files; they are best kept in memory.
 """
 
 import ctypes
@@ -9,6 +9,8 @@ import os
 import subprocess
 from collections import Counter
 from pathlib import Path
+
+PACKAGES = ("gcc", "iproute2", "mount", "xfsprogs")
 
 
 def run(*words):
@@ -24,9 +26,9 @@ def isolate():
 
 
 class Spindle:
-    def __init__(self, path, cleanup, fs="xfs", seek=8.0, megabytes=180, read_ahead=128, size=200 << 30):
+    def __init__(self, path, cleanup, seek=8.0, megabytes=180, read_ahead=128, size=200 << 30):
         """Mounts an empty disk at `path` until the ExitStack `cleanup` ends. It is fast until `slow` is called."""
-        self.path, self.fs, program = path, fs, path.with_name("spindle")
+        self.path, program = path, path.with_name("spindle")
         if not program.exists():
             run("cc", "-O2", "-o", program, Path(__file__).with_name("spindle.c"))
         self.image, file, counters = (path.with_suffix(suffix) for suffix in (".image", ".file", ".counters"))
@@ -51,11 +53,9 @@ class Spindle:
         cleanup.callback(lambda: (self.slow(False), self.unmount()))
 
     def mount(self, erase=False):
-        if erase and self.fs == "xfs":
+        if erase:
             run("mkfs.xfs", "-f", "-K", "-l", "size=64m", self.device)
-        elif erase:
-            run("mkfs.ext4", "-F", "-E", "nodiscard", "-J", "size=64", self.device)
-        run("mount", "-o", "noatime" + ",noinit_itable" * (self.fs == "ext4"), self.device, self.path)
+        run("mount", "-o", "noatime", self.device, self.path)
 
     def unmount(self):
         """This also empties the kernel's caches of the disk."""
