@@ -100,36 +100,43 @@ extension ChunkRepair {
 
     /// The storage classes of manifests, without those that their replica does not deliver.
     ///
-    /// A class never changes, so any one replica tells it: the local node if it is one.
+    /// A class never changes, so any one replica tells it.
     private func storageClasses(of manifests: Set<ManifestID>, by layout: Layout) async
         -> [ManifestID: StorageClass]
     {
         let up = self.state.update { $0.up }
-        let classes = await self.metadata.inBatches(manifests.sorted()) {
-            manifest -> StorageClass? in
-            let key = RegisterKey.manifest(manifest)
-            let replicas = layout.replicaSet(of: key.partition)
-            let reply: RegisterReply?
-            if replicas.contains(self.local.id) {
-                reply = try? await self.local.register(key, .read)
-            } else if let node = replicas.first(where: up.contains) ?? replicas.first {
-                let timeout = self.metadata.settings.registerTimeout
-                reply = try? await self.metadata.caller.register(
-                    key,
-                    .read,
-                    on: node,
-                    within: timeout
-                )
-            } else {
-                reply = nil
+        // The reads of one node follow each other, so that they fill their batches.
+        let reads = manifests.compactMap { manifest in
+            self.replica(toRead: manifest, by: layout, up: up).map {
+                (node: $0, manifest: manifest)
             }
+        }.sorted(by: <)
+        let classes = await self.metadata.inBatches(reads) { node, manifest -> StorageClass? in
+            let key = RegisterKey.manifest(manifest)
+            let timeout = self.metadata.settings.registerTimeout
+            let reply =
+                node == self.local.id
+                ? try? await self.local.register(key, .read)
+                : try? await self.metadata.caller.register(key, .read, on: node, within: timeout)
             guard case .row(_, let value) = reply, let body = value?.body,
                 let record = try? ManifestRecord(decoding: body), record.state != .deleted
             else { return nil }
             return record.storageClass
         }
-        return Dictionary(classes.map { ($0.key, $0.outcome) }) { first, _ in first }
-            .compactMapValues(\.self)
+        var known: [ManifestID: StorageClass] = [:]
+        for ((_, manifest), storageClass) in classes { known[manifest] = storageClass }
+        return known
+    }
+
+    /// The local node if it is a replica of the manifest, or else the next one by id that is up.
+    ///
+    /// So each node asks few others, and different nodes ask different ones.
+    private func replica(toRead manifest: ManifestID, by layout: Layout, up: Set<NodeID>) -> NodeID?
+    {
+        let replicas = layout.replicaSet(of: manifest.partition).sorted()
+        let responding = replicas.filter { $0 == self.local.id || up.contains($0) }
+        let candidates = responding.isEmpty ? replicas : responding
+        return candidates.first { $0 >= self.local.id } ?? candidates.first
     }
 
     private func returnHandoff(
