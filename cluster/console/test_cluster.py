@@ -83,6 +83,21 @@ def test_a_node_is_added_and_removed_after_a_plan(tabs, fresh_cluster):
     tab.page.close()
 
 
+def test_a_task_shows_its_rate_and_time_left(admin):
+    task = {"kind": "drain", "node": "n2", "partitions": 0, "partitions_done": 0, "bytes_done": 1 << 30}
+    task |= {"bytes": 4 << 30, "bytes_per_second": 12.5 * (1 << 20), "seconds_left": 245.8}
+
+    def add_task(route):
+        answer = route.fetch()
+        route.fulfill(response=answer, json=answer.json() | {"tasks": [task]})
+
+    admin.page.route("**/v1/status", add_task)
+    admin.click("Jobs")
+    admin.sees("Draining disks n2")
+    admin.sees(r"25\s?% · 1.0\sGiB · 12.5\sMiB/s · 4.* left")
+    admin.page.unroute_all(behavior="ignoreErrors")
+
+
 def test_a_key_is_created_granted_and_deleted(admin, cluster):
     cluster.s3(1).create_bucket(Bucket="team")
     admin.click("Keys")

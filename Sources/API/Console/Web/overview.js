@@ -53,7 +53,7 @@ function health({ health, tolerance, content, nodes, warnings: all }) {
     return h("h1.notice.warn", null, `${state} ${problem}; ${spare}.`);
 }
 
-/** The progress of migrations, repairs and scrubs; nothing if there are none. */
+/** The progress of migrations, repairs, scrubs and drains; nothing if there are none. */
 export function tasks(status) {
     return status.tasks.length > 0 && card(
         "In progress",
@@ -66,6 +66,7 @@ export function tasks(status) {
             const details = [
                 percent(share),
                 bytes(task.bytes_done),
+                task.bytes_per_second >= 1 && `${bytes(Math.round(task.bytes_per_second))}/s`,
                 task.seconds_left >= 1 && `${duration(Math.round(task.seconds_left))} left`,
             ];
             return h(
