@@ -30,6 +30,23 @@ struct GrowthTests {
         }
     }
 
+    @Test("The orphan search goes on in a long list after a restart", arguments: [59, 65])
+    func orphanPosition(pages: Int) throws {
+        let settings: @Sendable (inout CoordinatorSettings) -> Void = {
+            $0.maintenance.orphanSearchRows = 1
+            $0.maintenance.orphanSearchInterval = .zero
+        }
+        try TestCluster.run(1, settings: settings) { cluster in
+            for number in 0..<70 { try await cluster[0].put(object("\(number)"), content(17_000)) }
+            let search = cluster[0].maintenance.orphans
+            for _ in 0..<pages { _ = await search.step() }
+            let position = try #require(search.state.chunks.value)
+            cluster.nodes[0].machine.crash()
+            let restarted = try await cluster.restarted(0)[0].maintenance.orphans
+            #expect(restarted.state.chunks.value == (pages < 60 ? nil : position))
+        }
+    }
+
     @Test("A reader fetches three steps of 1 MiB ahead of its caller, whatever the object's size")
     func readAhead() throws {
         try TestCluster.run(1) { cluster in
