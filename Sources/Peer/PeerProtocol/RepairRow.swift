@@ -6,9 +6,9 @@ import Wire
 
 /// What repair keeps across restarts, in the column family `node` under 0x0D; sealed.
 ///
-///     version u8 = 2 | last survey with all members? | is a scrub requested u8
+///     version u8 = 3 | last survey with all members? | is a scrub requested u8
 ///     | optional: survey, next partition | list of partition to repair | the urgent ones
-///     | optional chunk name: the search for handoffs
+///     | copies left u32 | optional chunk name: the search for handoffs
 ///     | list of (list of the orphan search u8 | position)
 package struct RepairRecord: Hashable, Sendable, BinaryRecord {
     /// A count of missing copies that has not ended.
@@ -23,7 +23,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    private static let version: UInt8 = 2
+    private static let version: UInt8 = 3
 
     package var fullSurvey: Survey?
     /// Whether a scrub at full speed was requested and has not ended.
@@ -33,6 +33,8 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
     package var unrepaired: Set<PartitionID> = []
     /// Those of them with content that has no spare.
     package var urgent: Set<PartitionID> = []
+    /// An estimate of the copies that an unfinished round had yet to make.
+    package var copiesLeft: UInt32 = 0
     /// The last chunk that an unfinished search for handoffs has passed.
     package var handoffPosition: ChunkName?
     /// Where the orphan search is in each of its long lists, by the number of the list.
@@ -54,6 +56,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         self.urgent = Set(
             try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:))
         )
+        self.copiesLeft = try reader.read()
         self.handoffPosition = try reader.readOptional(ChunkName.init(from:))
         let positions = try reader.readList(limit: 256) { reader throws(RecordError) in
             (try reader.read(UInt8.self), try reader.readBytes(limit: ScanRequest.longestMarker))
@@ -71,6 +74,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         }
         writer.writeList(self.unrepaired.sorted()) { $1.encode(into: &$0) }
         writer.writeList(self.urgent.sorted()) { $1.encode(into: &$0) }
+        writer.write(self.copiesLeft)
         writer.writeOptional(self.handoffPosition) { $1.encode(into: &$0) }
         writer.writeList(self.orphanPositions.sorted { $0.key < $1.key }) { writer, position in
             writer.write(position.key)

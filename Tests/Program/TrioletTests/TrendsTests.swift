@@ -37,4 +37,17 @@ struct TrendsTests {
         #expect(sample(128, at: 140, waitsFor: "n3").secondsLeft == nil)
         #expect(sample(1, at: 150).bytesPerSecond == nil)
     }
+
+    @Test("The time left is that of the remaining bytes, also if their estimate changes")
+    func changingEstimate() {
+        var meter = ProgressMeter()
+        func secondsLeft(_ done: UInt64, of bytes: UInt64, at time: Double) -> Double? {
+            var task = TaskReport(.repair, on: "n1")
+            task.bytesDone = done
+            task.bytes = bytes
+            return meter.measure([task], at: time)[0].secondsLeft
+        }
+        #expect(secondsLeft(128, of: 512, at: 0) == nil)
+        #expect(secondsLeft(384, of: 1_024, at: 32) == 80)
+    }
 }

@@ -82,8 +82,18 @@ extension ChunkRepair {
             await self.run(&pass)
             summary = await self.publish(pass)
         }
-        await self.local.repairRow.change { round.backlog.store(in: &$0) }
+        await self.storePosition(of: round)
         return summary
+    }
+
+    /// Stores what the round has yet to repair, and `count` if there is one.
+    private func storePosition(of round: Round, count: RepairRecord.PartialCount? = nil) async {
+        let copies = self.state.update { $0.repair.copiesLeft }
+        await self.local.repairRow.change { record in
+            round.backlog.store(in: &record)
+            record.copiesLeft = UInt32(clamping: copies)
+            if let count { record.count = count }
+        }
     }
 
     private func pass(
@@ -114,6 +124,16 @@ extension ChunkRepair {
         var pass = self.pass(.count, of: round, mode: .survey, over: round.wholeShare)
         if let stored = self.local.repairRow.record.count { self.resume(stored, in: &pass) }
         await self.run(&pass)
+        if pass.isWhole {
+            // The count has found all that is missing, except for what repair has reached first.
+            let found = pass.survey.deficit.missingCopies
+            self.state.update {
+                $0.repair.copiesInherited = min(
+                    $0.repair.copiesInherited,
+                    found + $0.repair.copiesMade
+                )
+            }
+        }
         let missing = pass.summary.deferred
         let last = self.redundancy.lastSurvey
         let isLastInForce =
@@ -143,7 +163,6 @@ extension ChunkRepair {
         // Repair has changed what was counted before, so another round has to follow.
         pass.summary.postponed += 1
         pass.scope = .init(partitions: survey.partitions.filter { $0 >= stored.next })
-        self.state.update { $0.repair.copiesFound = survey.deficit.missingCopies }
     }
 
     /// Repairs what the count finds, content without a spare first (rule E18).
@@ -279,9 +298,8 @@ extension ChunkRepair {
             hasParts: pass.scope.hasParts,
             partitions: pass.scope.partitions.filter { $0 < partition }
         )
-        let backlog = pass.round.backlog
         pass.scope = pass.scope.subtracting(done)
-        if pass.purpose == .repair { backlog.finish(done, in: pass.batch.mode) }
+        if pass.purpose == .repair { pass.round.backlog.finish(done, in: pass.batch.mode) }
         var survey = pass.survey
         survey.deficit.stripes = pass.summary.stripes
         let isResumable =
@@ -289,10 +307,10 @@ extension ChunkRepair {
             && pass.summary.silent.isEmpty
             && survey.nodes.count == pass.redundancy.layout.members.count
         await self.environment.failpoint(.batch)
-        await self.local.repairRow.change { [survey] record in
-            backlog.store(in: &record)
-            if isResumable { record.count = RepairRecord.PartialCount(survey, next: partition) }
-        }
+        await self.storePosition(
+            of: pass.round,
+            count: isResumable ? RepairRecord.PartialCount(survey, next: partition) : nil
+        )
         pass.lastStore = self.environment.time.now
     }
 

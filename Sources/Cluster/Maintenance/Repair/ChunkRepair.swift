@@ -80,10 +80,12 @@ package final class ChunkRepair: MaintenancePart {
 
     /// `redundancy` is the result of a check that has just ended; a cancelled round is not counted.
     func runRound(after redundancy: Redundancy) async -> RepairSummary {
+        let copiesLeft = self.local.repairRow.record.copiesLeft
         self.state.update {
             $0.repair.isRunning = true
             $0.repair.partitions = 0
             $0.repair.copiesFound = 0
+            $0.repair.copiesInherited = Int(copiesLeft)
             $0.repair.copiesMade = 0
             $0.repair.isInLastPass = false
             $0.repair.bytes = 0

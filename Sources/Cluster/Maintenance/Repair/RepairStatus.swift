@@ -52,6 +52,8 @@ package struct RepairStatus: Hashable, Sendable {
     var isInLastPass = false
     /// The missing copies that the count has found so far.
     var copiesFound = 0
+    /// The copies that an earlier round or start has left to this one, by its estimate.
+    var copiesInherited = 0
     /// The copies that the round has made, and the stored bytes that it has sent for them.
     var copiesMade = 0
     package var bytes: UInt64 = 0
@@ -74,14 +76,21 @@ package struct RepairStatus: Hashable, Sendable {
 
     package init() {}
 
+    /// An estimate of the copies that the round has yet to make.
+    ///
+    /// Manifests are spread evenly over the partitions, so the count is extrapolated. That gives
+    /// too few if an earlier round has repaired the first partitions; its estimate then holds.
+    var copiesLeft: Int {
+        guard !self.isInLastPass else { return 0 }
+        let counted =
+            self.partitions > 0 ? self.copiesFound * Limit.partitions / self.partitions : 0
+        return max(0, max(counted, self.copiesInherited) - self.copiesMade)
+    }
+
     /// An estimate of the bytes that the round sends in all; nil unless it is making copies.
     package var expectedBytes: UInt64? {
-        guard !self.isInLastPass, self.copiesMade > 0, self.bytes > 0, self.partitions > 0 else {
-            return nil
-        }
-        // Manifests are spread evenly over the partitions.
-        let copies = Double(self.copiesFound * Limit.partitions) / Double(self.partitions)
-        return UInt64(max(1, copies / Double(self.copiesMade)) * Double(self.bytes))
+        guard self.bytes > 0, self.copiesMade > 0, self.copiesLeft > 0 else { return nil }
+        return self.bytes + self.bytes / UInt64(self.copiesMade) * UInt64(self.copiesLeft)
     }
 }
 

@@ -40,7 +40,13 @@ struct ProgressMeter {
             let start = self.starts[task.kind] ?? (now, task)
             self.starts[task.kind] = start
             let seconds = now - start.time
-            let done = task.fraction - start.task.fraction
+            // The total of a repair is an estimate that changes, so the start is scaled to it.
+            var first = start.task
+            if task.partitions == 0 {
+                first = task
+                first.bytesDone = start.task.bytesDone
+            }
+            let done = task.fraction - first.fraction
             guard seconds > 0, done > 0 else { return task }
             var task = task
             task.bytesPerSecond = Double(task.bytesDone - start.task.bytesDone) / seconds

@@ -53,15 +53,78 @@ struct RebuildTests {
         cluster.nodes[index].storage.chunkStatistics.chunks
     }
 
-    @Test("A round that finds nothing reads no manifest by quorum", arguments: [3, 5])
+    @Test(
+        "A round that finds nothing sends at most 10 messages for 1,000 chunks",
+        arguments: [3, 5]
+    )
     func quietRound(nodes: Int) throws {
-        try Self.run(nodes: nodes, objects: 150) { cluster in
-            cluster.clearLedgers()
-            _ = await cluster[0].maintenance.repair.runRound()
-            let messages = cluster.nodes[0].ledger.entries.filter {
-                $0.isRemote && ($0.request.hasPrefix("read") || $0.request == "batch")
+        try TestCluster.run(nodes, disks: 2) { cluster in
+            for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
+            func messagesOfRound() async -> Int {
+                await cluster.wait()
+                cluster.clearLedgers()
+                _ = await cluster[0].maintenance.repair.runRound()
+                return cluster.nodes[0].ledger.entries.count(where: \.isRemote)
             }
-            #expect(messages.count <= (nodes == 3 ? 0 : 6))
+            let withoutChunks = await messagesOfRound()
+            for number in 0..<3_300 {
+                try await cluster[0].put(object("k\(number)"), content(17_000))
+            }
+            let messages = await messagesOfRound() - withoutChunks
+            #expect(messages <= Self.chunks(of: 0, cluster) * 10 / 1_000)
+        }
+    }
+
+    @Test("After a restart the expected bytes of a rebuild are those that are left")
+    func expectedBytesAfterRestart() throws {
+        try Self.run(objects: 1_500) { cluster in
+            await Self.fail(0, of: 2, cluster)
+            let first = cluster.nodes[0]
+            first.machine.environment.background.run {
+                _ = await first.coordinator.maintenance.repair.runRound()
+            }
+            while first.storage.repairRow.record.unrepaired.min()?.index ?? 0 < 128 {
+                await cluster.wait(.milliseconds(1))
+            }
+            first.machine.crash()
+            let cluster = try await cluster.restarted(0)
+            await cluster.wait()
+            let repair = cluster[0].maintenance.repair
+            cluster.nodes[0].machine.environment.background.run { _ = await repair.runRound() }
+            var estimates: [UInt64] = []
+            while repair.status.rounds == 0 {
+                if let bytes = repair.status.expectedBytes { estimates.append(bytes) }
+                await cluster.wait(.milliseconds(1))
+            }
+            let bytes = repair.status.bytes
+            let (least, most) = try #require(estimates.min().map { ($0, estimates.max() ?? $0) })
+            #expect(least >= bytes * 3 / 4 && most <= bytes * 5 / 4)
+            #expect(cluster.nodes[0].storage.repairRow.record.copiesLeft == 0)
+        }
+    }
+
+    @Test("The search for handoffs stores its position, and goes on there after a restart")
+    func handoffPosition() throws {
+        try Self.run(nodes: 1, objects: Limit.chunkNames + 10) { cluster in
+            let first = cluster.nodes[0]
+            first.machine.environment.background.run {
+                _ = await first.coordinator.maintenance.repair.runRound()
+            }
+            // The record changes before its sync, so the crash waits until the position is cleared.
+            for isSet in [true, false] {
+                while (first.storage.repairRow.record.handoffPosition != nil) != isSet {
+                    await cluster.wait(.microseconds(10))
+                }
+            }
+            first.machine.crash()
+            let cluster = try await cluster.restarted(0)
+            await cluster.wait()
+            let node = cluster.nodes[0]
+            #expect(node.storage.repairRow.record.handoffPosition != nil)
+            _ = await node.coordinator.maintenance.repair.runRound()
+            // It lists the last page, and then both pages for the search that is due now.
+            #expect(node.ledger.counts["list chunks"] == 3)
+            #expect(node.storage.repairRow.record.handoffPosition == nil)
         }
     }
 
