@@ -75,11 +75,15 @@ extension DiskTests {
         }
     }
 
-    @Test("A drain counts the damaged chunks that it leaves as missing, whatever part is damaged")
-    func drainFindsDamage() throws {
+    @Test(
+        "A drain counts the damaged chunks that it leaves as missing, whatever part is damaged",
+        arguments: [false, true]
+    )
+    func drainFindsDamage(isOneDroppedMeanwhile: Bool) throws {
         try Self.run { machine, store, names in
-            let own = Array(try await Self.chunks(names, on: 1, of: store).prefix(2))
-            for (name, isHeader) in zip(own, [true, false]) {
+            let own = Array(try await Self.chunks(names, on: 1, of: store).prefix(8))
+            for name in own {
+                let isHeader = name == own[0]
                 let row = try #require(try await store.row(name))
                 machine.furtherDisks[0].flipBit(
                     0,
@@ -88,6 +92,14 @@ extension DiskTests {
                 )
             }
             try await store.disks.drain("/0")
+            if isOneDroppedMeanwhile {
+                machine.environment.background.run {
+                    while store.losses.damage == 0 {
+                        await machine.environment.time.sleep(for: .microseconds(10))
+                    }
+                    _ = try? await store.drop(own[1].manifest)
+                }
+            }
             try await store.disks.moveDrained()
             #expect(try await store.missing(names) == own && store.losses.damage > 0)
             try await Self.write(own, to: store)

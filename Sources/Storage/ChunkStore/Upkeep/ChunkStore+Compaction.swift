@@ -83,7 +83,7 @@ extension ChunkStore {
     private func moveRecords(of volume: Volume) async throws(ChunkStoreError) -> Bool {
         let isDrain = volume.disk.isDraining
         var reader = VolumeReader(volume, of: self, in: UInt64(VolumeHeader.byteCount)..<volume.end)
-        var damaged = 0
+        var damaged: [VolumeScan.Found] = []
         while !reader.isAtEnd, volume.live.records > 0 {
             guard !Task.isCancelled, volume.disk.isDraining || !isDrain else { return false }
             let start = reader.position
@@ -96,10 +96,15 @@ extension ChunkStore {
             try await self.move(batch)
             for found in batch where found.chunk == nil {
                 guard try await self.row(found.name) == found.row else { continue }
-                if try await self.confirmDamage(found.name, row: found.row) { damaged += 1 }
+                let isDamaged = try await self.confirmDamage(found.name, row: found.row)
+                // Further ones count as unseen, which only costs a search of the index.
+                if isDamaged, damaged.count < Self.batchRecords { damaged.append(found) }
             }
         }
-        if volume.live.records > damaged {
+        // Damaged records may have been replaced or dropped meanwhile, and then explain nothing.
+        var unexplained = volume.live.records
+        for found in damaged where try await self.row(found.name) == found.row { unexplained -= 1 }
+        if unexplained > 0 {
             volume.disk.state.withLock { _ = $0.withUnseenRecords.insert(volume.number) }
         }
         return true
