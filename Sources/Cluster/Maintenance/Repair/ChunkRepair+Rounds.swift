@@ -78,7 +78,8 @@ extension ChunkRepair {
         if let repaired {
             var pass = self.pass(.last, of: round, mode: .all, over: round.wholeShare)
             pass.summary = RepairSummary(after: repaired)
-            self.state.update { $0.repair.isInLastPass = true }
+            // A round that is over leaves its estimate to the next one.
+            if !self.isOver(round) { self.state.update { $0.repair.isInLastPass = true } }
             await self.run(&pass)
             summary = await self.publish(pass)
         }
