@@ -89,7 +89,12 @@ struct RepairRoundWorker: Worker {
         self.unanswered = probe
         let isLong = self.now.elapsed(since: start) >= self.schedule.retryPause
         let isCountOver = count == .published || count == .ended && isLong
-        return self.schedule.interrupts(probe, isCountOver: isCountOver, at: self.now)
+        return self.schedule.interrupts(
+            probe,
+            isCounting: count == .running,
+            isCountOver: isCountOver,
+            at: self.now
+        )
     }
 
     /// - Returns: nil if no probe is due, or if the node cannot probe yet.

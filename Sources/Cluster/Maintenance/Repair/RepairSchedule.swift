@@ -68,6 +68,8 @@ struct RepairSchedule {
 
     /// Since when the survey has had other nodes.
     private var otherNodesSince: MonotonicInstant?
+    /// Whether a count was interrupted, and none has ended since.
+    private var wasCountCutShort = false
 
     init(_ settings: MaintenanceSettings) {
         self.interval = settings.repairInterval
@@ -95,10 +97,22 @@ struct RepairSchedule {
     /// Whether the round in progress has to give way to a new one, which goes on with its repair.
     ///
     /// A rebuild takes days, in which surveys must follow the cluster. An outdated survey counts
-    /// only once the round's own count is over.
-    mutating func interrupts(_ probe: Probe, isCountOver: Bool, at now: MonotonicInstant) -> Bool {
+    /// only once the round's own count is over. A node that is back cuts a count short, but never
+    /// two in a row: repair would not reach the last partitions while that node keeps restarting.
+    mutating func interrupts(
+        _ probe: Probe,
+        isCounting: Bool,
+        isCountOver: Bool,
+        at now: MonotonicInstant
+    ) -> Bool {
         let needsSurvey = self.needsSurvey(probe, at: now)
-        return probe.isNodeBack || probe.requested == .nodeRestarted || isCountOver && needsSurvey
+        if !isCounting { self.wasCountCutShort = false }
+        guard probe.isNodeBack || probe.requested == .nodeRestarted else {
+            return isCountOver && needsSurvey
+        }
+        guard !self.wasCountCutShort else { return false }
+        self.wasCountCutShort = isCounting
+        return true
     }
 
     private mutating func needsSurvey(_ probe: Probe, at now: MonotonicInstant) -> Bool {
@@ -116,5 +130,6 @@ struct RepairSchedule {
         hasRepaired: Bool = false
     ) {
         self.last = (now, epoch, manifests, hasRepaired)
+        self.wasCountCutShort = false
     }
 }

@@ -89,8 +89,18 @@ struct RepairScheduleTests {
         let found = [
             (Self.probe(isNodeBack: true), false), (loss, true), (loss, false),
             (Self.probe(requested: .requested, isIncomplete: true), true),
-        ].map { schedule.interrupts($0, isCountOver: $1, at: Self.at(101)) }
+        ].map { schedule.interrupts($0, isCounting: !$1, isCountOver: $1, at: Self.at(101)) }
         #expect(found == [true, true, false, false])
+    }
+
+    @Test("Nodes that are back never interrupt two counts in a row")
+    func countsInARow() {
+        var schedule = Self.afterRound()
+        let probe = Self.probe(isNodeBack: true)
+        let found = [true, true, false, true].map {
+            schedule.interrupts(probe, isCounting: $0, isCountOver: !$0, at: Self.at(101))
+        }
+        #expect(found == [true, false, true, true])
     }
 
     @Test("A scrub of 240 TB reads them within half its period")

@@ -75,16 +75,25 @@ struct RebuildTests {
         }
     }
 
-    @Test("After a restart the expected bytes of a rebuild are those that are left")
-    func expectedBytesAfterRestart() throws {
+    @Test(
+        "After a crash or an interruption the expected bytes of a rebuild are those that are left",
+        arguments: [true, false]
+    )
+    func expectedBytes(isCrash: Bool) throws {
         try Self.run(objects: 1_500) { cluster in
             await Self.fail(0, of: 2, cluster)
             let first = cluster.nodes[0]
-            first.machine.environment.background.run {
-                _ = await first.coordinator.maintenance.repair.runRound()
-            }
-            while first.storage.repairRow.record.unrepaired.min()?.index ?? 0 < 128 {
-                await cluster.wait(.milliseconds(1))
+            let round = first.coordinator.maintenance.repair
+            await withTaskGroup(of: Void.self) { group in
+                if isCrash {
+                    first.machine.environment.background.run { _ = await round.runRound() }
+                } else {
+                    group.addTask { _ = await round.runRound() }
+                }
+                while first.storage.repairRow.record.unrepaired.min()?.index ?? 0 < 128 {
+                    await cluster.wait(.milliseconds(1))
+                }
+                group.cancelAll()
             }
             first.machine.crash()
             let cluster = try await cluster.restarted(0)
@@ -187,6 +196,28 @@ struct RebuildTests {
             let storage = cluster.nodes[1].storage
             #expect(repair.status.isRunning && repair.status.rounds == 0)
             #expect(survey.nodes[storage.id]?.incarnation == storage.incarnation)
+        }
+    }
+
+    @Test("A node that keeps restarting does not keep repair from the last partitions")
+    func flappingNode() throws {
+        try Self.run(objects: 150) { cluster in
+            let storage = cluster.nodes[2].storage
+            let chunks = try await storage.chunkNames(after: nil)
+            _ = try await storage.deleteCopies(of: chunks)
+            var faults = LinkFaults.none
+            faults.delayMicroseconds = 100_000...100_000
+            cluster.network.setFaults(faults)
+            let repair = cluster[0].maintenance.repair
+            let share = try #require(await repair.redundancy.check())
+                .share(of: cluster.nodes[0].storage.id)
+            cluster.nodes[0].start([RepairRoundWorker(repair)])
+            for _ in 0..<60 {
+                await cluster.wait(.seconds(3))
+                repair.state.requestRound(.nodeRestarted)
+            }
+            let own = chunks.filter { share.contains($0.manifest.partition) }
+            #expect(try await storage.missingChunks(among: own) == [])
         }
     }
 
