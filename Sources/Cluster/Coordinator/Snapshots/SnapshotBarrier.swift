@@ -162,7 +162,7 @@ struct SnapshotBarrier: Sendable {
                 .snapshotUnavailable,
                 isStale
                     ? "the layout has changed meanwhile"
-                    : "a snapshot needs all nodes, and no reply came from "
+                    : "this needs all nodes, and no reply came from "
                         + self.layout.names(of: missing)
             )
         }
