@@ -1,8 +1,10 @@
 import Coordinator
 import NIOCore
 import ObjectStore
+import PeerProtocol
 import Runtime
 import SimulatedRuntime
+import StorageNode
 import StoreModel
 import Synchronization
 
@@ -295,10 +297,14 @@ final class DrillClient: Sendable {
             }
         }
         for name in names {
+            // Each hedge waits for two round trips as the node has measured them. Its only probe
+            // since a restart may have met a clogged link.
+            let nodes = self.cluster.members.compactMap { $0.node?.id }
+            let roundTrip = member.node?.roundTrips.longest(to: nodes) ?? .zero
             let start = self.simulator.nanoseconds
             await self.read([Stored(name: name, version: nil)], through: [member], after: "")
             let duration = Duration.nanoseconds(self.simulator.nanoseconds - start)
-            guard duration > limit else { continue }
+            guard duration > limit + roundTrip * 4 else { continue }
             return self.history.report(
                 Violation(.noProgress, "\(member.name) takes \(duration) to read \(name)")
             )

@@ -217,7 +217,7 @@ final class ImportClient: Sendable {
             }
             if bucket?.settings.moveState == .finished { return true }
             // The last steps of a move need all nodes.
-            if bucket?.settings.moveState == .closed,
+            if [.closed, .clearing].contains(bucket?.settings.moveState),
                 self.cluster.all.contains(where: \.isRetired)
             {
                 return true
