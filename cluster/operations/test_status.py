@@ -58,10 +58,10 @@ def test_commands_act_on_all_nodes_unless_one_is_named(fresh_cluster):
         return {name: report["passes"] for line in lines for name, report in json.loads(line).items()}
 
     before = passes()
-    cluster.command("scrub", "start", "--wait", "1m")
+    assert "n3  scrub ended: 0 corrupt chunks" in cluster.command("scrub", "start", "--wait", "1m").stdout
     after = passes()
     assert sorted(after) == ["n1", "n2", "n3"] and all(after[name] > before[name] for name in after)
-    cluster.command("repair", "start", "--node", "n2", "--wait", "1m")
+    assert "repair ended: " in cluster.command("repair", "start", "--node", "n2", "--wait", "1m").stdout
     assert "20 manifests" not in cluster.command("repair", "status", "--node", "n2").stdout
     assert cluster.command("repair", "status", "--node", "n9", check=False).returncode == 4
     assert cluster.command("job", "list", "--copies").stdout == "no copies\n"

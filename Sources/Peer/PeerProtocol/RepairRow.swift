@@ -7,6 +7,7 @@ import Wire
 /// What repair keeps across restarts, in the column family `node` under 0x0D; sealed.
 ///
 ///     version u8 = 3 | last survey with all members? | is a scrub requested u8
+///     | has that scrub yet to begin u8
 ///     | optional: survey, next partition | list of partition to repair | the urgent ones
 ///     | copies left u32 | optional chunk name: the search for handoffs
 ///     | list of (list of the orphan search u8 | position)
@@ -28,6 +29,8 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
     package var fullSurvey: Survey?
     /// Whether a scrub at full speed was requested and has not ended.
     package var isScrubForced = false
+    /// Whether that scrub has not begun, so that the stored position belongs to an earlier pass.
+    package var isScrubPending = false
     package var count: PartialCount?
     /// The partitions in which a count has found missing copies that repair has not reached yet.
     package var unrepaired: Set<PartitionID> = []
@@ -47,6 +50,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         guard version == Self.version else { throw .unsupportedVersion(version) }
         self.fullSurvey = try reader.readOptional(Survey.init(from:))
         self.isScrubForced = try reader.readBool()
+        self.isScrubPending = try reader.readBool()
         self.count = try reader.readOptional { reader throws(RecordError) in
             PartialCount(try Survey(from: &reader), next: try PartitionID(from: &reader))
         }
@@ -68,6 +72,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         writer.write(Self.version)
         writer.writeOptional(self.fullSurvey) { $1.encode(into: &$0) }
         writer.write(self.isScrubForced)
+        writer.write(self.isScrubPending)
         writer.writeOptional(self.count) { writer, count in
             count.survey.encode(into: &writer)
             count.next.encode(into: &writer)

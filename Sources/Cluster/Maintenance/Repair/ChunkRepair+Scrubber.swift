@@ -35,7 +35,9 @@ extension ChunkRepair {
 
         func step() async -> NextStep {
             let start = self.repair.environment.time.now
-            if !self.repair.isAheadOfSchedule() { await self.repair.scrubChunks() }
+            guard !self.repair.isAheadOfSchedule(), await self.repair.scrubStep() != nil else {
+                return .after(self.pause)
+            }
             guard !self.repair.scrubStatus.isForced else { return .after(ChunkRepair.forcedPause) }
             // The time of a step counts as a part of the pause, so that busy disks keep the period.
             let elapsed = self.repair.environment.time.now.elapsed(since: start)
@@ -56,27 +58,28 @@ extension ChunkRepair {
     ///
     /// - Returns: true at the end of a pass, or if the local node fails to read.
     @discardableResult
-    package func scrubChunks() async -> Bool {
-        let (isForced, startsOver, total) = self.state.update { state in
-            defer { state.isScrubRequested = false }
-            return (state.scrub.isForced, state.isScrubRequested, state.scrub.totalBytes)
+    package func scrubChunks() async -> Bool { await self.scrubStep()?.isLast ?? true }
+
+    /// - Returns: nil if the local node fails to read. A requested pass then stays in progress, so
+    ///   that an operator who waits for it does not take it for complete.
+    private func scrubStep() async -> ScrubbedPage? {
+        let (before, requests, startsOver) = self.state.update {
+            ($0.scrub, $0.scrubRequests, $0.isScrubRequested)
         }
         let disks = self.local.condition.disks
         let bytes =
-            isForced
+            before.isForced
             ? Self.forcedBytesPerDisk * UInt64(disks)
-            : Self.stepBytes(of: total, disks: disks, self.settings)
+            : Self.stepBytes(of: before.totalBytes, disks: disks, self.settings)
         let scrubbed = await self.logger.attempt("scrub chunks") {
             try await self.local.scrubChunks(ScrubRequest(bytes: bytes, startsOver: startsOver))
         }
-        guard let page = scrubbed else {
-            self.state.update { $0.scrub.isForced = false }
-            return true
-        }
+        guard let page = scrubbed else { return nil }
         for chunk in page.damaged { self.queue.add(chunk, at: self.local.id, .scrub) }
         self.instruments.record(page)
         self.instruments.recordCorrupt(page.damaged.count, foundBy: .scrub)
         let status = self.state.update { state in
+            state.scrubRequestsBegun = max(state.scrubRequestsBegun, requests)
             state.scrub.passBytes = page.isLast ? 0 : page.passBytes
             state.scrub.totalBytes = page.totalBytes
             state.scrub.damaged += page.damaged.count
@@ -97,12 +100,16 @@ extension ChunkRepair {
                 ]
             )
         }
-        return page.isLast
+        return page
     }
 
     /// Makes it durable whether a scrub at full speed is in progress, so that a restart resumes it.
     package func storeScrubRequest() async {
-        await self.local.repairRow.change { $0.isScrubForced = self.scrubStatus.isForced }
+        await self.local.repairRow.change { record in
+            let state = self.state.update { $0 }
+            record.isScrubForced = state.scrub.isForced
+            record.isScrubPending = state.isScrubRequested
+        }
     }
 
     /// The bytes to read in one step so that a pass takes half the period: a node that is down half

@@ -52,7 +52,11 @@ package final class ChunkRepair: MaintenancePart {
             messagesMax: 1,
             interval: .seconds(600)
         )
-        state.update { $0.scrub.isForced = context.local.repairRow.record.isScrubForced }
+        let stored = context.local.repairRow.record
+        state.update { state in
+            state.scrub.isForced = stored.isScrubForced
+            state.scrubRequests = stored.isScrubPending ? 1 : 0
+        }
     }
 
     /// The scrubber, the repair queue and repair rounds.
@@ -143,7 +147,7 @@ extension ChunkRepair {
     package func startScrub() -> Bool {
         self.state.update { state in
             defer {
-                state.isScrubRequested = true
+                state.scrubRequests += 1
                 state.scrub.isForced = true
             }
             return !state.scrub.isForced

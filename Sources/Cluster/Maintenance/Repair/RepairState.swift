@@ -17,8 +17,9 @@ final class RepairState: Sendable {
         var scrub = ScrubStatus()
         /// Set if a round is to run now.
         var requestedRound: RepairReason?
-        /// Whether a scrub is to start now, at the first chunk.
-        var isScrubRequested = false
+        /// The number of requests for a scrub, and of those for which a pass has begun.
+        var scrubRequests = 0
+        var scrubRequestsBegun = 0
         /// Whether anti-entropy is to run now.
         var isAntiEntropyRequested = false
         /// Whether the other nodes are to be probed now.
@@ -36,6 +37,9 @@ final class RepairState: Sendable {
         var incarnations: [NodeID: UInt32] = [:]
         /// How far the count of the round in progress has come.
         var count = CountState.running
+
+        /// Whether a scrub is to start now, at the first chunk.
+        var isScrubRequested: Bool { self.scrubRequestsBegun < self.scrubRequests }
     }
 
     private let state = Mutex(State())

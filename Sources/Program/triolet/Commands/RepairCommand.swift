@@ -149,8 +149,10 @@ extension NodeSelection {
         try ExitCode.degraded(if: !isComplete)
         guard let time else { return }
         func isWork(_ task: TaskReport) -> Bool { task.kind.rawValue == work.rawValue }
+        var last = started
         let isDone = try await self.wait(for: isWork, atMost: time.duration) { _ in
             let now = try await self.repairs()
+            last = now.reports
             return now.isComplete
                 && zip(started, now.reports).allSatisfy {
                     $1.report.hasEnded(work, since: $0.report)
@@ -161,6 +163,11 @@ extension NodeSelection {
                 "the \(work.rawValue) is still in progress (monitor it with: triolet status)",
                 .degraded
             )
+        }
+        // With --json a node has one line, which scripts rely on.
+        guard !self.json else { return }
+        for (node, report) in last {
+            try self.print(report, of: node, [RepairText.result(of: work, in: report)])
         }
     }
 }
@@ -188,6 +195,18 @@ enum RepairText {
         let name = LogRecord.printable("\(item.bucket)/\(item.key)")
         return "\(name)  \(ByteSize.text(bytes: item.bytes))  \(what)"
     }
+
+    /// What a round or a pass has found that has just ended.
+    static func result(of work: RepairWork, in report: RepairReport) -> String {
+        switch work {
+        case .repair:
+            "repair ended: \(report.repair.copiesRepaired) replicas repaired, "
+                + (report.repair.copiesMissing.map { "\($0) missing" } ?? "still checking")
+        case .scrub:
+            "scrub ended: \(report.scrub.damaged) corrupt chunks since the node started"
+        }
+    }
+
     static func lines(_ repair: RepairReport.Repair) -> [String] {
         [
             "round:     " + (repair.running ? "in progress" : "not running")
