@@ -26,6 +26,13 @@ package final class SimulatedDisk: Disk {
 
     enum Operation { case read, write, sync }
 
+    /// A sector whose reads fail with `EIO`, each after the disk has tried for some time.
+    struct BadSector {
+        let file: String
+        let offset: UInt64
+        let delay: Duration
+    }
+
     struct State {
         var settings: Settings
         var files: [String: FileContent] = [:]
@@ -36,6 +43,9 @@ package final class SimulatedDisk: Disk {
         var isBroken = false
         /// No operation ends before this virtual time, in nanoseconds.
         var hangsUntil: UInt64 = 0
+        var badSectors: [BadSector] = []
+        /// The error of each hole that is punched into a file, by its name.
+        var punchErrors: [String: DiskError] = [:]
         var syncCount = 0
         var readBytes: UInt64 = 0
         /// Bytes written and read with ``CacheUse/passing``.
@@ -136,6 +146,20 @@ extension SimulatedDisk {
     package func hang(for duration: Duration) {
         let end = self.simulator.nanoseconds + duration.wholeNanoseconds
         self.state.withLock { $0.hangsUntil = end }
+    }
+
+    /// Each read of this byte makes the whole disk hang for `delay`, and then fails.
+    package func addBadSector(in file: String, at offset: UInt64, delay: Duration) {
+        self.state.withLock {
+            $0.badSectors.append(BadSector(file: file, offset: offset, delay: delay))
+        }
+    }
+
+    package func removeBadSectors() { self.state.withLock { $0.badSectors = [] } }
+
+    /// No hole can be punched into this file from now on; nil ends that.
+    package func failHoles(in file: String, with error: DiskError?) {
+        self.state.withLock { $0.punchErrors[file] = error }
     }
 
     package var isHanging: Bool {

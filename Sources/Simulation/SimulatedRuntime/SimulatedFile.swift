@@ -62,6 +62,15 @@ struct SimulatedFile: DiskFile {
         _ cache: CacheUse
     ) async throws(DiskError) -> ByteBuffer {
         try await self.disk.wait(.read, self.generation)
+        let extent = offset..<(offset + UInt64(count))
+        let bad = self.disk.state.withLock { state in
+            state.badSectors.first { $0.file == self.name && extent.contains($0.offset) }
+        }
+        if let bad {
+            self.disk.hang(for: bad.delay)
+            try await self.disk.wait(.read, self.generation)
+            throw .failed(operation: "read", errno: 5)
+        }
         let bytes = try self.content { $0.read(count, at: offset) }
         guard bytes.readableBytes == count else {
             throw .shortRead(wanted: count, got: bytes.readableBytes)
@@ -91,6 +100,7 @@ struct SimulatedFile: DiskFile {
 
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {
         try await self.disk.wait(.write, self.generation)
+        if let error = self.disk.state.withLock({ $0.punchErrors[self.name] }) { throw error }
         try self.content { $0.punchHole(at: offset, count: count) }
     }
 
