@@ -137,6 +137,46 @@ struct RebuildTests {
         }
     }
 
+    @Test("A requested scrub begins at the first chunk, also if the node restarts before it does")
+    func scrubAfterRestart() throws {
+        try TestCluster.run(1) { cluster in
+            for number in 0..<12 {
+                try await cluster[0].put(
+                    object("\(number)"),
+                    content(1 << 20, seed: UInt64(number))
+                )
+            }
+            await cluster.wait()
+            #expect(await !cluster[0].maintenance.repair.scrubChunks())
+            #expect(cluster[0].maintenance.repair.startScrub())
+            await cluster[0].maintenance.repair.storeScrubRequest()
+            cluster.nodes[0].machine.crash()
+            let cluster = try await cluster.restarted(0)
+            await cluster.wait()
+            let node = cluster.nodes[0]
+            let before = node.machine.disk.readBytes
+            while await !node.coordinator.maintenance.repair.scrubChunks() {}
+            let read = node.machine.disk.readBytes - before
+            #expect(read >= node.storage.chunkStatistics.recordBytes)
+            #expect(!node.storage.repairRow.record.isScrubForced)
+            #expect(!node.storage.repairRow.record.isScrubPending)
+        }
+    }
+
+    @Test("A requested scrub that fails stays in progress")
+    func failedScrub() throws {
+        try TestCluster.run(1) { cluster in
+            try await cluster[0].put(object("a"), content(30_000))
+            await cluster.wait()
+            let repair = cluster[0].maintenance.repair
+            #expect(repair.startScrub())
+            cluster.nodes[0].machine.engine.failNextSync()
+            await repair.storeScrubRequest()
+            await repair.scrubChunks()
+            #expect((repair.scrubStatus.passes, repair.scrubStatus.isForced) == (0, true))
+        }
+    }
+
     @Test("The count ends while the repair beside it still waits for a disk")
     func countDoesNotWait() throws {
         try Self.run(objects: 60) { cluster in
