@@ -33,7 +33,7 @@ extension ChunkStore {
         }
     }
 
-    /// Appends a record, syncs it, and inserts it into the index in place of the damaged `old`.
+    /// Appends a record, syncs it, and indexes it in place of a damaged or lost `old`.
     func append(
         _ pending: PendingRecord,
         replacing old: IndexRow?,

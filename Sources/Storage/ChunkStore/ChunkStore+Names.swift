@@ -44,6 +44,6 @@ extension ChunkStore {
     {
         try self.checkService()
         guard let row = try await self.row(name) else { return false }
-        return try await self.isIntact(name, row: row, priority, .short)
+        return try await self.isWorthKeeping(name, row: row, priority, .short)
     }
 }

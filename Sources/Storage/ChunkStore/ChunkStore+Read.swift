@@ -163,9 +163,35 @@ extension ChunkStore {
         let blocks = 0..<row.chunk.table.count
         let slice = try await self.slice(row, blocks: blocks, cache: .passing, priority, patience)
         guard let slice, Self.agreesWithStripe(slice, of: name, row: row) else { return false }
-        // An earlier read may have failed for a passing reason.
-        await self.diskSet.losses.forgetDamage(at: CollectionOfOne(row.place))
+        await self.recordIntact(at: row.place)
         return true
+    }
+
+    /// Whether a record is intact, so that it needs no new copy.
+    ///
+    /// A bad sector may stall its disk with each read. So a record that is known to be damaged is
+    /// not read again once the disk has not answered for it.
+    func isWorthKeeping(
+        _ name: ChunkName,
+        row: IndexRow,
+        _ priority: IOPriority,
+        _ patience: DiskQueue.Patience
+    ) async throws(ChunkStoreError) -> Bool {
+        let losses = self.diskSet.losses
+        guard !losses.isUnreadable(row.place) else { return false }
+        do throws(ChunkStoreError) {
+            return try await self.isIntact(name, row: row, priority, patience)
+        } catch {
+            guard error == .busy, losses.recordUnreadable(at: row.place) else { throw error }
+            return false
+        }
+    }
+
+    /// Forgets the damage of a record, since an earlier read may have failed for a passing reason.
+    func recordIntact(at place: RecordPlace) async {
+        guard self.diskSet.losses.isDamaged(place) else { return }
+        await self.diskSet.losses.forgetDamage(at: CollectionOfOne(place))
+        self.state.withLock { $0.volumes[place.volume] }?.retryCompaction()
     }
 
     /// False for a parity chunk, given whole, that contradicts its own stripe table (rule E11).

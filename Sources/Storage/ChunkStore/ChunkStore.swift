@@ -126,8 +126,12 @@ package final class ChunkStore: Sendable {
         }
         await self.beginWriting(name)
         defer { self.endWriting(name) }
-        let existing = try await self.row(name)
-        if let existing, try await self.isIntact(name, row: existing, priority, .long) {
+        // The row of a lost chunk counts, too: a drop may have read it, and must not delete the new
+        // one in its place.
+        let existing = try await self.storedRow(name)
+        if let existing, !self.diskSet.isLost(existing),
+            try await self.isWorthKeeping(name, row: existing, priority, .long)
+        {
             return false
         }
         let attaches = existing == nil && self.diskSet.takesAttachments
@@ -173,9 +177,14 @@ extension ChunkStore {
     /// A damaged row takes the store out of service: the next opening rebuilds the index from the
     /// volumes.
     func row(_ name: ChunkName) async throws(ChunkStoreError) -> IndexRow? {
+        try await self.storedRow(name).flatMap { self.diskSet.isLost($0) ? nil : $0 }
+    }
+
+    /// Like ``row(_:)``, but with the rows of disks that are out of service.
+    private func storedRow(_ name: ChunkName) async throws(ChunkStoreError) -> IndexRow? {
         switch try await self.index.row(name) {
         case .absent: return nil
-        case .row(let row): return self.diskSet.isLost(row) ? nil : row
+        case .row(let row): return row
         case .damaged: throw self.fail("index row of chunk \(name) is damaged")
         }
     }

@@ -119,6 +119,9 @@ final class Volume: Sendable {
         }
     }
 
+    /// Makes the records that the last compaction has left count again.
+    func retryCompaction() { self.state.withLock { $0.recordsAfterCompaction = nil } }
+
     func didPreallocate(to size: UInt64) {
         self.state.withLock { $0.preallocated = max($0.preallocated, size) }
     }

@@ -71,16 +71,20 @@ package struct DiskService: Sendable {
         }
     }
 
-    /// The scan of each disk that needs one, and the jobs of a node with further disks.
+    /// The scan of each disk that needs one, the freeing of space, and the jobs for further disks.
     package var workers: [any Worker] {
-        let scans = self.store.unscanned.map { DiskScanWorker(disk: $0, disks: self.store) }
-        guard self.store.areConfigured else { return scans }
-        return scans + [
+        var workers: [any Worker] = self.store.unscanned.map {
+            DiskScanWorker(disk: $0, disks: self.store)
+        }
+        workers.append(
+            PeriodicWorker("free-space", every: .seconds(1)) { try await self.store.freeSpace() }
+        )
+        guard self.store.areConfigured else { return workers }
+        return workers + [
             PeriodicWorker("check-disks", every: .seconds(5)) { self.store.check() },
             PeriodicWorker("drain-disks", every: .seconds(1)) {
                 try await self.store.moveDrained()
             },
-            PeriodicWorker("free-space", every: .seconds(1)) { try await self.store.freeSpace() },
             PeriodicWorker("spread-stripes", every: .seconds(1)) {
                 guard self.node.layouts.layout?.record.codes.isEmpty == false else { return }
                 try await self.store.spreadStripes()

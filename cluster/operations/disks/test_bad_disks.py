@@ -28,8 +28,8 @@ def cluster(tmp_path, library):
     settings = {"TRIOLET_TUNING_DISK_RESERVE": "16MiB", "LD_PRELOAD": str(library), "BAD_DISK_FILE": str(control)}
 
     @contextlib.contextmanager
-    def delayed(milliseconds, directory):
-        control.write_text(f"{milliseconds} {directory}\n")
+    def delayed(milliseconds, directory, bad_sector=-1):
+        control.write_text(f"{milliseconds} {bad_sector} {directory}\n")
         try:
             yield
         finally:
@@ -179,6 +179,18 @@ def test_a_drain_shows_its_time_left_and_goes_on_after_a_kill(cluster):
     start_again(cluster, 1)
     wait_until(lambda: [report["chunks"] for report in disk_list(cluster, 1)] == [0, 48], "the disk is empty")
     check(cluster, range(48), 4 * MIB)
+
+
+def test_a_sector_that_fails_slowly_stops_neither_a_scrub_nor_a_drain(cluster):
+    put(cluster, range(24))
+    wait_until(lambda: cluster.may_stop(3), "all copies are stored")
+    disk = cluster.disks[1][0]
+    # The disk counts as stalled before it reports the error.
+    with cluster.delayed(2_500, disk, bad_sector=MIB // 2):
+        cluster.command("disk", "drain", str(disk))
+        assert "scrub ended" in output(cluster, "scrub", "start", "--node", "n1", "--wait", "2m")
+        wait_until(lambda: [report["chunks"] for report in disk_list(cluster, 1)] == [0, 24], "the disk is empty")
+    check(cluster, range(24))
 
 
 def test_a_rebuild_is_counted_before_its_end_and_shows_its_time_left(cluster):

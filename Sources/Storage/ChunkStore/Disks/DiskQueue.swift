@@ -6,7 +6,7 @@ import Synchronization
 /// Problem: a request that waits for a disk holds memory and locks of the whole node. Idea: the
 /// disk's part of the request runs in a task that holds only the disk's memory, and the caller
 /// leaves it behind when the disk stalls. Invariant: at most ``waitersMax`` callers wait for the
-/// further disks that are stalled, and none for one that is overdue.
+/// further disks that are stalled, and no request for one that is overdue.
 ///
 /// Source: docs/protocol/disks.md.
 final class DiskQueue: Sendable {
@@ -16,6 +16,11 @@ final class DiskQueue: Sendable {
         case short
         /// Until it is overdue.
         case long
+        /// Until it is out of service; the caller does not begin while it is stalled.
+        ///
+        /// A disk may need half a minute to report a bad sector. Background work that left earlier
+        /// would read that sector again and again, and never get past it.
+        case untilFailure
     }
 
     private struct Waiter {
@@ -128,7 +133,9 @@ final class DiskQueue: Sendable {
             var kept: [Waiter] = []
             var ended: [Waiter] = []
             for waiter in state.waiters {
-                let mayWait = state.admits(waiter.patience, behind: kept.count, at: response)
+                let mayWait =
+                    waiter.patience == .untilFailure && response < .dead
+                    || state.admits(waiter.patience, behind: kept.count, at: response)
                 if mayWait { kept.append(waiter) } else { ended.append(waiter) }
             }
             state.waiters = kept

@@ -33,6 +33,8 @@ final class LossLog: Sendable {
         var diskLoss: UInt64 = 0
         var damage: UInt64 = 0
         var damaged: Set<RecordPlace> = []
+        /// Those of them for which the disk has not answered in time; they are not stored.
+        var unreadable: Set<RecordPlace> = []
     }
 
     private let index: ChunkIndex
@@ -100,6 +102,21 @@ final class LossLog: Sendable {
         self.state.withLock { $0.damaged.contains(place) }
     }
 
+    func isUnreadable(_ place: RecordPlace) -> Bool {
+        self.state.withLock { $0.unreadable.contains(place) }
+    }
+
+    /// Records that the disk has not answered in time for a damaged record.
+    ///
+    /// - Returns: false if the record is not known to be damaged; nothing is recorded then.
+    func recordUnreadable(at place: RecordPlace) -> Bool {
+        self.state.withLock { state in
+            guard state.damaged.contains(place) else { return false }
+            state.unreadable.insert(place)
+            return true
+        }
+    }
+
     func recordDamage(at place: RecordPlace) async {
         let number: UInt64? = self.state.withLock { state in
             guard state.damaged.count < Self.damagedMax, state.damaged.insert(place).inserted else {
@@ -118,8 +135,11 @@ final class LossLog: Sendable {
 
     /// Forgets the damage of records that are erased, or intact after all.
     func forgetDamage(at places: some Sequence<RecordPlace>) async {
-        let removed = self.state.withLock { state in
-            state.damaged.isEmpty ? [] : places.filter { state.damaged.remove($0) != nil }
+        let removed = self.state.withLock { state -> [RecordPlace] in
+            guard !state.damaged.isEmpty else { return [] }
+            let removed = places.filter { state.damaged.remove($0) != nil }
+            state.unreadable.subtract(removed)
+            return removed
         }
         guard !removed.isEmpty else { return }
         var batch = RowBatch()

@@ -149,6 +149,8 @@ final class VolumeDisk: Sendable {
     ///
     /// - Returns: ``ChunkStoreError/full`` in all cases, on which a write tries the next disk.
     func error(_ error: DiskError) -> ChunkStoreError {
+        // A volume that was closed for lack of use needs a descriptor again, which may be missing.
+        if self.number == 0, error.isExhaustion { return .busy }
         guard self.number > 0, error != .full else { return ChunkStoreError(error) }
         if !error.isExhaustion { self.fail(error.text) }
         return .full

@@ -91,7 +91,7 @@ extension ChunkStore {
             while !reader.isAtEnd, reader.position - start < Self.batchBytes,
                 batch.count < Self.batchRecords
             {
-                batch += try await reader.next(.long)
+                batch += try await reader.next()
             }
             try await self.move(batch)
             for found in batch where found.chunk == nil {
@@ -101,9 +101,11 @@ extension ChunkStore {
                 if isDamaged, damaged.count < Self.batchRecords { damaged.append(found) }
             }
         }
-        // Damaged records may have been replaced or dropped meanwhile, and then explain nothing.
+        // Damaged records explain nothing if they were replaced, dropped or read intact meanwhile.
         var unexplained = volume.live.records
-        for found in damaged where try await self.row(found.name) == found.row { unexplained -= 1 }
+        for found in damaged where self.diskSet.losses.isDamaged(found.row.place) {
+            if try await self.row(found.name) == found.row { unexplained -= 1 }
+        }
         if unexplained > 0 {
             volume.disk.state.withLock { _ = $0.withUnseenRecords.insert(volume.number) }
         }

@@ -154,8 +154,14 @@ extension ChunkStore {
                     }
                 }
             var failure: ChunkStoreError?
-            // After an error the next start punches them, unless their volume is removed before.
-            do throws(ChunkStoreError) { try await self.punch(holes) } catch { failure = error }
+            do throws(ChunkStoreError) { try await self.punch(holes) } catch {
+                failure = error
+                // The backlog finds the others by their tombstones, unless their volume is removed.
+                disk.state.withLock { state in
+                    state.firstUnqueued = (rows.map(\.place) + [state.firstUnqueued])
+                        .compactMap(\.self).min()
+                }
+            }
             for (volume, extents) in holes {
                 volume.countUnpunched(-extents.count)
                 volume.users.leave()
@@ -168,22 +174,30 @@ extension ChunkStore {
     /// Punches the sorted extents of dropped records durably, and then deletes their tombstones.
     ///
     /// The syncs follow all holes, so that the file system commits its journal once.
+    ///
+    /// - Throws: the first error, after the volumes without one are done.
     func punch(_ holes: [(volume: Volume, extents: [Volume.Extent])]) async throws(ChunkStoreError)
     {
+        var failure: ChunkStoreError?
+        var punched: [(volume: Volume, extents: [Volume.Extent])] = []
         for (volume, extents) in holes {
-            for extent in Self.joined(extents) {
-                try await volume.disk.run { _ throws(DiskError) in
-                    try await volume.file.erase(extent)
+            do throws(ChunkStoreError) {
+                for extent in Self.joined(extents) {
+                    try await volume.disk.run { _ throws(DiskError) in
+                        try await volume.file.erase(extent)
+                    }
                 }
-            }
+                punched.append((volume, extents))
+            } catch { failure = failure ?? error }
         }
-        for (volume, extents) in holes {
+        for (volume, extents) in punched {
             try await self.sync(volume)
             await self.environment.failpoint(.batch)
             try await self.index.eraseTombstones(
                 extents.map { RecordPlace(volume: volume.number, offset: $0.lowerBound) }
             )
         }
+        if let failure { throw failure }
     }
 
     /// Joins adjacent extents.

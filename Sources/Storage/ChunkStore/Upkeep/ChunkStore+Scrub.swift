@@ -28,8 +28,8 @@ extension ChunkStore {
     ///
     /// Continues where the last step ended, after a restart, too. The disks share `bytes`, and each
     /// reads at least 4 MiB. The step also ends with the pass, or when about ``Limit/chunkNames``
-    /// chunks are damaged. It leaves out a stalled disk. Chunks dropped or moved meanwhile do not
-    /// count as damaged.
+    /// chunks are damaged. It leaves out a stalled disk, but waits for a read that it has begun.
+    /// Chunks dropped or moved meanwhile do not count as damaged.
     package func scrub(
         bytes: UInt64,
         startsOver: Bool = false
@@ -60,7 +60,7 @@ extension ChunkStore {
     func confirmDamage(_ name: ChunkName, row: IndexRow) async throws(ChunkStoreError) -> Bool {
         // A record that is dropped or moved at this moment fails a check, too.
         for _ in 0..<2 {
-            guard try await !self.isIntact(name, row: row, .upkeep, .short),
+            guard try await !self.isIntact(name, row: row, .upkeep, .untilFailure),
                 try await self.row(name) == row
             else { return false }
         }
@@ -178,7 +178,7 @@ private final class Scrubber: Sendable {
         while !reader.isAtEnd {
             let start = reader.position
             let records: [VolumeScan.Found]
-            do throws(ChunkStoreError) { records = try await reader.next(.short) } catch {
+            do throws(ChunkStoreError) { records = try await reader.next() } catch {
                 guard error == .busy else { throw error }
                 break
             }
@@ -208,8 +208,7 @@ private final class Scrubber: Sendable {
         guard let chunk = record.chunk,
             ChunkStore.agreesWithStripe(chunk.whole, of: record.name, row: record.row)
         else { return try await self.verify(record.name, row: record.row) }
-        // An earlier read may have failed for a passing reason.
-        await self.store.diskSet.losses.forgetDamage(at: CollectionOfOne(record.row.place))
+        await self.store.recordIntact(at: record.row.place)
         try await self.store.disks.spread(record.name)
         return true
     }

@@ -33,13 +33,11 @@ struct VolumeReader {
     /// the reader is at its end.
     ///
     /// - Throws: ``ChunkStoreError/busy``; the next step reads the same part.
-    mutating func next(_ patience: DiskQueue.Patience) async throws(ChunkStoreError)
-        -> [VolumeScan.Found]
-    {
+    mutating func next() async throws(ChunkStoreError) -> [VolumeScan.Found] {
         let scan = try await self.volume.disk.reads.run(
             bytes: Self.stepBytes,
             priority: .upkeep,
-            patience: patience
+            patience: .untilFailure
         ) { [self] () async throws(ChunkStoreError) in try await self.step() }
         self.scan = scan
         guard let scan else {
