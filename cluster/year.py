@@ -49,9 +49,9 @@ listen s3
 """
 
 
-def run(*command, **options):
+def run(*command, codes=(0,), **options):
     done = subprocess.run([str(word) for word in command], capture_output=True, text=True, **options)
-    assert done.returncode == 0, f"{command}: {done.stdout}{done.stderr}"
+    assert done.returncode in codes, f"{command}: {done.stdout}{done.stderr}"
     return done.stdout
 
 
@@ -239,9 +239,10 @@ class Site:
         self.members = [Machine(self, number, zone) for number, zone in enumerate("ABC", 1)]
         self.clients = Clients(self.secrets["root"])
 
-    def triolet(self, *arguments, member=-1):
+    def triolet(self, *arguments, member=-1, codes=(0,)):
         machine = self.members[member]
-        return run(BINARY, *arguments, "--admin", f"{machine.address}:7331", "--token-file", machine.home / "token")
+        access = ["--admin", f"{machine.address}:7331", "--token-file", machine.home / "token"]
+        return run(BINARY, *arguments, *access, codes=codes)
 
     def start_all(self):
         for machine in self.members:
@@ -299,7 +300,8 @@ class Site:
         wait_until(lambda: "disk full" in (machine.home / "log").read_text(), "the full disk is logged")
         time.sleep(3)
         (machine.disk / "filler").unlink()
-        self.triolet("repair", "start", "--wait", "1m")
+        # Beside clients a round may count their writes in flight as missing, and then exits with 3.
+        assert "repair ended" in self.triolet("repair", "start", "--wait", "1m", codes=(0, 3))
 
     def rolling_restart(self):
         for machine in self.members:

@@ -73,7 +73,7 @@ def wait_for_repair(cluster, within=120):
     """Runs repair rounds until one has nothing to do, and every stripe has two spares."""
 
     def is_whole():
-        cluster.command("repair", "start", "--wait", "2m")
+        cluster.command("repair", "start", "--wait", "2m", check=False)
         rounds = [json.loads(cluster.admin(node, "/v1/repairs/repair")) for node in (1, 2, 3)]
         counts = stripes(cluster)
         is_idle = all(

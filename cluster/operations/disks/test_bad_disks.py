@@ -131,6 +131,9 @@ def test_content_is_unknown_and_not_lost_until_the_disks_that_return_are_scanned
 
     restart(lambda disk, away: disk.rename(away))
     wait_until(lambda: cluster.status()["content"].get("lost_chunks") == 25, "the loss is counted")
+    for work, result in ("repair", " missing"), ("scrub", "has not read these failed disks"):
+        done = cluster.command(work, "start", "--wait", "1m", check=False)
+        assert done.returncode == 3 and result in done.stdout + done.stderr
     # Each scan reads at least 64 times, and so outlasts the checks.
     with cluster.delayed(700, cluster.disks[1][0].parent):
         restart(lambda disk, away: away.rename(disk))

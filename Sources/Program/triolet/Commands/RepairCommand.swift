@@ -165,9 +165,29 @@ extension NodeSelection {
             )
         }
         // With --json a node has one line, which scripts rely on.
-        guard !self.json else { return }
-        for (node, report) in last {
+        for (node, report) in last where !self.json {
             try self.print(report, of: node, [RepairText.result(of: work, in: report)])
+        }
+        switch work {
+        case .repair:
+            try ExitCode.degraded(if: last.contains { $0.report.repair.copiesMissing != 0 })
+        case .scrub: try await self.checkNoDiskHasFailed()
+        }
+    }
+
+    /// A scrub ends without the disks that are out of service.
+    private func checkNoDiskHasFailed() async throws {
+        let names = try await self.call(Endpoints.nodes).nodes.filter { member in
+            self.node.map { member.name == $0 || member.id.hasPrefix($0) } ?? true
+        }.map(\.name)
+        let failed = try await self.call(Endpoints.disks).disks
+            .filter { $0.state == .failed && names.contains($0.node) }
+            .map { "\($0.path) of \($0.node)" }
+        guard failed.isEmpty else {
+            throw Failure(
+                "the scrub has not read these failed disks: \(failed.joined(separator: ", "))",
+                .degraded
+            )
         }
     }
 }
@@ -176,7 +196,9 @@ extension RepairReport {
     /// Whether work has ended that was requested at the time of an earlier report.
     fileprivate func hasEnded(_ work: RepairWork, since start: RepairReport) -> Bool {
         switch work {
-        case .repair: self.repair.rounds > start.repair.rounds && !self.repair.running
+        case .repair:
+            self.repair.rounds > start.repair.rounds && !self.repair.running
+                && self.repair.copiesMissing != nil
         case .scrub: !self.scrub.running
         }
     }
@@ -201,7 +223,7 @@ enum RepairText {
         switch work {
         case .repair:
             "repair ended: \(report.repair.copiesRepaired) replicas repaired, "
-                + (report.repair.copiesMissing.map { "\($0) missing" } ?? "still checking")
+                + "\(report.repair.copiesMissing ?? 0) missing"
         case .scrub:
             "scrub ended: \(report.scrub.damaged) corrupt chunks since the node started"
         }
