@@ -6,7 +6,8 @@ import Wire
 
 /// Crash recovery: completes the index from the ends of the volumes, and erases torn writes.
 ///
-/// Volumes that have to be read from their beginning are left to a ``BackgroundScan``.
+/// A ``BackgroundScan`` reads the volumes that have to be read from their beginning, and the ends
+/// of those on a further disk that is slow.
 struct Recovery {
     struct RecoveredVolume {
         let header: VolumeHeader
@@ -44,6 +45,9 @@ struct Recovery {
 
     /// The newest records of a volume that must be there; writers end out of order.
     private static let provingRecords = 8
+
+    /// One operation of this length makes a disk slow: it may end too few for the usual rule.
+    private static let slowOperation = Duration.seconds(5)
 
     private let disks: [VolumeDisk]
     private let losses: LossLog
@@ -416,7 +420,7 @@ struct Recovery {
         if self.settings.injectedBugs.contains(.redoLogLeftToScan) { hasRedoLog = false }
         #endif
         if hasRedoLog {
-            for (name, entry) in try await Self.scanEnd(of: volume).attached {
+            for (name, entry) in try await Self.scanEnd(of: volume)?.attached ?? [] {
                 try await self.replay(name, entry)
             }
         }
@@ -474,8 +478,9 @@ struct Recovery {
 
     // MARK: Scans
 
+    /// - Returns: nil if a further disk is slow; it has no redo logs, so the node need not wait.
     private static func scanEnd(of volume: RecoveredVolume) async throws(ChunkStoreError)
-        -> VolumeScan
+        -> VolumeScan?
     {
         var scan = VolumeScan(
             file: volume.file,
@@ -484,19 +489,25 @@ struct Recovery {
             size: volume.size,
             known: volume.known
         )
-        do throws(DiskError) { try await scan.run() } catch { throw ChunkStoreError(error) }
+        while scan.position < scan.size {
+            let latency = volume.disk.monitor.latency.ended
+            let isSlow = latency.isSlow || latency.longest >= Self.slowOperation
+            if isSlow, volume.disk.number > 0 { return nil }
+            try await onDisk { () async throws(DiskError) in try await scan.run(bytes: 1) }
+        }
         return scan
     }
 
     private mutating func scan(_ number: UInt32) async throws(ChunkStoreError) {
         guard var volume = self.volumes[number] else { return }
-        guard !volume.isScanning else {
+        self.current = volume.disk
+        guard !volume.isScanning, let scan = try await Self.scanEnd(of: volume) else {
+            volume.isScanning = true
             // Later records begin behind whatever the file has.
-            self.volumes[number]?.end = RecordShape.wholePages(volume.size)
+            volume.end = RecordShape.wholePages(volume.size)
+            self.volumes[number] = volume
             return self.changes.put(number, volume.row)
         }
-        self.current = volume.disk
-        let scan = try await Self.scanEnd(of: volume)
         volume.end = RecordShape.wholePages(scan.end)
         volume.holes += scan.torn
         self.volumes[number] = volume

@@ -52,6 +52,40 @@ extension DiskTests {
         }
     }
 
+    @Test(
+        "A start leaves the ends of a slow disk's volumes to the scan, which loses no chunk",
+        arguments: [1_500_000, 40_000_000]
+    )
+    func slowStart(microseconds: Int) throws {
+        try Self.run { machine, store, names in
+            let own = try await Self.chunks(names, on: 1, of: store)
+            _ = try await store.drop(own[0].manifest)
+            let later = (20..<40).map { Samples.name($0, 0) }
+            try await Self.write(later, to: store)
+            machine.furtherDisks[0].adjust { $0.readMicroseconds = microseconds...microseconds }
+            let slow = try await Self.restart(machine, [0, 1], scans: false)
+            #expect(slow.disks.unscanned == [1])
+            let again = try await Self.restart(machine, [0, 1])
+            #expect(try await again.missing(names + later) == [own[0]])
+            #expect(again.statistics.chunks == names.count + later.count - 1 && !again.isScanning)
+        }
+    }
+
+    @Test("Probes that follow each other without a pause sync a disk five times a second")
+    func probeRate() throws {
+        try Self.run { machine, store, _ in
+            let time = machine.environment.time
+            let end = time.now.advanced(by: .seconds(2))
+            let before = machine.furtherDisks[0].syncCount
+            await withTaskGroup(of: Void.self) { group in
+                for _ in 0..<8 {
+                    group.addTask { while time.now < end { await store.disks.probe() } }
+                }
+            }
+            #expect((10...12).contains(machine.furtherDisks[0].syncCount - before))
+        }
+    }
+
     @Test("Writes leave a disk that stalls, and their late records are erased")
     func stalledWrites() throws {
         try Self.run { machine, store, names in

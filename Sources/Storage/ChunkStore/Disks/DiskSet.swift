@@ -27,6 +27,8 @@ final class DiskSet: Sendable {
         var roomy: Set<UInt8> = []
         /// The key of the index at which that search goes on; nil once it has ended.
         var searchPosition: [UInt8]?
+        /// When the last probe of the disks began, or the next one begins.
+        var lastProbe: MonotonicInstant?
         /// The disks of the coded chunks that are being written.
         fileprivate var placed: [ChunkName: UInt8] = [:]
     }

@@ -25,6 +25,8 @@ package struct NodeDisks: Sendable {
     /// A probe waits for 3 s at most, which is longer than a disk takes to count as stalled.
     private static let probePause = Duration.milliseconds(10)
     private static let probePolls = 300
+    /// The least time between the beginnings of two probes, which need no token.
+    private static let probeInterval = Duration.milliseconds(200)
 
     fileprivate let store: ChunkStore
 
@@ -277,10 +279,11 @@ package struct NodeDisks: Sendable {
                     "\(path) is still being scanned: its chunks are unknown until then"
                 )
             }
+            let left = status.chunks > 0 ? "\(status.chunks) chunks" : "empty volumes to remove"
             guard disk == nil || status.state == .draining && !hasVolumes else {
                 throw DiskRefusal(
                     status.state == .draining
-                        ? "\(path) still has \(status.chunks) chunks: wait until it is drained"
+                        ? "\(path) still has \(left): wait until it is drained"
                         : "\(path) is in service: run triolet disk drain first"
                 )
             }
@@ -326,6 +329,16 @@ package struct NodeDisks: Sendable {
     ///
     /// A disk that hangs shows it only when it is used. The engine stands for disk 0.
     package func probe() async {
+        let time = self.store.environment.time
+        let now = time.now
+        // All calls that come too early share the next probe.
+        let start = self.all.state.withLock { state in
+            let next = state.lastProbe.map { $0 > now ? $0 : $0.advanced(by: Self.probeInterval) }
+            let start = max(now, next ?? now)
+            state.lastProbe = start
+            return start
+        }
+        if start > now { await time.sleep(for: start.elapsed(since: now)) }
         let first = self.all.first
         first.startCheck {
             // The next request meets the error of a failed engine, and reports it.
@@ -336,7 +349,7 @@ package struct NodeDisks: Sendable {
         }
         self.check()
         for _ in 0..<Self.probePolls {
-            await self.store.environment.time.sleep(for: Self.probePause)
+            await time.sleep(for: Self.probePause)
             let isPending = self.all.inService.contains { disk in
                 disk.state.withLock { $0.isChecking } && !disk.isStalled
             }
