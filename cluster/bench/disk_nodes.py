@@ -82,9 +82,9 @@ class DiskNodes(systems.Store):
         return [child.pid for child in self.children.values()]
 
     def cpu(self, nodes=NODES):
-        """Seconds of these nodes since their start, by the scheduler's clock of each thread."""
-        paths = [path for node in nodes for path in Path(f"/proc/{self.children[node].pid}/task").glob("*/schedstat")]
-        return sum(int(path.read_text().split()[0]) for path in paths) / 1e9
+        """Seconds of these nodes since their start, also of threads that have ended."""
+        # Linux derives the id of a process's CPU clock like this, as in clock_getcpuclockid.
+        return sum(time.clock_gettime(~self.children[node].pid << 3 | 2) for node in nodes)
 
     def client(self, node):
         return FastClient(self.address(node), KEYS)
