@@ -48,6 +48,8 @@ package struct RepairReport: Hashable, Sendable, Codable {
         package var bytesTotal: UInt64 = 0
         /// Corrupt chunks found since the node's start.
         package var damaged = 0
+        /// The paths of the disks that are out of service, which no pass reads; null without any.
+        package var failedDisks: [String]?
 
         package init() {}
     }

@@ -71,6 +71,8 @@ extension NodeAdmin {
         report.scrub.bytesRead = scrub.passBytes
         report.scrub.bytesTotal = scrub.totalBytes
         report.scrub.damaged = scrub.damaged
+        let failed = self.disks().filter { $0.state == .failed }.map(\.path)
+        report.scrub.failedDisks = failed.isEmpty ? nil : failed
         return report
     }
 

@@ -1,6 +1,7 @@
 """A disk that hangs, is slow, returns or is drained is only that disk's problem (docs/protocol/disks.md)."""
 
 import contextlib
+import json
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -134,6 +135,9 @@ def test_content_is_unknown_and_not_lost_until_the_disks_that_return_are_scanned
     for work, result in ("repair", " missing"), ("scrub", "has not read these failed disks"):
         done = cluster.command(work, "start", "--wait", "1m", check=False)
         assert done.returncode == 3 and result in done.stdout + done.stderr
+    # The server also knows a node by its id in capitals.
+    node = json.loads(cluster.admin(1, "/v1/nodes"))["nodes"][0]["id"].upper()
+    assert cluster.command("scrub", "start", "--node", node, "--wait", "1m", check=False).returncode == 3
     # Each scan reads at least 64 times, and so outlasts the checks.
     with cluster.delayed(700, cluster.disks[1][0].parent):
         restart(lambda disk, away: away.rename(disk))

@@ -171,23 +171,16 @@ extension NodeSelection {
         switch work {
         case .repair:
             try ExitCode.degraded(if: last.contains { $0.report.repair.copiesMissing != 0 })
-        case .scrub: try await self.checkNoDiskHasFailed()
-        }
-    }
-
-    /// A scrub ends without the disks that are out of service.
-    private func checkNoDiskHasFailed() async throws {
-        let names = try await self.call(Endpoints.nodes).nodes.filter { member in
-            self.node.map { member.name == $0 || member.id.hasPrefix($0) } ?? true
-        }.map(\.name)
-        let failed = try await self.call(Endpoints.disks).disks
-            .filter { $0.state == .failed && names.contains($0.node) }
-            .map { "\($0.path) of \($0.node)" }
-        guard failed.isEmpty else {
-            throw Failure(
-                "the scrub has not read these failed disks: \(failed.joined(separator: ", "))",
-                .degraded
-            )
+        case .scrub:
+            let failed = last.flatMap { node, report in
+                (report.scrub.failedDisks ?? []).map { "\($0) of \(node)" }
+            }
+            guard failed.isEmpty else {
+                throw Failure(
+                    "the scrub has not read these failed disks: \(failed.joined(separator: ", "))",
+                    .degraded
+                )
+            }
         }
     }
 }
