@@ -3,12 +3,8 @@ import PackageDescription
 
 let package = Package(
     name: "triolet",
-    products: [
-        .executable(name: "triolet", targets: ["triolet"])
-    ],
-    traits: [
-        .trait(name: "OptimizedCore", description: "The build of cluster/demo and cluster/test.")
-    ],
+    products: [.executable(name: "triolet", targets: ["triolet"])],
+    traits: [.trait(name: "OptimizedCore", description: "The build of cluster/demo and cluster/test.")],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-ssl", exact: "2.37.6"),
@@ -18,8 +14,8 @@ let package = Package(
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", exact: "2.13.0"),
         .package(url: "https://github.com/swift-server/async-http-client", exact: "1.37.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", exact: "0.2.0"),
-        // The packages above need these. The program names them, too, so that SwiftPM takes one
-        // version of each, and two builds of one commit are equal.
+        // The packages above need these. The program names them, too, so that SwiftPM takes one version of each, and
+        // two builds of one commit are equal.
         .package(url: "https://github.com/apple/swift-async-algorithms", exact: "1.1.4"),
         .package(url: "https://github.com/apple/swift-atomics", exact: "1.3.0"),
         .package(url: "https://github.com/apple/swift-collections", exact: "1.6.0"),
@@ -38,11 +34,7 @@ let package = Package(
         .target(name: "StoreModel", path: "Sources/Core/StoreModel"),
         .target(name: "Placement", dependencies: ["StoreModel"], path: "Sources/Core/Placement"),
         .target(name: "Register", dependencies: ["StoreModel"], path: "Sources/Core/Register"),
-        .target(
-            name: "Content",
-            dependencies: ["Register", "StoreModel"],
-            path: "Sources/Core/Content"
-        ),
+        .target(name: "Content", dependencies: ["Register", "StoreModel"], path: "Sources/Core/Content"),
         .testTarget(
             name: "StoreModelTests",
             dependencies: ["StoreModel", "TestSupport"],
@@ -78,9 +70,7 @@ let package = Package(
         ),
         .target(
             name: "Wire",
-            dependencies: [
-                "CChecksum", "CErasure", "CLibdeflate", "CZstd", "StoreModel", .nioCore,
-            ],
+            dependencies: ["CChecksum", "CErasure", "CLibdeflate", "CZstd", "StoreModel", .nioCore],
             path: "Sources/Base/Wire"
         ),
         .target(
@@ -93,16 +83,10 @@ let package = Package(
             dependencies: ["Cryptography", "Runtime", "StoreModel", "Wire", .nioCore],
             path: "Sources/Base/Encryption"
         ),
-        .testTarget(
-            name: "RuntimeTests",
-            dependencies: ["Runtime", .logging],
-            path: "Tests/Base/RuntimeTests"
-        ),
+        .testTarget(name: "RuntimeTests", dependencies: ["Runtime", .logging], path: "Tests/Base/RuntimeTests"),
         .testTarget(
             name: "PlatformTests",
-            dependencies: [
-                "EventLoopSupport", "Platform", "Runtime", "TestSupport", .nioCore, .nioPosix,
-            ],
+            dependencies: ["EventLoopSupport", "Platform", "Runtime", "TestSupport", .nioCore, .nioPosix],
             path: "Tests/Base/PlatformTests"
         ),
         .testTarget(
@@ -125,10 +109,7 @@ let package = Package(
         ),
         .target(
             name: "Peering",
-            dependencies: [
-                "Cryptography", "Runtime", "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
-                .metrics,
-            ],
+            dependencies: ["Cryptography", "Runtime", "StoreModel", "Wire", .nioCore, .nioPosix, .logging, .metrics],
             path: "Sources/Peer/Peering"
         ),
         .target(
@@ -138,17 +119,14 @@ let package = Package(
         ),
         .testTarget(
             name: "PeerProtocolTests",
-            dependencies: [
-                "PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire",
-                .nioCore,
-            ],
+            dependencies: ["PeerProtocol", "Register", "Runtime", "StoreModel", "TestSupport", "Wire", .nioCore],
             path: "Tests/Peer/PeerProtocolTests"
         ),
         .testTarget(
             name: "PeeringTests",
             dependencies: [
-                "EventLoopSupport", "PeerCertificates", "Peering", "Runtime", "StoreModel",
-                "TestSupport", "Wire", .nioCore, .nioPosix, .nioSSL, .nioEmbedded, .logging,
+                "EventLoopSupport", "PeerCertificates", "Peering", "Runtime", "StoreModel", "TestSupport", "Wire",
+                .nioCore, .nioPosix, .nioSSL, .nioEmbedded, .logging,
             ],
             path: "Tests/Peer/PeeringTests"
         ),
@@ -163,41 +141,38 @@ let package = Package(
         .target(
             name: "MetadataStore",
             dependencies: [
-                "CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire", .nioPosix,
-                .logging,
+                "CRocksDB", "CRocksReads", "Register", "Runtime", "StoreModel", "Wire", .nioPosix, .logging,
             ],
             path: "Sources/Storage/MetadataStore"
         ),
         .target(
             name: "StorageNode",
             dependencies: [
-                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement",
-                "Register", "Runtime", "StoreModel", "Wire", .nioCore, .logging, .metrics,
+                "ChunkStore", "Cryptography", "MetadataStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "StoreModel", "Wire", .nioCore, .logging, .metrics,
             ],
             path: "Sources/Storage/StorageNode"
         ),
         .testTarget(
             name: "ChunkStoreTests",
             dependencies: [
-                "ChunkStore", "MetadataStore", "Platform", "Runtime", "SimulatedRuntime",
-                "StoreModel", "TestSupport", "Wire", .nioCore,
+                "ChunkStore", "MetadataStore", "Platform", "Runtime", "SimulatedRuntime", "StoreModel", "TestSupport",
+                "Wire", .nioCore,
             ],
             path: "Tests/Storage/ChunkStoreTests"
         ),
         .testTarget(
             name: "MetadataStoreTests",
             dependencies: [
-                "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel",
-                "TestSupport", "Wire",
+                "MetadataStore", "Register", "Runtime", "SimulatedRuntime", "StoreModel", "TestSupport", "Wire",
             ],
             path: "Tests/Storage/MetadataStoreTests"
         ),
         .testTarget(
             name: "StorageNodeTests",
             dependencies: [
-                "ChunkStore", "Cryptography", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore,
-                .logging,
+                "ChunkStore", "Cryptography", "PeerProtocol", "Placement", "Register", "Runtime", "SimulatedRuntime",
+                "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore, .logging,
             ],
             path: "Tests/Storage/StorageNodeTests"
         ),
@@ -212,80 +187,75 @@ let package = Package(
         .target(
             name: "MetadataClient",
             dependencies: [
-                "Content", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Register",
-                "Runtime", "StoreModel", .logging, .metrics,
+                "Content", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "StoreModel", .logging, .metrics,
             ],
             path: "Sources/Cluster/MetadataClient"
         ),
         .target(
             name: "ChunkClient",
             dependencies: [
-                "Cryptography", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Runtime",
-                "StoreModel", "Wire", .nioCore, .logging, .metrics,
+                "Cryptography", "Encryption", "ObjectStore", "PeerProtocol", "Placement", "Runtime", "StoreModel",
+                "Wire", .nioCore, .logging, .metrics,
             ],
             path: "Sources/Cluster/ChunkClient"
         ),
         .target(
             name: "Manifests",
             dependencies: [
-                "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Register", "Runtime", "StoreModel", .logging, .metrics,
+                "ChunkClient", "Content", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "StoreModel", .logging, .metrics,
             ],
             path: "Sources/Cluster/Manifests"
         ),
         .target(
             name: "Maintenance",
             dependencies: [
-                "ChunkClient", "Content", "Encryption", "Manifests", "MetadataClient",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
-                .logging, .metrics,
+                "ChunkClient", "Content", "Encryption", "Manifests", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel", .logging, .metrics,
             ],
             path: "Sources/Cluster/Maintenance"
         ),
         .target(
             name: "Membership",
             dependencies: [
-                "ChunkClient", "Content", "Maintenance", "Manifests", "MetadataClient",
-                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
-                .logging,
+                "ChunkClient", "Content", "Maintenance", "Manifests", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel", .logging,
             ],
             path: "Sources/Cluster/Membership"
         ),
         .target(
             name: "Feed",
             dependencies: [
-                "Content", "Encryption", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Register", "Runtime", "StoreModel", .logging, .metrics,
+                "Content", "Encryption", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "StoreModel", .logging, .metrics,
             ],
             path: "Sources/Cluster/Feed"
         ),
         .target(
             name: "Coordinator",
             dependencies: [
-                "ChunkClient", "Content", "Cryptography", "Encryption", "Feed", "Maintenance",
-                "Manifests", "Membership", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Register", "Runtime", "StoreModel", "Wire", .nioCore, .logging,
-                .metrics,
+                "ChunkClient", "Content", "Cryptography", "Encryption", "Feed", "Maintenance", "Manifests",
+                "Membership", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
+                "StoreModel", "Wire", .nioCore, .logging, .metrics,
             ],
             path: "Sources/Cluster/Coordinator"
         ),
         .target(
             name: "Salvage",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption", "Membership",
-                "MetadataClient", "MetadataStore", "ObjectStore", "Placement", "Runtime",
-                "StoreModel", "Wire", .nioCore,
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Encryption", "Membership", "MetadataClient",
+                "MetadataStore", "ObjectStore", "Placement", "Runtime", "StoreModel", "Wire", .nioCore,
             ],
             path: "Sources/Cluster/Salvage"
         ),
         .testTarget(
             name: "CoordinatorTests",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
-                "Feed", "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
-                "Node", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "Salvage", "SimulatedRuntime", "Simulation", "StorageNode", "StoreModel",
-                "TestSupport", "Wire", .nioCore, .logging,
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption", "Feed",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node", "ObjectStore",
+                "PeerProtocol", "Placement", "Register", "Runtime", "Salvage", "SimulatedRuntime", "Simulation",
+                "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore, .logging,
             ],
             path: "Tests/Cluster/CoordinatorTests"
         ),
@@ -294,45 +264,38 @@ let package = Package(
         // What users meet.
         .target(
             name: "HTTPServer",
-            dependencies: [
-                "Runtime", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .lifecycle,
-            ],
+            dependencies: ["Runtime", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .lifecycle],
             path: "Sources/API/HTTPServer"
         ),
-        .target(
-            name: "S3Protocol",
-            dependencies: ["Cryptography", "StoreModel"],
-            path: "Sources/API/S3Protocol"
-        ),
+        .target(name: "S3Protocol", dependencies: ["Cryptography", "StoreModel"], path: "Sources/API/S3Protocol"),
         .target(
             name: "S3Gateway",
             dependencies: [
-                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .metrics, .lifecycle,
+                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
+                "StoreModel", .nioCore, .nioHTTP1, .logging, .metrics, .lifecycle,
             ],
             path: "Sources/API/S3Gateway"
         ),
         .target(
             name: "AdminAPI",
             dependencies: [
-                "HTTPServer", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging,
-                .coreMetrics, .lifecycle,
+                "HTTPServer", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .coreMetrics,
+                .lifecycle,
             ],
             path: "Sources/API/AdminAPI"
         ),
         .target(
             name: "Console",
             dependencies: [
-                "AdminAPI", "CConsoleFiles", "Cryptography", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Gateway", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .lifecycle,
+                "AdminAPI", "CConsoleFiles", "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Gateway",
+                "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .lifecycle,
             ],
             path: "Sources/API/Console",
             exclude: ["Web"]
         ),
         .target(
             name: "OutgoingHTTP",
-            dependencies: [.httpClient, .nioCore, .nioPosix, .nioHTTP1, .nioSSL]
-                + Target.Dependency.ofHTTPClient,
+            dependencies: [.httpClient, .nioCore, .nioPosix, .nioHTTP1, .nioSSL] + Target.Dependency.ofHTTPClient,
             path: "Sources/API/OutgoingHTTP"
         ),
         .target(
@@ -348,103 +311,90 @@ let package = Package(
         .testTarget(
             name: "S3GatewayTests",
             dependencies: [
-                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime",
-                "S3Gateway", "S3Protocol", "StoreModel", "TestSupport", .nioCore, .nioPosix,
-                .nioHTTP1, .nioSSL, .nioEmbedded, .logging, .lifecycle,
+                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Gateway",
+                "S3Protocol", "StoreModel", "TestSupport", .nioCore, .nioPosix, .nioHTTP1, .nioSSL, .nioEmbedded,
+                .logging, .lifecycle,
             ],
             path: "Tests/API/S3GatewayTests"
         ),
         .testTarget(
             name: "AdminAPITests",
             dependencies: [
-                "AdminAPI", "HTTPServer", "OutgoingHTTP", "Platform", "TestSupport", .nioCore,
-                .nioPosix, .nioHTTP1, .logging, .coreMetrics,
+                "AdminAPI", "HTTPServer", "OutgoingHTTP", "Platform", "TestSupport", .nioCore, .nioPosix, .nioHTTP1,
+                .logging, .coreMetrics,
             ],
             path: "Tests/API/AdminAPITests"
         ),
-        .testTarget(
-            name: "S3ClientTests",
-            dependencies: ["S3Client"],
-            path: "Tests/API/S3ClientTests"
-        ),
+        .testTarget(name: "S3ClientTests", dependencies: ["S3Client"], path: "Tests/API/S3ClientTests"),
 
         // MARK: Program
         // The composition of a node, and the executable.
         .target(
             name: "NodeSettings",
             dependencies: [
-                "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "Feed", "HTTPServer", "Maintenance", "Membership",
-                "MetadataClient", "MetadataStore", "Platform", "S3Gateway", "StoreModel", "Wire",
-                .nioCore, .nioPosix, .logging,
+                "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator", "Cryptography", "Encryption",
+                "Feed", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "MetadataStore", "Platform",
+                "S3Gateway", "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
             ],
             path: "Sources/Program/NodeSettings"
         ),
         .target(
             name: "Node",
             dependencies: [
-                "Coordinator", "Feed", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
-                "PeerProtocol", "Placement", "Runtime", "StorageNode", "StoreModel", .logging,
+                "Coordinator", "Feed", "Maintenance", "Membership", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Runtime", "StorageNode", "StoreModel", .logging,
             ],
             path: "Sources/Program/Node"
         ),
         .target(
             name: "Administration",
             dependencies: [
-                "AdminAPI", "CLibdeflate", "ChunkStore", "Console", "Content", "Coordinator",
-                "Cryptography", "Encryption", "Feed", "HTTPServer", "Maintenance", "Membership",
-                "MetadataClient", "Node", "NodeSettings", "ObjectStore", "PeerProtocol",
-                "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode",
-                "StoreModel", .nioHTTP1, .logging, .metrics, .nioCore,
+                "AdminAPI", "CLibdeflate", "ChunkStore", "Console", "Content", "Coordinator", "Cryptography",
+                "Encryption", "Feed", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
+                "NodeSettings", "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime", "S3Gateway",
+                "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1, .logging, .metrics, .nioCore,
             ],
             path: "Sources/Program/Administration"
         ),
         .target(
             name: "NodeProcess",
             dependencies: [
-                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Encryption",
-                "Feed", "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings",
-                "ObjectStore", "OutgoingHTTP", "PeerCertificates", "PeerProtocol", "Peering",
-                "Placement", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StorageNode",
-                "StoreModel", .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle,
+                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Encryption", "Feed",
+                "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings", "ObjectStore", "OutgoingHTTP",
+                "PeerCertificates", "PeerProtocol", "Peering", "Placement", "Platform", "Runtime", "S3Gateway",
+                "S3Protocol", "StorageNode", "StoreModel", .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle,
                 .unixSignals, .nioHTTP1,
             ],
             path: "Sources/Program/NodeProcess"
         ),
         .target(
             name: "LoadGenerator",
-            dependencies: [
-                "Cryptography", "Platform", "S3Protocol", "StoreModel", "Wire", .histogram,
-            ],
+            dependencies: ["Cryptography", "Platform", "S3Protocol", "StoreModel", "Wire", .histogram],
             path: "Sources/Program/LoadGenerator"
         ),
         .executableTarget(
             name: "triolet",
             dependencies: [
-                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator",
-                "Cryptography", "Encryption", "Feed", "LoadGenerator", "MetadataClient",
-                "MetadataStore", "Node", "NodeProcess", "NodeSettings", "ObjectStore",
-                "OutgoingHTTP", "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol",
-                "Salvage", "StorageNode", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging,
-                .unixSignals, .arguments, .asyncAlgorithms, .atomics, .deque, .numerics,
+                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Cryptography", "Encryption",
+                "Feed", "LoadGenerator", "MetadataClient", "MetadataStore", "Node", "NodeProcess", "NodeSettings",
+                "ObjectStore", "OutgoingHTTP", "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage",
+                "StorageNode", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .unixSignals, .arguments,
+                .asyncAlgorithms, .atomics, .deque, .numerics,
             ],
             path: "Sources/Program/triolet",
             linkerSettings: [.staticRuntime]
         ),
         .testTarget(
             name: "LoadGeneratorTests",
-            dependencies: [
-                "LoadGenerator", "S3Protocol", "TestSupport", "Wire", .nioCore, .nioPosix,
-                .nioHTTP1,
-            ],
+            dependencies: ["LoadGenerator", "S3Protocol", "TestSupport", "Wire", .nioCore, .nioPosix, .nioHTTP1],
             path: "Tests/Program/LoadGeneratorTests"
         ),
         .testTarget(
             name: "TrioletTests",
             dependencies: [
-                "AdminAPI", "Administration", "Coordinator", "LoadGenerator", "Maintenance",
-                "NodeProcess", "NodeSettings", "Placement", "Runtime", "S3Protocol", "StoreModel",
-                "TestSupport", "triolet", .nioCore, .nioHTTP1, .logging, .arguments,
+                "AdminAPI", "Administration", "Coordinator", "LoadGenerator", "Maintenance", "NodeProcess",
+                "NodeSettings", "Placement", "Runtime", "S3Protocol", "StoreModel", "TestSupport", "triolet", .nioCore,
+                .nioHTTP1, .logging, .arguments,
             ],
             path: "Tests/Program/TrioletTests"
         ),
@@ -459,10 +409,10 @@ let package = Package(
         .target(
             name: "Simulation",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption",
-                "Feed", "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore",
-                "Node", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "SimulatedRuntime", "StorageNode", "StoreModel", "Wire", .nioCore, .logging,
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption", "Feed",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node", "ObjectStore",
+                "PeerProtocol", "Placement", "Register", "Runtime", "SimulatedRuntime", "StorageNode", "StoreModel",
+                "Wire", .nioCore, .logging,
             ],
             path: "Sources/Simulation/Simulation"
         ),
@@ -491,23 +441,10 @@ let package = Package(
             linkerSettings: [.linkedLibrary("isal")]
         ),
         .target(name: "CConsoleFiles", path: "Sources/C/CConsoleFiles"),
-        .target(
-            name: "CErasure",
-            path: "Sources/C/CErasure",
-            linkerSettings: [.linkedLibrary("isal")]
-        ),
+        .target(name: "CErasure", path: "Sources/C/CErasure", linkerSettings: [.linkedLibrary("isal")]),
         .target(name: "CPlatform", path: "Sources/C/CPlatform"),
-        .target(
-            name: "CRocksReads",
-            path: "Sources/C/CRocksReads",
-            linkerSettings: [.linkedLibrary("rocksdb")]
-        ),
-        .systemLibrary(
-            name: "CZlib",
-            path: "Sources/C/CZlib",
-            pkgConfig: "zlib",
-            providers: [.apt(["libz-dev"])]
-        ),
+        .target(name: "CRocksReads", path: "Sources/C/CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
+        .systemLibrary(name: "CZlib", path: "Sources/C/CZlib", pkgConfig: "zlib", providers: [.apt(["libz-dev"])]),
         .systemLibrary(
             name: "CLibcrypto",
             path: "Sources/C/CLibcrypto",
@@ -526,39 +463,19 @@ let package = Package(
             pkgConfig: "libxxhash",
             providers: [.apt(["libxxhash-dev"])]
         ),
-        .systemLibrary(
-            name: "CArgon2",
-            path: "Sources/C/CArgon2",
-            providers: [.apt(["libargon2-dev"])]
-        ),
+        .systemLibrary(name: "CArgon2", path: "Sources/C/CArgon2", providers: [.apt(["libargon2-dev"])]),
         .systemLibrary(name: "CZstd", path: "Sources/C/CZstd", providers: [.apt(["libzstd-dev"])]),
-        .systemLibrary(
-            name: "CLibdeflate",
-            path: "Sources/C/CLibdeflate",
-            providers: [.apt(["libdeflate-dev"])]
-        ),
-        .systemLibrary(
-            name: "CRocksDB",
-            path: "Sources/C/CRocksDB",
-            providers: [.apt(["librocksdb-dev"])]
-        ),
+        .systemLibrary(name: "CLibdeflate", path: "Sources/C/CLibdeflate", providers: [.apt(["libdeflate-dev"])]),
+        .systemLibrary(name: "CRocksDB", path: "Sources/C/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
 
         // MARK: Tests across layers
-        .target(
-            name: "TestSupport",
-            dependencies: ["StoreModel"],
-            path: "Tests/Support/TestSupport"
-        ),
-        .target(
-            name: "EventLoopSupport",
-            dependencies: [.nioCore],
-            path: "Tests/Support/EventLoopSupport"
-        ),
+        .target(name: "TestSupport", dependencies: ["StoreModel"], path: "Tests/Support/TestSupport"),
+        .target(name: "EventLoopSupport", dependencies: [.nioCore], path: "Tests/Support/EventLoopSupport"),
         .executableTarget(
             name: "triolet-chaos",
             dependencies: [
-                "OutgoingHTTP", "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation",
-                .arguments, .nioCore, .nioPosix, .nioHTTP1,
+                "OutgoingHTTP", "S3Client", "S3Protocol", "SimulatedRuntime", "Simulation", .arguments, .nioCore,
+                .nioPosix, .nioHTTP1,
             ],
             path: "Tests/Chaos/triolet-chaos",
             exclude: ["clock", "scenarios"]
@@ -571,10 +488,10 @@ let package = Package(
         .testTarget(
             name: "FuzzTests",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "HTTPServer", "Maintenance",
-                "Manifests", "Membership", "MetadataClient", "MetadataStore", "ObjectStore",
-                "OutgoingHTTP", "PeerProtocol", "Peering", "Register", "Runtime", "S3Gateway",
-                "S3Protocol", "StoreModel", "TestSupport", "Wire", .nioCore, .nioHTTP1, .nioPosix,
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "HTTPServer", "Maintenance", "Manifests",
+                "Membership", "MetadataClient", "MetadataStore", "ObjectStore", "OutgoingHTTP", "PeerProtocol",
+                "Peering", "Register", "Runtime", "S3Gateway", "S3Protocol", "StoreModel", "TestSupport", "Wire",
+                .nioCore, .nioHTTP1, .nioPosix,
             ],
             path: "Tests/Fuzz/FuzzTests",
             exclude: ["Corpus", "Runner.swift"]
@@ -597,13 +514,11 @@ for target in package.targets where target.path?.hasPrefix("Sources/C/") == fals
     ]
 }
 
-// An unoptimized node spends most of its time in these modules, which encode each record and block.
-// They keep their assertions and injected bugs (docs/decisions/0018-one-build.md).
+// An unoptimized node spends most of its time in these modules, which encode each record and block. They keep their
+// assertions and injected bugs (docs/decisions/0018-one-build.md).
 let optimizedCore = ["Placement", "Register", "SimulatedRuntime", "StoreModel", "Wire"]
 for target in package.targets where optimizedCore.contains(target.name) {
-    target.swiftSettings? += [
-        .unsafeFlags(["-O", "-assert-config", "Debug"], .when(traits: ["OptimizedCore"]))
-    ]
+    target.swiftSettings? += [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(traits: ["OptimizedCore"]))]
 }
 
 // That build has no index store, except for the test targets, in which SwiftPM searches for tests.

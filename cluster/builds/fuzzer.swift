@@ -1,5 +1,5 @@
-// This build turns the sources of FuzzTests into `triolet-fuzz`, a program that generates inputs.
-// `cluster/fuzz` sets LIBFUZZER to the path of the toolchain's libFuzzer.
+// This build turns the sources of FuzzTests into `triolet-fuzz`, a program that generates inputs. `cluster/fuzz` sets
+// LIBFUZZER to the path of the toolchain's libFuzzer.
 
 let fuzzTests = package.target("FuzzTests")
 package.targets += [

@@ -3,10 +3,7 @@ import StoreModel
 
 /// The JSON of the admin API: the field `nodesUp` is named `nodes_up`, and fields are sorted.
 package enum AdminJSON {
-    package static func encode(
-        _ value: some Encodable,
-        as format: JSONEncoder.OutputFormatting = []
-    ) throws -> Data {
+    package static func encode(_ value: some Encodable, as format: JSONEncoder.OutputFormatting = []) throws -> Data {
         let encoder = JSONEncoder()
         encoder.keyEncodingStrategy = .convertToSnakeCase
         encoder.outputFormatting = format.union(.sortedKeys)
@@ -29,9 +26,7 @@ package enum AdminJSON {
         }
     }
 
-    package static func decode<Value: Decodable>(_ type: Value.Type, from data: Data) throws
-        -> Value
-    {
+    package static func decode<Value: Decodable>(_ type: Value.Type, from data: Data) throws -> Value {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
         return try decoder.decode(type, from: data)

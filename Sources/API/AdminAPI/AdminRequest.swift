@@ -28,8 +28,7 @@ package struct AdminRequest: Sendable {
     private let body: HTTPRequestBody
     private let began = ContinuousClock.now
 
-    /// - Throws: ``AdminError`` if the head is ambiguous, so that a proxy could parse it otherwise
-    ///   (request smuggling).
+    /// - Throws: ``AdminError`` if the head is ambiguous, so that a proxy could parse it otherwise (request smuggling).
     init(_ head: HTTPRequestHead, _ exchange: HTTPExchange, audit: AuditNote) throws(AdminError) {
         self.audit = audit
         guard !head.hasUnclearLength else {
@@ -43,11 +42,7 @@ package struct AdminRequest: Sendable {
         }
         var budget = TextBudget(of: "the path", bytesMax: TextBudget.fieldBytes)
         do throws(TextBudget.Exceeded) {
-            try budget.charge(
-                String(decoding: self.target.path, as: UTF8.self),
-                named: "the path",
-                upTo: .max
-            )
+            try budget.charge(String(decoding: self.target.path, as: UTF8.self), named: "the path", upTo: .max)
         } catch { throw AdminError(.invalid, "\(error)") }
         self.method = head.method
         self.headers = HTTPHeaders(head.headers.map { ($0.name, $0.value.withoutEndSpace) })
@@ -55,9 +50,7 @@ package struct AdminRequest: Sendable {
         self.scheme = exchange.scheme
         // An encoded slash stays in its segment. The target has been decoded without an error.
         let path = head.uri.utf8.first == UInt8(ascii: "/") ? head.uri : self.target.canonicalPath
-        self.segments = path.utf8.prefix { $0 != UInt8(ascii: "?") }.split(
-            separator: UInt8(ascii: "/")
-        ).map {
+        self.segments = path.utf8.prefix { $0 != UInt8(ascii: "?") }.split(separator: UInt8(ascii: "/")).map {
             Substring(decoding: PercentEncoding.decode($0) ?? [], as: UTF8.self)
         }
         self.body = exchange.body
@@ -74,11 +67,9 @@ package struct AdminRequest: Sendable {
 
     /// Decodes the JSON body.
     ///
-    /// - Throws: ``AdminError`` if it is larger than `bytesMax` or does not decode,
-    ///   ``HTTPConnectionError`` if the connection ends first.
-    package func decode<Value: Decodable>(_ type: Value.Type, bytesMax: Int = Self.bodyBytesMax)
-        async throws -> Value
-    {
+    /// - Throws: ``AdminError`` if it is larger than `bytesMax` or does not decode, ``HTTPConnectionError`` if the
+    ///   connection ends first.
+    package func decode<Value: Decodable>(_ type: Value.Type, bytesMax: Int = Self.bodyBytesMax) async throws -> Value {
         var bytes = Data()
         while let part = try await self.body.next() {
             bytes.append(contentsOf: part.readableBytesView)

@@ -29,8 +29,7 @@ extension HTTPResponse {
     package static func error(_ error: AdminError) -> HTTPResponse {
         let body = ErrorBody(error: .init(message: error.message))
         // Encoding one string does not fail.
-        return (try? .json(body, error.status, headers: error.headers))
-            ?? HTTPResponse(error.status)
+        return (try? .json(body, error.status, headers: error.headers)) ?? HTTPResponse(error.status)
     }
 }
 

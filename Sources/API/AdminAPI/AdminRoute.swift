@@ -40,8 +40,7 @@ package struct AdminRoute: Sendable {
     }
 
     func matches(_ path: [Substring]) -> Bool {
-        path.count == self.path.count
-            && zip(path, self.path).allSatisfy { $0 == $1 || $1.isParameter }
+        path.count == self.path.count && zip(path, self.path).allSatisfy { $0 == $1 || $1.isParameter }
     }
 }
 

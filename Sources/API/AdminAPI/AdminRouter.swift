@@ -8,8 +8,8 @@ import StoreModel
 
 /// HTTP router of the admin port: method and path select the handler.
 ///
-/// A known path with another method gives status 405 and `Allow`. `HEAD` gives the response of
-/// `GET` without its body. Every change has a line in the audit log.
+/// A known path with another method gives status 405 and `Allow`. `HEAD` gives the response of `GET` without its body.
+/// Every change has a line in the audit log.
 package struct AdminRouter: HTTPResponder {
     private let routes: [AdminRoute]
     private let logger: Logger
@@ -93,8 +93,7 @@ package struct AdminRouter: HTTPResponder {
         guard !found.isEmpty else { throw AdminError(.unknown, "no such path: \(path)") }
         guard let route = found.first(where: { $0.accepts(request.method) }) else {
             let methods = found.map(\.method.rawValue)
-            let allowed = (methods + (methods.contains("GET") ? ["HEAD"] : [])).sorted()
-                .joined(separator: ", ")
+            let allowed = (methods + (methods.contains("GET") ? ["HEAD"] : [])).sorted().joined(separator: ", ")
             throw AdminError(
                 .wrongMethod(allowed: allowed),
                 "invalid method \(request.method.rawValue) for \(path) (valid: \(allowed))"

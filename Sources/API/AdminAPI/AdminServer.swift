@@ -14,8 +14,7 @@ package struct AdminServer: Service {
         package var token: AdminToken?
         /// Valid values of `Host`, besides IP addresses and `localhost`.
         package var hosts: [String]
-        /// Maximum number of open connections; a further one replaces the one that has been idle
-        /// longest.
+        /// Maximum number of open connections; a further one replaces the one that has been idle longest.
         package var connectionsMax = 256
         /// Longest time without a byte on a connection.
         package var idleTimeout: Duration = .seconds(60)
@@ -40,8 +39,8 @@ package struct AdminServer: Service {
 
     /// Serves `routes`, besides health checks and metrics.
     ///
-    /// `refreshMetrics` updates the gauges that are sampled for each scrape. `listening` runs with
-    /// the bound port once connections are accepted.
+    /// `refreshMetrics` updates the gauges that are sampled for each scrape. `listening` runs with the bound port once
+    /// connections are accepted.
     package init(
         settings: Settings,
         routes: [AdminRoute],
@@ -53,10 +52,7 @@ package struct AdminServer: Service {
         listening: @escaping @Sendable (_ port: Int) async -> Void = { _ in }
     ) {
         self.settings = settings
-        self.connections = ConnectionLimiter(
-            port: "admin",
-            connectionsMax: settings.connectionsMax
-        )
+        self.connections = ConnectionLimiter(port: "admin", connectionsMax: settings.connectionsMax)
         self.routes = routes
         self.readiness = readiness
         self.refreshMetrics = refreshMetrics
@@ -71,16 +67,8 @@ package struct AdminServer: Service {
         var limits = HTTPLimits()
         limits.connectionsMax = self.settings.connectionsMax
         limits.idleTimeout = self.settings.idleTimeout
-        let channel = HTTPChannel(
-            limits: limits,
-            responder: self.router(),
-            connections: self.connections
-        )
-        let listener = HTTPListener(
-            host: self.settings.host,
-            port: self.settings.port,
-            logger: self.logger
-        )
+        let channel = HTTPChannel(limits: limits, responder: self.router(), connections: self.connections)
+        let listener = HTTPListener(host: self.settings.host, port: self.settings.port, logger: self.logger)
         try await listener.run(channel, listening: self.listening)
     }
 
@@ -97,12 +85,9 @@ package struct AdminServer: Service {
             },
         ]
         let browsers = BrowserRequests(hosts: Set(self.settings.hosts.map { $0.lowercased() }))
-        return AdminRouter(routes: builtIn + self.routes, logger: self.logger, audit: self.audit) {
-            request,
-            access in
+        return AdminRouter(routes: builtIn + self.routes, logger: self.logger, audit: self.audit) { request, access in
             try browsers.check(request)
-            try BearerAuthentication(token: self.settings.token, guardsReads: access == .token)
-                .check(request)
+            try BearerAuthentication(token: self.settings.token, guardsReads: access == .token).check(request)
             request.audit.event.actor = self.settings.token == nil ? "local client" : "admin token"
         }
     }

@@ -1,9 +1,7 @@
 /// Bearer token of the admin port.
 ///
 /// Redacted in descriptions and mirrors: libraries log services with all their properties.
-package struct AdminToken: Sendable, CustomStringConvertible, CustomDebugStringConvertible,
-    CustomReflectable
-{
+package struct AdminToken: Sendable, CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     let text: String
 
     init(_ text: String) { self.text = text }

@@ -2,8 +2,8 @@ import NIOHTTP1
 
 /// Bearer token authentication (RFC 6750).
 ///
-/// Clients of this machine need the token for changes only, and none if none is configured. Clients
-/// of other machines need it for every request.
+/// Clients of this machine need the token for changes only, and none if none is configured. Clients of other machines
+/// need it for every request.
 struct BearerAuthentication: Sendable {
     /// Nil: clients of other machines are refused.
     let token: AdminToken?
@@ -12,12 +12,7 @@ struct BearerAuthentication: Sendable {
 
     func check(_ request: AdminRequest) throws(AdminError) {
         let needsToken = self.hasToken && (self.guardsReads || request.method.isChange)
-        guard
-            Self.isAuthorized(
-                request.headers,
-                isLocal: request.isLocal && !needsToken,
-                token: self.token?.text
-            )
+        guard Self.isAuthorized(request.headers, isLocal: request.isLocal && !needsToken, token: self.token?.text)
         else {
             throw AdminError(
                 .unauthorized,

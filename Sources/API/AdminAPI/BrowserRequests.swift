@@ -6,11 +6,10 @@ import StoreModel
 ///
 /// A browser on the node's machine is a local client, whatever page it shows.
 ///
-/// * DNS rebinding: a page whose host name resolves to the node's address could read responses. The
-///   browser still sends that name, so `Host` must be an IP address or a known name.
-/// * CSRF: a page of another site can send a plain form or a request without a body. A change must
-///   have the content type JSON, which needs a CORS preflight that the node refuses; and an
-///   `Origin` must be the node itself.
+/// * DNS rebinding: a page whose host name resolves to the node's address could read responses. The browser still sends
+///   that name, so `Host` must be an IP address or a known name.
+/// * CSRF: a page of another site can send a plain form or a request without a body. A change must have the content
+///   type JSON, which needs a CORS preflight that the node refuses; and an `Origin` must be the node itself.
 ///
 /// Source: Fetch Standard, "CORS protocol"; OWASP, "Cross-Site Request Forgery Prevention".
 struct BrowserRequests: Sendable {
@@ -31,10 +30,7 @@ struct BrowserRequests: Sendable {
             throw AdminError(.forbidden, "invalid Origin \(origin): not this node")
         }
         guard Self.isJSON(request.headers) else {
-            throw AdminError(
-                .notJSON,
-                "missing header (send Content-Type: application/json, also without a body)"
-            )
+            throw AdminError(.notJSON, "missing header (send Content-Type: application/json, also without a body)")
         }
     }
 
@@ -48,8 +44,7 @@ struct BrowserRequests: Sendable {
         }
         if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
         let name = host.lowercased()
-        return name == "localhost" || self.hosts.contains(name)
-            || (try? SocketAddress(ipAddress: name, port: 0)) != nil
+        return name == "localhost" || self.hosts.contains(name) || (try? SocketAddress(ipAddress: name, port: 0)) != nil
     }
 
     /// Whether an origin such as `http://node:7331` equals the request's host.

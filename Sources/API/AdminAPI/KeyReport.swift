@@ -64,8 +64,8 @@ package struct KeyList: Hashable, Sendable, Codable {
 /// Response to `POST /v1/keys`, the only one that contains a secret key.
 ///
 /// The secret is redacted in descriptions and mirrors.
-package struct NewKey: Hashable, Sendable, Codable, CustomStringConvertible,
-    CustomDebugStringConvertible, CustomReflectable
+package struct NewKey: Hashable, Sendable, Codable, CustomStringConvertible, CustomDebugStringConvertible,
+    CustomReflectable
 {
     package var key: KeyReport
     package var secretKey: String
@@ -97,12 +97,7 @@ package struct KeyRequest: Hashable, Sendable, Codable, AuditedBody, CustomStrin
     package var expires: UInt64?
     package var policy: String?
 
-    package init(
-        user: String? = nil,
-        name: String? = nil,
-        accessKey: String? = nil,
-        secretKey: String? = nil
-    ) {
+    package init(user: String? = nil, name: String? = nil, accessKey: String? = nil, secretKey: String? = nil) {
         self.user = user
         self.name = name
         self.accessKey = accessKey
@@ -148,14 +143,7 @@ package struct GrantReport: Hashable, Sendable, Codable {
     package var backup: Bool
     package var owner: Bool
 
-    package init(
-        bucket: String,
-        user: KeyReport.User,
-        read: Bool,
-        write: Bool,
-        backup: Bool = false,
-        owner: Bool
-    ) {
+    package init(bucket: String, user: KeyReport.User, read: Bool, write: Bool, backup: Bool = false, owner: Bool) {
         self.bucket = bucket
         self.user = user
         self.read = read

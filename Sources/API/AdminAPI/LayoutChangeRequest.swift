@@ -1,7 +1,7 @@
 /// A change of one node: the body of `POST /v1/layout/change` and of `POST /v1/layout/plan`.
 ///
-/// A node is identified by its name, a unique prefix of its id, or the address of its peer port.
-/// Exactly one field is set.
+/// A node is identified by its name, a unique prefix of its id, or the address of its peer port. Exactly one field is
+/// set.
 package struct LayoutChangeRequest: Hashable, Sendable, Codable {
     package struct Replacement: Hashable, Sendable, Codable {
         package var old: String

@@ -31,8 +31,7 @@ enum MetricHelp {
         "replication_last_contact_timestamp_seconds": "When a target has last passed a probe.",
         "replication_point_age_seconds": "Age of the state in a bucket's newest recovery point.",
         "replication_point_interval_seconds": "Pause between two recovery points of a bucket.",
-        "replication_points_differed":
-            "1 if the last comparison has repaired a target with points.",
+        "replication_points_differed": "1 if the last comparison has repaired a target with points.",
         "replication_stalled": "1 while a replication is paused, or its sender reports an error.",
         "ready": "1 if the node is ready.",
         "cluster_nodes_up": "Members that respond to this node.",

@@ -65,9 +65,7 @@ final class GaugeSeries: MetricSeries, MeterHandler, RecorderHandler {
 /// Histogram with fixed buckets; timers are histograms of seconds.
 final class HistogramSeries: MetricSeries, RecorderHandler, TimerHandler {
     /// Bounds from 0.5 ms to 30 s, the timeout of common clients.
-    static let seconds = [
-        0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30,
-    ]
+    static let seconds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30]
     /// Powers of four, from 1 to 4 Gi.
     static let sizes = (0...16).map { Double(UInt64(1) << (2 * $0)) }
 

@@ -3,9 +3,8 @@ import Synchronization
 
 /// All time series of the process, behind swift-metrics.
 ///
-/// A series is identified by name and labels. A name keeps the type of its first series; a series
-/// of another type under that name is not exported. Alternatives considered:
-/// docs/decisions/0009-metrics-exporter.md.
+/// A series is identified by name and labels. A name keeps the type of its first series; a series of another type under
+/// that name is not exported. Alternatives considered: docs/decisions/0009-metrics-exporter.md.
 package final class MetricsRegistry: MetricsFactory {
     /// Prefix of every exported name.
     package static let prefix = "triolet_"
@@ -23,10 +22,7 @@ package final class MetricsRegistry: MetricsFactory {
 
     package init() {}
 
-    package func makeCounter(
-        label: String,
-        dimensions: [(String, String)]
-    ) -> any CounterHandler {
+    package func makeCounter(label: String, dimensions: [(String, String)]) -> any CounterHandler {
         self.series(label, dimensions) { CounterSeries() }
     }
 
@@ -41,11 +37,7 @@ package final class MetricsRegistry: MetricsFactory {
         self.series(label, dimensions) { GaugeSeries() }
     }
 
-    package func makeRecorder(
-        label: String,
-        dimensions: [(String, String)],
-        aggregate: Bool
-    ) -> any RecorderHandler {
+    package func makeRecorder(label: String, dimensions: [(String, String)], aggregate: Bool) -> any RecorderHandler {
         aggregate
             ? self.series(label, dimensions) { HistogramSeries(bounds: HistogramSeries.sizes) }
             : self.series(label, dimensions) { GaugeSeries() }
@@ -65,10 +57,7 @@ package final class MetricsRegistry: MetricsFactory {
     /// Replaces all series of a gauge whose subjects come and go, such as buckets.
     ///
     /// Keeps the first ``labelSetsMax``.
-    package func replaceGauge(
-        _ label: String,
-        by samples: [(labels: [(String, String)], value: Double)]
-    ) {
+    package func replaceGauge(_ label: String, by samples: [(labels: [(String, String)], value: Double)]) {
         var family = Family(kind: .gauge)
         for sample in samples.prefix(Self.labelSetsMax) {
             let series = GaugeSeries()
@@ -79,9 +68,7 @@ package final class MetricsRegistry: MetricsFactory {
     }
 
     /// The sum of the counters of a name, or of those whose `label` has a value with this prefix.
-    package func total(_ name: String, where filter: (label: String, prefix: String)? = nil)
-        -> Int64
-    {
+    package func total(_ name: String, where filter: (label: String, prefix: String)? = nil) -> Int64 {
         let all = self.families.withLock { $0[Self.name(name)]?.series } ?? [:]
         return all.reduce(0) { sum, entry in
             let isIncluded = filter.map { filter in
@@ -143,9 +130,7 @@ package final class MetricsRegistry: MetricsFactory {
 
     /// The exported name: prefixed, and of letters, digits and underscores only.
     static func name(_ label: String) -> String {
-        let plain = String(
-            label.map { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") ? $0 : "_" }
-        )
+        let plain = String(label.map { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") ? $0 : "_" })
         return plain.hasPrefix(Self.prefix) ? plain : Self.prefix + plain
     }
 }

@@ -13,14 +13,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
     /// Whether the node replied to the reporting node.
     package var up: Bool
 
-    package init(
-        id: String,
-        name: String,
-        zone: String,
-        address: String,
-        capacityBytes: UInt64,
-        up: Bool
-    ) {
+    package init(id: String, name: String, zone: String, address: String, capacityBytes: UInt64, up: Bool) {
         self.id = id
         self.name = name
         self.zone = zone
@@ -42,13 +35,7 @@ package struct ClusterSummary: Sendable, Codable {
     let nodesUp: Int
 
     /// `node` is the name of the reporting node, and `epoch` is 0 before the first layout.
-    package init(
-        version: String,
-        node: String,
-        epoch: UInt64,
-        nodes: [NodeReport],
-        readiness: NodeReadiness
-    ) {
+    package init(version: String, node: String, epoch: UInt64, nodes: [NodeReport], readiness: NodeReadiness) {
         self.version = version
         self.node = node
         switch readiness {

@@ -9,9 +9,7 @@ package struct ProcessMetrics: Sendable {
 
     /// Creating it counts as the start of the process.
     package init() {
-        Gauge(label: "process_start_time_seconds").record(
-            Date().timeIntervalSince1970.rounded(.down)
-        )
+        Gauge(label: "process_start_time_seconds").record(Date().timeIntervalSince1970.rounded(.down))
     }
 
     /// Samples the values; those that cannot be read keep their last sample.

@@ -21,12 +21,7 @@ struct PrometheusText {
     }
 
     /// The cumulative count of values up to `bound`.
-    mutating func bucket(
-        _ name: String,
-        _ labels: MetricLabels,
-        upTo bound: Double,
-        _ count: Int64
-    ) {
+    mutating func bucket(_ name: String, _ labels: MetricLabels, upTo bound: Double, _ count: Int64) {
         let bound = MetricLabels.Pair(name: "le", value: Self.number(bound))
         self.line(name + "_bucket", labels.pairs + [bound], "\(count)")
     }

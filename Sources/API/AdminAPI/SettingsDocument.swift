@@ -1,9 +1,7 @@
 /// All that operators and owners have set in a cluster, without objects: `/v1/settings`.
 ///
 /// It has secret keys, which descriptions and mirrors omit.
-package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringConvertible,
-    CustomReflectable
-{
+package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringConvertible, CustomReflectable {
     package struct Key: Sendable, Codable {
         package var id: String
         package var secret: String

@@ -141,8 +141,8 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     /// Seconds that a sync of the metadata takes at least; null unless that is too slow for an SSD.
     package var metadataSyncSeconds: Double?
     package var certificateExpires: Double?
-    /// Replicas of chunks that are missing in the node's share, or overdue in its repair queue;
-    /// null while that is being checked.
+    /// Replicas of chunks that are missing in the node's share, or overdue in its repair queue; null while that is
+    /// being checked.
     package var missingReplicas: Int? = 0
     /// Chunks and stripes of that share that cannot be read; null likewise.
     package var lostChunks: Int? = 0

@@ -92,8 +92,7 @@ struct ConsoleEndpoints: Sendable {
             defer { self.sessions.endRequest(of: session) }
             var guarded = request
             guarded.authorizeAgain = {
-                try await self.sessions.session(in: request.headers, age: request.age)
-                    .checkConfirmed()
+                try await self.sessions.session(in: request.headers, age: request.age).checkConfirmed()
             }
             return try await handler(guarded, session)
         }
@@ -117,20 +116,14 @@ struct ConsoleEndpoints: Sendable {
             AdminRoute(.GET, "/api/providers", access: .open, description: list) { _ in
                 // Without a quorum only the root key signs in.
                 let roles = (try? await CodeFlow.roles(of: self.sessions.tokens)) ?? []
-                return try .json(
-                    ProviderList(providers: roles.map { .init(role: $0.role, issuer: $0.issuer) })
-                )
+                return try .json(ProviderList(providers: roles.map { .init(role: $0.role, issuer: $0.issuer) }))
             },
             AdminRoute(.GET, "/api/providers/{role}", access: .open, description: begin) {
                 try .json(await self.redirect($0))
             },
-            AdminRoute(.POST, "/api/provider-session", access: .open, description: finish) {
-                request in
+            AdminRoute(.POST, "/api/provider-session", access: .open, description: finish) { request in
                 try Self.checkType(of: request)
-                let session = try await self.sessions.signIn(
-                    from: request.client,
-                    audit: request.audit
-                ) {
+                let session = try await self.sessions.signIn(from: request.client, audit: request.audit) {
                     try await request.decode(ProviderAnswer.self, bytesMax: 8 << 10)
                 }
                 return try .json(self.report(new: session, to: request))
@@ -147,20 +140,15 @@ struct ConsoleEndpoints: Sendable {
             service: self.sessions.tokens
         )
         do throws(STSError) {
-            return ProviderRedirect(
-                url: try await flow.authorizationURL(),
-                state: flow.state,
-                verifier: verifier
-            )
+            return ProviderRedirect(url: try await flow.authorizationURL(), state: flow.state, verifier: verifier)
         } catch { throw AdminError(error) }
     }
 
     /// A page of another site cannot send JSON as such, and so cannot use up the attempts.
     private static func checkType(of request: AdminRequest) throws(AdminError) {
-        guard
-            request.headers.first(name: "content-type")?.utf8.starts(with: "application/json".utf8)
-                == true
-        else { throw AdminError(.notJSON, "missing header (send Content-Type: application/json)") }
+        guard request.headers.first(name: "content-type")?.utf8.starts(with: "application/json".utf8) == true else {
+            throw AdminError(.notJSON, "missing header (send Content-Type: application/json)")
+        }
     }
 
     private func signIn(_ request: AdminRequest) async throws -> SessionReport {
@@ -195,10 +183,7 @@ struct ConsoleEndpoints: Sendable {
         var url =
             self.settings.s3URL
             ?? {
-                let host = (request.headers.first(name: "host") ?? "localhost").replacing(
-                    /:\d+$/,
-                    with: ""
-                )
+                let host = (request.headers.first(name: "host") ?? "localhost").replacing(/:\d+$/, with: "")
                 return "\(request.scheme)://\(host):\(self.settings.s3Port)"
             }()
         if url.hasSuffix("/") { url.removeLast() }
@@ -208,9 +193,7 @@ struct ConsoleEndpoints: Sendable {
 
     // MARK: Buckets
 
-    private func buckets(_ request: AdminRequest, session: Session) async throws(AdminError)
-        -> VisibleBuckets
-    {
+    private func buckets(_ request: AdminRequest, session: Session) async throws(AdminError) -> VisibleBuckets {
         try session.checkConfirmed()
         let user = session.credential.owner
         return try await self.listing.run(for: user.id) { () throws(AdminError) in
@@ -256,9 +239,7 @@ struct ConsoleEndpoints: Sendable {
             owned: summary.isOwned(by: user)
         )
         let isGranted = !bucket.owned && summary.isGranted(to: user)
-        guard (try? await visibility.shows(summary, isGranted: isGranted)) == true else {
-            return nil
-        }
+        guard (try? await visibility.shows(summary, isGranted: isGranted)) == true else { return nil }
         guard bucket.owned else { return bucket }
         bucket.`public` = summary.isPublic
         bucket.versioning = "\(summary.settings.versioning)"
@@ -278,13 +259,8 @@ struct ConsoleEndpoints: Sendable {
         guard (1...604_800).contains(seconds) else {
             throw AdminError(.invalid, "invalid seconds: \(seconds) (valid: 1 to 604800)")
         }
-        if let left = session.token.claims.provider.map({ $0.expiry - self.sessions.now }),
-            left < seconds
-        {
-            throw AdminError(
-                .invalid,
-                "a link ends with this session, in \(left / 60) minutes: choose a shorter time"
-            )
+        if let left = session.token.claims.provider.map({ $0.expiry - self.sessions.now }), left < seconds {
+            throw AdminError(.invalid, "a link ends with this session, in \(left / 60) minutes: choose a shorter time")
         }
         request.audit.record(body: body)
         let endpoint = self.endpoint(for: request)
@@ -297,8 +273,7 @@ struct ConsoleEndpoints: Sendable {
         )
         // Browsers resolve `.` and `..` between plain slashes, and would request another object.
         let hasDots = body.key.split(separator: "/").contains { $0 == "." || $0 == ".." }
-        let path =
-            hasDots ? "/" + PercentEncoding.encode(target.path.dropFirst()) : target.canonicalPath
+        let path = hasDots ? "/" + PercentEncoding.encode(target.path.dropFirst()) : target.canonicalPath
         return Link(url: "\(endpoint)\(path)?\(target.canonicalQuery())")
     }
 
@@ -328,16 +303,11 @@ struct ConsoleEndpoints: Sendable {
 
 extension LinkRequest {
     /// The target of a GetObject.
-    fileprivate func target(adding query: [RequestTarget.Item] = []) throws(AdminError)
-        -> RequestTarget
-    {
+    fileprivate func target(adding query: [RequestTarget.Item] = []) throws(AdminError) -> RequestTarget {
         guard BucketName(self.bucket) != nil, ObjectKey(self.key) != nil else {
             throw AdminError(.invalid, "invalid name of a bucket, or invalid key")
         }
         let version = self.version.map { [RequestTarget.Item(name: "versionId", value: $0)] }
-        return RequestTarget(
-            path: Array("/\(self.bucket)/\(self.key)".utf8),
-            query: (version ?? []) + query
-        )
+        return RequestTarget(path: Array("/\(self.bucket)/\(self.key)".utf8), query: (version ?? []) + query)
     }
 }

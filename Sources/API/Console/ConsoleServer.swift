@@ -45,16 +45,12 @@ package struct ConsoleServer: Service, HTTPResponder {
 
     /// The headers of a browser that S3 gets, besides `x-amz-…`.
     private static let forwardedHeaders: Set = [
-        "content-length", "transfer-encoding", "content-type", "content-md5", "content-language",
-        "content-encoding", "content-disposition", "cache-control", "expires", "range", "if-match",
-        "if-none-match", "user-agent",
+        "content-length", "transfer-encoding", "content-type", "content-md5", "content-language", "content-encoding",
+        "content-disposition", "cache-control", "expires", "range", "if-match", "if-none-match", "user-agent",
     ]
 
     /// The open connections of the port.
-    package let connections = ConnectionLimiter(
-        port: "console",
-        connectionsMax: Self.connectionsMax
-    )
+    package let connections = ConnectionLimiter(port: "console", connectionsMax: Self.connectionsMax)
     private let settings: ConsoleSettings
     private let s3: S3Service
     private let sessions: Sessions
@@ -72,26 +68,15 @@ package struct ConsoleServer: Service, HTTPResponder {
         time: any TimeSource,
         logger: Logger
     ) {
-        let sessions = Sessions(
-            settings: settings,
-            tokens: tokens,
-            cluster: cluster,
-            time: time
-        )
+        let sessions = Sessions(settings: settings, tokens: tokens, cluster: cluster, time: time)
         let endpoints = ConsoleEndpoints(settings: settings, sessions: sessions, cluster: cluster)
         self.settings = settings
         self.s3 = s3
         self.sessions = sessions
         self.logger = logger
-        self.own = AdminRouter(
-            routes: WebFile.routes + endpoints.routes,
-            logger: logger,
-            audit: tokens.audit
-        ) { _, _ in
+        self.own = AdminRouter(routes: WebFile.routes + endpoints.routes, logger: logger, audit: tokens.audit) { _, _ in
         }
-        self.admin = AdminRouter(routes: adminRoutes, logger: logger, audit: tokens.audit) {
-            request,
-            access in
+        self.admin = AdminRouter(routes: adminRoutes, logger: logger, audit: tokens.audit) { request, access in
             let session = try await sessions.session(in: request.headers, age: request.age)
             request.audit.event.actor = session.credential.owner.displayName
             try sessions.checkAdmin(session)
@@ -115,11 +100,7 @@ package struct ConsoleServer: Service, HTTPResponder {
             proxies: self.settings.proxies,
             tls: self.settings.tls
         )
-        try await HTTPListener(
-            host: self.settings.host,
-            port: self.settings.port,
-            logger: self.logger
-        ).run(channel)
+        try await HTTPListener(host: self.settings.host, port: self.settings.port, logger: self.logger).run(channel)
     }
 
     package func answer(_ exchange: HTTPExchange) async {
@@ -142,14 +123,11 @@ package struct ConsoleServer: Service, HTTPResponder {
             }
         } catch {
             // Fails only if the client has closed the connection.
-            _ = try? await exchange.forwarded(as: head, fixedHeaders: Self.pageHeaders).send(
-                .error(error)
-            )
+            _ = try? await exchange.forwarded(as: head, fixedHeaders: Self.pageHeaders).send(.error(error))
         }
     }
 
-    package func refusal(of error: HTTPConnectionError, from client: ClientAddress) -> HTTPResponse?
-    {
+    package func refusal(of error: HTTPConnectionError, from client: ClientAddress) -> HTTPResponse? {
         self.own.refusal(of: error, from: client)
     }
 
@@ -162,11 +140,8 @@ package struct ConsoleServer: Service, HTTPResponder {
 
     /// Signs the request with the session's key and passes it to S3.
     ///
-    /// So it is authorized, limited and logged like any other one, with the browser's address and
-    /// transport.
-    private func forward(_ exchange: HTTPExchange, to uri: Substring, as session: Session)
-        async throws(AdminError)
-    {
+    /// So it is authorized, limited and logged like any other one, with the browser's address and transport.
+    private func forward(_ exchange: HTTPExchange, to uri: Substring, as session: Session) async throws(AdminError) {
         try session.checkConfirmed()
         guard var head = exchange.head, let target = try? RequestTarget(parsing: String(uri)) else {
             throw AdminError(.invalid, "invalid request target")
@@ -195,10 +170,7 @@ package struct ConsoleServer: Service, HTTPResponder {
                 try await self.sessions.verify(session.token, for: arrival).checkConfirmed()
                 return nil
             } catch {
-                return S3Error(
-                    error.kind == .unavailable ? .serviceUnavailable : .accessDenied,
-                    error.message
-                )
+                return S3Error(error.kind == .unavailable ? .serviceUnavailable : .accessDenied, error.message)
             }
         }
     }

@@ -18,8 +18,8 @@ package struct ConsoleSettings: Sendable {
     package var adminToken: SecretKey?
     /// Time from a sign-in to the expiry of its session.
     package var sessionLifetime = Duration.seconds(12 * 3_600)
-    /// The address of S3 in share links, "https://s3.example.com"; nil for the host by which the
-    /// browser has reached the console, with ``s3Port``.
+    /// The address of S3 in share links, "https://s3.example.com"; nil for the host by which the browser has reached
+    /// the console, with ``s3Port``.
     package var s3URL: String?
     package var s3Port = 7_330
     package var region = "local"

@@ -8,9 +8,7 @@ final class FailureLimiter: Sendable {
     static let window = Duration.seconds(300)
 
     /// By name, the start of its window and its failures; the least recently used name is dropped.
-    private let windows = Mutex(
-        BoundedCache<String, (start: MonotonicInstant, failures: Int)>(countMax: 16_384)
-    )
+    private let windows = Mutex(BoundedCache<String, (start: MonotonicInstant, failures: Int)>(countMax: 16_384))
 
     /// Counts an attempt as failed until ``succeeded(_:)``, so that parallel ones count, too.
     ///

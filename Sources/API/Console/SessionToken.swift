@@ -7,10 +7,10 @@ import StoreModel
 ///
 ///     claims (JSON) "." code by the secret key [ "." code by the admin token ]    each in hex
 ///
-/// Each code also depends on the cluster secret. So only a node can issue a token, and a client
-/// cannot test a guessed secret by making one. Every node can verify it without any state. It stops
-/// being valid when the secret key or the cluster secret changes, and its admin part when the admin
-/// token does. Source: docs/operate/security.md, "The console".
+/// Each code also depends on the cluster secret. So only a node can issue a token, and a client cannot test a guessed
+/// secret by making one. Every node can verify it without any state. It stops being valid when the secret key or the
+/// cluster secret changes, and its admin part when the admin token does. Source: docs/operate/security.md, "The
+/// console".
 package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectable {
     struct Claims: Codable, Hashable, Sendable {
         let accessKey: String
@@ -119,8 +119,7 @@ package struct SessionToken: Sendable, CustomStringConvertible, CustomReflectabl
     var signOut: SignOutsRecord.Entry {
         // All sessions of one web identity share its few entries.
         let seconds =
-            self.claims.provider == nil
-            ? ConsoleSettings.lifetimeMax.components.seconds : Limit.sessionSeconds
+            self.claims.provider == nil ? ConsoleSettings.lifetimeMax.components.seconds : Limit.sessionSeconds
         // A request that has begun in time checks its session again at the end of a slow body.
         let slowBodySeconds: UInt64 = 86_400
         return SignOutsRecord.Entry(

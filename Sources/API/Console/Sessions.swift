@@ -49,12 +49,7 @@ final class Sessions: Sendable {
     /// Requests in progress by user, so that no user keeps all connections of the port busy.
     private let slots = RequestSlots(count: ConsoleServer.connectionsMax)
 
-    init(
-        settings: ConsoleSettings,
-        tokens: SecurityTokenService,
-        cluster: any ConsoleCluster,
-        time: any TimeSource
-    ) {
+    init(settings: ConsoleSettings, tokens: SecurityTokenService, cluster: any ConsoleCluster, time: any TimeSource) {
         self.settings = settings
         self.tokens = tokens
         self.cluster = cluster
@@ -77,9 +72,7 @@ final class Sessions: Sendable {
         from client: ClientAddress,
         audit: AuditNote,
         body: () async throws -> SignInRequest
-    ) async throws
-        -> Session
-    {
+    ) async throws -> Session {
         // An attempt counts from its head on, so that one address cannot hold many bodies open.
         try self.clients.begin(client.limitKey, at: self.time.now)
         let request = try await body()
@@ -102,8 +95,7 @@ final class Sessions: Sendable {
             now: self.now
         )
         // An unknown key takes the same work as a known one.
-        guard token.isSigned(by: credential?.secret ?? SecretKey(""), in: secrets), let credential
-        else {
+        guard token.isSigned(by: credential?.secret ?? SecretKey(""), in: secrets), let credential else {
             throw AdminError(.unauthorized, "wrong access key or secret key")
         }
         audit.event.actor = credential.owner.displayName
@@ -155,11 +147,7 @@ final class Sessions: Sendable {
             session: .random(in: 1...UInt64.max),
             issued: UInt32(clamping: self.now)
         )
-        claims.provider = .init(
-            token: key.token.revealed,
-            user: key.user.id,
-            expiry: key.expiry.seconds
-        )
+        claims.provider = .init(token: key.token.revealed, user: key.user.id, expiry: key.expiry.seconds)
         self.clients.succeeded(client.limitKey)
         return try await self.verify(
             SessionToken(
@@ -173,11 +161,9 @@ final class Sessions: Sendable {
     /// The session in the header `Authorization: Bearer TOKEN`; a cookie never counts.
     ///
     /// `age` is the time since the request has arrived.
-    func session(in headers: HTTPHeaders, age: Duration = .zero) async throws(AdminError) -> Session
-    {
+    func session(in headers: HTTPHeaders, age: Duration = .zero) async throws(AdminError) -> Session {
         guard let header = headers.first(name: "authorization"), header.hasPrefix("Bearer "),
-            let token = SessionToken(parsing: header.dropFirst("Bearer ".count)),
-            token.claims.download == nil
+            let token = SessionToken(parsing: header.dropFirst("Bearer ".count)), token.claims.download == nil
         else { throw AdminError(.unauthorized, "no session: sign in") }
         let arrival = (Duration.microseconds(self.time.wallMicroseconds) - age).components.seconds
         return try await self.verify(token, for: arrival)
@@ -186,26 +172,18 @@ final class Sessions: Sendable {
     /// Verifies a token; its expiry counts only if it precedes the `arrival` of the request.
     ///
     /// - Throws: `unauthorized` if the token is wrong, or its session has ended.
-    func verify(_ token: SessionToken, for arrival: Int64? = nil) async throws(AdminError)
-        -> Session
-    {
+    func verify(_ token: SessionToken, for arrival: Int64? = nil) async throws(AdminError) -> Session {
         let arrival = arrival ?? self.now
-        guard Int64(token.claims.issued) <= self.now + Self.skewMax,
-            arrival < self.expiry(of: token)
-        else { throw Self.ended }
-        let credential = try await self.credential(
-            for: token.claims.accessKey,
-            token: token.claims.provider?.token
-        )
+        guard Int64(token.claims.issued) <= self.now + Self.skewMax, arrival < self.expiry(of: token) else {
+            throw Self.ended
+        }
+        let credential = try await self.credential(for: token.claims.accessKey, token: token.claims.provider?.token)
         let secret = credential?.secret ?? SecretKey("")
         guard token.isSigned(by: secret, in: self.tokens.keys.clusterSecrets()), let credential,
             credential.refusal(at: CalendarTime(seconds: arrival)) == nil,
-            credential.revocation(at: CalendarTime(seconds: self.now)) == nil,
-            credential.owner.role?.console != .off,
+            credential.revocation(at: CalendarTime(seconds: self.now)) == nil, credential.owner.role?.console != .off,
             token.claims.provider != nil || token.claims.generation == credential.status.generation
-        else {
-            throw Self.ended
-        }
+        else { throw Self.ended }
         let read = await self.readSignOuts()
         let hasEnded = self.known.withLock { known in
             (read ?? known.read).contains(token.signOut) || known.own.contains(token.signOut)
@@ -218,10 +196,7 @@ final class Sessions: Sendable {
     func checkAdmin(_ session: Session) throws(AdminError) {
         if let role = session.credential.owner.role {
             guard role.console == .cluster else {
-                throw AdminError(
-                    .forbidden,
-                    "the role \(role.name) does not have the cluster pages"
-                )
+                throw AdminError(.forbidden, "the role \(role.name) does not have the cluster pages")
             }
             return
         }
@@ -231,8 +206,7 @@ final class Sessions: Sendable {
         guard session.token.claimsAdmin else {
             throw AdminError(.forbidden, "this needs the admin token: sign in again with it")
         }
-        guard session.token.isSigned(byAdmin: adminToken, in: self.tokens.keys.clusterSecrets())
-        else {
+        guard session.token.isSigned(byAdmin: adminToken, in: self.tokens.keys.clusterSecrets()) else {
             throw AdminError(.forbidden, "wrong admin token")
         }
     }
@@ -266,9 +240,7 @@ final class Sessions: Sendable {
 
     /// Nil if the cluster does not answer.
     private func readSignOuts() async -> SignOutsRecord? {
-        if let failure = self.known.withLock({ $0.failure }),
-            self.time.now.elapsed(since: failure) < Self.retryPause
-        {
+        if let failure = self.known.withLock({ $0.failure }), self.time.now.elapsed(since: failure) < Self.retryPause {
             return nil
         }
         let record = try? await self.cluster.signOuts()
@@ -279,16 +251,11 @@ final class Sessions: Sendable {
         return record
     }
 
-    private func credential(for accessKey: String, token: String? = nil) async throws(AdminError)
-        -> Credential?
-    {
+    private func credential(for accessKey: String, token: String? = nil) async throws(AdminError) -> Credential? {
         do throws(ClusterError) {
             return try await self.tokens.keys.credential(for: accessKey, token: token)
         } catch {
-            throw AdminError(
-                .unavailable,
-                "too few nodes answer to check this key; the root key needs no other node"
-            )
+            throw AdminError(.unavailable, "too few nodes answer to check this key; the root key needs no other node")
         }
     }
 }

@@ -26,11 +26,7 @@ struct WebFile: Sendable {
             let path = file.name == "index.html" ? "/" : "/web/" + file.name
             let type = Self.types[file.name.split(separator: ".").last ?? ""] ?? "text/plain"
             return AdminRoute(.GET, path, access: .open) { _ in
-                HTTPResponse(
-                    .ok,
-                    headers: ["Content-Type": type + "; charset=utf-8"],
-                    body: .bytes(file.content)
-                )
+                HTTPResponse(.ok, headers: ["Content-Type": type + "; charset=utf-8"], body: .bytes(file.content))
             }
         }
     }

@@ -9,9 +9,7 @@ package struct AddressRange: Hashable, Sendable {
 
     package init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count <= 2, let address = parts.first,
-            let bytes = Self.bytes(of: address)
-        else { return nil }
+        guard parts.count <= 2, let address = parts.first, let bytes = Self.bytes(of: address) else { return nil }
         var bits = bytes.count * 8
         if parts.count == 2 {
             guard let prefix = UInt8(digits: parts[1]), prefix <= bits else { return nil }

@@ -86,14 +86,9 @@ package final class AuditLog: Sendable {
     package func record(_ event: AuditEvent) {
         var event = event
         if event.changes.isEmpty, event.actor == nil || (400..<500).contains(event.status) {
-            guard let suppressed = self.admitRefusal(of: event.actor) else {
-                return self.countSuppressed()
-            }
+            guard let suppressed = self.admitRefusal(of: event.actor) else { return self.countSuppressed() }
             event.suppressed = suppressed
-            event.detail = String(
-                decoding: event.detail.utf8.prefix(Self.refusedDetailBytes),
-                as: UTF8.self
-            )
+            event.detail = String(decoding: event.detail.utf8.prefix(Self.refusedDetailBytes), as: UTF8.self)
         }
         self.write(event)
     }
@@ -101,8 +96,7 @@ package final class AuditLog: Sendable {
     /// - Returns: nil to leave the refusal out; otherwise how many were left out before it.
     private func admitRefusal(of actor: String?) -> Int? {
         let limiter = self.limiters.withLock { limiters in
-            let limiter =
-                limiters.value(for: actor) ?? LogLimiter(self.time, messagesMax: Self.refusalsMax)
+            let limiter = limiters.value(for: actor) ?? LogLimiter(self.time, messagesMax: Self.refusalsMax)
             limiters.insert(limiter, for: actor)
             return limiter
         }

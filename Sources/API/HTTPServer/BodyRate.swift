@@ -2,8 +2,7 @@ import NIOCore
 
 /// Receive rate of a request body, measured over one ``HTTPLimits/bodyWindow``.
 ///
-/// Only time in which the server waits for the client counts: back-pressure is not the client's
-/// fault.
+/// Only time in which the server waits for the client counts: back-pressure is not the client's fault.
 struct BodyRate {
     private var waited: TimeAmount = .zero
     private var bytes = 0

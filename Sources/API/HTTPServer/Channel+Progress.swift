@@ -17,10 +17,7 @@ extension Channel {
     var acknowledgedBytes: UInt64? {
         guard let socket = self as? any SocketOptionProvider else { return nil }
         var bytes: UInt64?
-        let info: EventLoopFuture<TCPInfo> = socket.unsafeGetSocketOption(
-            level: .tcp,
-            name: .tcp_info
-        )
+        let info: EventLoopFuture<TCPInfo> = socket.unsafeGetSocketOption(level: .tcp, name: .tcp_info)
         // On the loop the future is complete already, so the callback runs at once.
         info.assumeIsolated().whenSuccess { bytes = $0.acknowledgedBytes }
         return bytes

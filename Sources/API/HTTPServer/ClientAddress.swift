@@ -31,10 +31,7 @@ extension SocketAddress {
     /// Parses an IP address without brackets and zone; never resolves a name.
     init?(numericHost host: Substring, port: UInt16) {
         guard !host.utf8.contains(UInt8(ascii: "/")), let range = AddressRange(String(host)),
-            let address = try? SocketAddress(
-                packedIPAddress: ByteBuffer(bytes: range.bytes),
-                port: Int(port)
-            )
+            let address = try? SocketAddress(packedIPAddress: ByteBuffer(bytes: range.bytes), port: Int(port))
         else { return nil }
         self = address
     }

@@ -5,8 +5,8 @@ import Runtime
 
 /// Channel handler of a connection: passes request parts to the serving task and writes responses.
 ///
-/// A thin shell around ``HTTPConnectionState``, which decides everything that does not need the
-/// channel. All methods are called on the connection's event loop.
+/// A thin shell around ``HTTPConnectionState``, which decides everything that does not need the channel. All methods
+/// are called on the connection's event loop.
 final class ConnectionHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = ByteBuffer
@@ -161,8 +161,8 @@ final class ConnectionHandler: ChannelInboundHandler {
 
     /// Resets the connection unless the client has taken ``HTTPLimits/progressBytes`` meanwhile.
     ///
-    /// Writability does not show that: the kernel accepts more only after a third of its buffer,
-    /// which has megabytes, has left.
+    /// Writability does not show that: the kernel accepts more only after a third of its buffer, which has megabytes,
+    /// has left.
     private func writeTimedOut() {
         let wanted = self.acknowledgedBytes + UInt64(self.state.limits.progressBytes)
         if self.context?.channel.acknowledgedBytes ?? 0 >= wanted { return self.awaitProgress() }
@@ -213,8 +213,8 @@ final class ConnectionHandler: ChannelInboundHandler {
 
     /// Closes once all writes have left, and reads no further request.
     ///
-    /// If the client may still be sending, its input is discarded for a while: closing at once
-    /// would reset the connection, and the client could lose the response.
+    /// If the client may still be sending, its input is discarded for a while: closing at once would reset the
+    /// connection, and the client could lose the response.
     func closeGracefully() {
         guard let context = self.context else { return }
         switch self.state.beginClosing() {
@@ -238,9 +238,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     private func closeAfterWrites() {
         guard let context = self.context else { return }
         self.awaitProgress()
-        context.writeAndFlush(self.wrapOutboundOut(ByteBuffer()))
-            .assumeIsolated()
-            .whenComplete { _ in self.abort() }
+        context.writeAndFlush(self.wrapOutboundOut(ByteBuffer())).assumeIsolated().whenComplete { _ in self.abort() }
     }
 
     /// Closes at once; unsent data is lost.
@@ -256,8 +254,8 @@ final class ConnectionHandler: ChannelInboundHandler {
         }
         self.finish(.closed)
         guard let context = self.context else { return }
-        // Below TLS, whose close_notify alert would mark the response as complete. Without a TLS
-        // handler there is no such context.
+        // Below TLS, whose close_notify alert would mark the response as complete. Without a TLS handler there is no
+        // such context.
         let tls = try? context.pipeline.syncOperations.context(name: HTTPChannel.tlsHandlerName)
         (tls ?? context).close(promise: nil)
     }

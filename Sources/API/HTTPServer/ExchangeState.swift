@@ -39,8 +39,8 @@ struct ExchangeState {
         self.keepsAlive = head.isKeepAlive && !isUpgrade && self.isDelimited
         self.requestEnded = false
         self.remainingBytes = framing.hasCoding ? nil : framing.length
-        // For an empty body too: botocore takes a response without a preceding 100 for a rejection,
-        // and then misreads the next response on the same connection.
+        // For an empty body too: botocore takes a response without a preceding 100 for a rejection, and then misreads
+        // the next response on the same connection.
         if framing.hasExpectation, self.version != .http1_0 {
             let expected = head.headers[canonicalForm: "expect"]
             self.expectsContinue = expected.contains { $0.lowercased() == "100-continue" }
@@ -56,8 +56,8 @@ struct ExchangeState {
 extension HTTPRequestHead {
     /// Whether the body's length is given twice or in an unknown coding, as in request smuggling.
     ///
-    /// The decoder rejects most of these. A proxy in front of this server may interpret any of them
-    /// differently, and the two would disagree about where the next request begins.
+    /// The decoder rejects most of these. A proxy in front of this server may interpret any of them differently, and
+    /// the two would disagree about where the next request begins.
     /// Source: RFC 9112, sections 6.1 and 6.3.
     package var hasUnclearLength: Bool { RequestFraming(self).hasUnclearLength }
 }
@@ -105,11 +105,10 @@ private struct RequestFraming {
         return self.codingCount > 1 || !self.isChunked || self.version == .http1_0 || self.hasLength
     }
 
-    /// Whether the request has neither `Content-Length` nor `Transfer-Encoding`, although its
-    /// method carries content.
+    /// Whether the request has neither `Content-Length` nor `Transfer-Encoding`, although its method carries content.
     ///
-    /// By the standard such a request has no body, but some clients send one: what follows the head
-    /// must not be read as the next request.
+    /// By the standard such a request has no body, but some clients send one: what follows the head must not be read as
+    /// the next request.
     /// Source: RFC 9110, section 8.6; RFC 9112, section 6.3.
     var lacksLength: Bool { self.carriesContent && !self.hasLength && !self.hasCoding }
 }

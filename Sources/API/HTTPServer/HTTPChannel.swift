@@ -20,8 +20,7 @@ package typealias TLSHandlerFactory = @Sendable () throws -> any ChannelHandler
 
 /// HTTP/1 on accepted connections: one request after the other, in order.
 ///
-/// ``HTTPListener`` accepts the connections. Why there is no framework:
-/// docs/decisions/0006-http-server.md.
+/// ``HTTPListener`` accepts the connections. Why there is no framework: docs/decisions/0006-http-server.md.
 package struct HTTPChannel: Sendable {
     static let tlsHandlerName = "TLS"
 
@@ -97,12 +96,8 @@ package struct HTTPChannel: Sendable {
         decoding.maxHeaderFieldSize = self.limits.headerBytes
         decoding.maxHeaderListSize = self.limits.headerBytes
         decoding.maxHeaderFieldCount = self.limits.headerFields
-        let decoder = HTTPRequestDecoder(
-            leftOverBytesStrategy: .dropBytes,
-            limitConfiguration: decoding
-        )
-        // The decoder buffers spaces before a value, and bytes after an upgrade, without counting
-        // them.
+        let decoder = HTTPRequestDecoder(leftOverBytesStrategy: .dropBytes, limitConfiguration: decoding)
+        // The decoder buffers spaces before a value, and bytes after an upgrade, without counting them.
         return ByteToMessageHandler(decoder, maximumBufferSize: self.limits.headerBytes)
     }
 
@@ -113,8 +108,7 @@ package struct HTTPChannel: Sendable {
         guard case .client(let socket) = header else { return true }
         let address = ClientAddress(socket)
         self.connections.release(connection.origin.withLock { $0.entry })
-        guard let entry = self.connections.admit(connection.channel, client: address.limitKey)
-        else { return false }
+        guard let entry = self.connections.admit(connection.channel, client: address.limitKey) else { return false }
         connection.origin.withLock { $0 = HTTPConnection.Origin(address: address, entry: entry) }
         return true
     }
@@ -127,18 +121,10 @@ package struct HTTPChannel: Sendable {
         try options.setOption(.tcpOption(.tcp_nodelay), value: 1)
         try options.setOption(
             .recvAllocator,
-            value: AdaptiveRecvByteBufferAllocator(
-                minimum: 4_096,
-                initial: 16_384,
-                maximum: 262_144
-            )
+            value: AdaptiveRecvByteBufferAllocator(minimum: 4_096, initial: 16_384, maximum: 262_144)
         )
-        // The next bytes of a response are read from the store while the socket still has this much
-        // to send.
-        try options.setOption(
-            .writeBufferWaterMark,
-            value: .init(low: 256 << 10, high: 512 << 10)
-        )
+        // The next bytes of a response are read from the store while the socket still has this much to send.
+        try options.setOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 512 << 10))
     }
 
     /// Serves requests until the connection closes.

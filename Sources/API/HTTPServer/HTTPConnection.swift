@@ -5,8 +5,7 @@ import Synchronization
 
 /// Client connection, as its serving task uses it.
 ///
-/// Usable from any thread. On the connection's event loop, where the task runs, calls do not switch
-/// threads.
+/// Usable from any thread. On the connection's event loop, where the task runs, calls do not switch threads.
 final class HTTPConnection: Sendable {
     /// The other end of the socket, or the client that a PROXY header has named.
     struct Origin {
@@ -43,9 +42,7 @@ final class HTTPConnection: Sendable {
     }
 
     /// Runs `body` with the handler, on its event loop.
-    func with<Value: Sendable>(
-        _ body: @escaping @Sendable (ConnectionHandler) -> Value
-    ) async -> Value {
+    func with<Value: Sendable>(_ body: @escaping @Sendable (ConnectionHandler) -> Value) async -> Value {
         if self.loop.inEventLoop { return body(self.bound.value) }
         return await withCheckedContinuation { continuation in
             self.loop.execute { continuation.resume(returning: body(self.bound.value)) }

@@ -9,11 +9,10 @@ import NIOHTTP1
 ///            ▲                                                     │
 ///            └───────────────────── keep-alive ────────────────────┘
 ///
-/// The socket is read while the serving task waits, and one socket buffer ahead: of the body being
-/// read, and of the next request once one has arrived completely, since stopping and restarting
-/// reads costs two system calls. Pipelined requests are answered in order, because the task takes
-/// the next head only after it has sent the response. Parts that arrive earlier are buffered:
-/// little more than two socket reads.
+/// The socket is read while the serving task waits, and one socket buffer ahead: of the body being read, and of the
+/// next request once one has arrived completely, since stopping and restarting reads costs two system calls. Pipelined
+/// requests are answered in order, because the task takes the next head only after it has sent the response. Parts that
+/// arrive earlier are buffered: little more than two socket reads.
 struct HTTPConnectionState {
     /// One part of the client's input.
     enum Part {
@@ -49,8 +48,7 @@ struct HTTPConnectionState {
     enum Closing: Equatable {
         /// The client has sent everything: closes once all writes have left.
         case afterWrites
-        /// The client may still be sending: its input is discarded for
-        /// ``HTTPLimits/lingerTimeout``.
+        /// The client may still be sending: its input is discarded for ``HTTPLimits/lingerTimeout``.
         case lingering
     }
 
@@ -95,8 +93,7 @@ struct HTTPConnectionState {
 
     /// Whether the end of the current request has arrived, delivered or not.
     var hasWholeRequest: Bool {
-        self.exchange.requestEnded
-            || self.bufferedEnds > 0
+        self.exchange.requestEnded || self.bufferedEnds > 0
     }
 
     /// Adds a part to the counts of the buffer, or with the sign -1 takes it off.
@@ -171,9 +168,7 @@ struct HTTPConnectionState {
             return (beginsHeader, self.beginRead())
         case .body: return (false, self.beginRead())
         case .none:
-            guard self.hasWholeRequest, self.bufferedHeads == 0, !self.isClosing else {
-                return (false, false)
-            }
+            guard self.hasWholeRequest, self.bufferedHeads == 0, !self.isClosing else { return (false, false) }
             if !self.hasReadPart { self.hasPartialHead = true }
             return (false, self.beginRead())
         }
@@ -191,8 +186,7 @@ struct HTTPConnectionState {
 
             self.exchange.didReceive(buffer.readableBytes)
             // One buffer of read-ahead: the next bytes travel while these are processed.
-            return self.bufferedBytes < self.limits.bodyAheadBytes && !self.hasWholeRequest
-                && self.beginRead()
+            return self.bufferedBytes < self.limits.bodyAheadBytes && !self.hasWholeRequest && self.beginRead()
         case .end:
             self.exchange.requestEnded = true
             return false
@@ -235,8 +229,7 @@ struct HTTPConnectionState {
 
     private var keepsConnection: Bool {
         guard self.exchange.keepsAlive, !self.isClosing else { return false }
-        // A client that still waits for 100 may send its body or not: it could not be distinguished
-        // from the next head.
+        // A client that still waits for 100 may send its body or not: it could not be distinguished from the next head.
         if self.exchange.expectsContinue { return false }
         if self.hasWholeRequest { return true }
         guard let remaining = self.exchange.remainingBytes else { return false }

@@ -4,8 +4,8 @@ import Synchronization
 
 /// One request and its response.
 ///
-/// A response is either sent at once (``send(_:)``), or begun, continued and ended. One that cannot
-/// be ended is aborted by ``reset()``, so that no client takes a partial response for complete.
+/// A response is either sent at once (``send(_:)``), or begun, continued and ended. One that cannot be ended is aborted
+/// by ``reset()``, so that no client takes a partial response for complete.
 package final class HTTPExchange: Sendable {
     /// Nil if the client's bytes were not a request.
     package let head: HTTPRequestHead?
@@ -29,8 +29,7 @@ package final class HTTPExchange: Sendable {
 
     init(head: HTTPRequestHead?, _ state: ExchangeState, connection: HTTPConnection) {
         self.client =
-            head.flatMap { connection.proxies?.client(in: $0.headers) }
-            ?? connection.origin.withLock { $0.address }
+            head.flatMap { connection.proxies?.client(in: $0.headers) } ?? connection.origin.withLock { $0.address }
         self.head = head
         self.hasUnclearLength = state.hasUnclearLength
         self.isHead = state.isHead
@@ -52,8 +51,7 @@ package final class HTTPExchange: Sendable {
     /// Every response gets `fixedHeaders` in the place of its own fields of those names.
     ///
     /// - Precondition: `head` has the method and the framing of the original one.
-    package func forwarded(as head: HTTPRequestHead, fixedHeaders: ResponseHeaders) -> HTTPExchange
-    {
+    package func forwarded(as head: HTTPRequestHead, fixedHeaders: ResponseHeaders) -> HTTPExchange {
         HTTPExchange(self, head: head, fixedHeaders: fixedHeaders)
     }
 
@@ -106,11 +104,7 @@ package final class HTTPExchange: Sendable {
     /// Writes status and headers.
     ///
     /// Without a `Content-Length` the body is chunked.
-    package func begin(
-        _ status: HTTPResponseStatus,
-        _ headers: ResponseHeaders,
-        flush: Bool = true
-    ) async {
+    package func begin(_ status: HTTPResponseStatus, _ headers: ResponseHeaders, flush: Bool = true) async {
         var headers = headers
         if let fixedHeaders { headers.replaceOrAdd(contentsOf: fixedHeaders) }
         await self.connection.with { [headers] handler in

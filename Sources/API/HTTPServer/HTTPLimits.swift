@@ -1,7 +1,7 @@
 /// Size limits and timeouts of client connections.
 ///
-/// The defaults suit untrusted clients: a slow one occupies a socket and the bounded memory of one
-/// request, for a limited time.
+/// The defaults suit untrusted clients: a slow one occupies a socket and the bounded memory of one request, for a
+/// limited time.
 package struct HTTPLimits: Hashable, Sendable {
     /// Largest head: request line, header names and values, in bytes (64 KiB).
     package var headerBytes = 64 << 10
@@ -21,19 +21,15 @@ package struct HTTPLimits: Hashable, Sendable {
     package var bodyRate = 1 << 10
     /// Read-ahead of a body, in bytes (256 KiB, one socket read).
     package var bodyAheadBytes = 256 << 10
-    /// Largest rest of a body that is read and discarded to keep the connection, in bytes (256
-    /// KiB).
+    /// Largest rest of a body that is read and discarded to keep the connection, in bytes (256 KiB).
     package var drainBytes = 256 << 10
     /// How long input is discarded before closing, so that the client receives the response.
     package var lingerTimeout: Duration = .seconds(2)
-    /// Maximum number of open connections; a further one replaces the one that has been idle
-    /// longest.
+    /// Maximum number of open connections; a further one replaces the one that has been idle longest.
     package var connectionsMax = 1_024
-    /// Maximum number of open connections of one client address; nil for three quarters of
-    /// ``connectionsMax``.
+    /// Maximum number of open connections of one client address; nil for three quarters of ``connectionsMax``.
     package var connectionsPerClient: Int?
-    /// Until the first byte of a connection opened while three quarters of ``connectionsMax`` are
-    /// in use.
+    /// Until the first byte of a connection opened while three quarters of ``connectionsMax`` are in use.
     package var firstByteTimeout: Duration = .seconds(5)
     /// How long requests in flight may continue during graceful shutdown.
     package var stopTimeout: Duration = .seconds(30)

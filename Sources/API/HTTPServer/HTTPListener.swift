@@ -7,8 +7,8 @@ import Synchronization
 /// HTTP listener: accepts the connections of one port and serves each in a task of its own.
 ///
 /// Graceful shutdown closes the listening socket and idle connections; requests in progress have
-/// ``HTTPLimits/stopTimeout`` to finish. If the process is out of file descriptors, NIO pauses for
-/// a second and accepts again.
+/// ``HTTPLimits/stopTimeout`` to finish. If the process is out of file descriptors, NIO pauses for a second and accepts
+/// again.
 package struct HTTPListener: Sendable {
     /// A listening socket and the connections that it has accepted.
     struct Socket: Sendable {
@@ -44,10 +44,7 @@ package struct HTTPListener: Sendable {
     /// `listening` is called with the port once connections are accepted.
     ///
     /// - Throws: if the address cannot be bound, or the listening socket fails.
-    package func run(
-        _ channel: HTTPChannel,
-        listening: @Sendable (_ port: Int) async -> Void = { _ in }
-    ) async throws {
+    package func run(_ channel: HTTPChannel, listening: @Sendable (_ port: Int) async -> Void = { _ in }) async throws {
         let socket = try await self.bind(channel)
         let port = socket.channel.localAddress?.port ?? self.port
         self.logger.info("listening", metadata: ["address": "\(self.host):\(port)"])
@@ -57,18 +54,20 @@ package struct HTTPListener: Sendable {
 
     func bind(_ channel: HTTPChannel) async throws -> Socket {
         let unserved = UnservedConnections()
-        let connections = try await ServerBootstrap(group: self.group)
-            .serverChannelOption(.backlog, value: Self.backlog)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
-            .bind(host: self.host, port: self.port) { child in
-                let connection = channel.configure(child)
-                connection.whenSuccess { _ in unserved.insert(child) }
-                connection.whenFailure { error in
-                    self.logger.debug("connection rejected", metadata: ["error": "\(error)"])
-                }
-                return connection
+        let connections = try await ServerBootstrap(group: self.group).serverChannelOption(
+            .backlog,
+            value: Self.backlog
+        ).serverChannelOption(.socketOption(.so_reuseaddr), value: 1).childChannelOption(
+            .allowRemoteHalfClosure,
+            value: true
+        ).bind(host: self.host, port: self.port) { child in
+            let connection = channel.configure(child)
+            connection.whenSuccess { _ in unserved.insert(child) }
+            connection.whenFailure { error in
+                self.logger.debug("connection rejected", metadata: ["error": "\(error)"])
             }
+            return connection
+        }
         return Socket(connections: connections, unserved: unserved)
     }
 
@@ -115,8 +114,8 @@ package struct HTTPListener: Sendable {
 
 /// The connections that were accepted, and that no task serves yet.
 ///
-/// NIO drops such a connection without closing it if the listening socket closes meanwhile. Its
-/// client would wait for a response until the process ends.
+/// NIO drops such a connection without closing it if the listening socket closes meanwhile. Its client would wait for a
+/// response until the process ends.
 private final class UnservedConnections: Sendable {
     /// Nil once the listener serves no further connection.
     private let channels = Mutex<[ObjectIdentifier: any Channel]?>([:])

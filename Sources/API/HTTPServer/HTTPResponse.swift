@@ -6,8 +6,7 @@ package struct HTTPResponse: Sendable {
     package enum Body: Sendable {
         case none
         case bytes(ByteBuffer)
-        /// Exactly `length` bytes; if the stream fails or has another length, the connection is
-        /// reset.
+        /// Exactly `length` bytes; if the stream fails or has another length, the connection is reset.
         case stream(length: UInt64, any ResponseStream)
     }
 
@@ -15,11 +14,7 @@ package struct HTTPResponse: Sendable {
     package var headers: ResponseHeaders
     package var body: Body
 
-    package init(
-        _ status: HTTPResponseStatus,
-        headers: ResponseHeaders = ResponseHeaders(),
-        body: Body = .none
-    ) {
+    package init(_ status: HTTPResponseStatus, headers: ResponseHeaders = ResponseHeaders(), body: Body = .none) {
         self.status = status
         self.headers = headers
         self.body = body

@@ -2,8 +2,8 @@ import NIOCore
 
 /// Event loop timer with a deadline that is cheap to postpone.
 ///
-/// Postponing it changes a field. The scheduled task is replaced only for an earlier deadline; if
-/// it runs too early, it schedules itself again. All calls are made on the loop.
+/// Postponing it changes a field. The scheduled task is replaced only for an earlier deadline; if it runs too early, it
+/// schedules itself again. All calls are made on the loop.
 final class LoopTimer {
     private let loop: any EventLoop
     private let action: () -> Void

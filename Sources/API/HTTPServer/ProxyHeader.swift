@@ -31,8 +31,7 @@ package enum ProxyHeader: Hashable, Sendable {
             if view.count < Self.lineBytesMax { return nil }
             throw Invalid(reason: "PROXY header without an end")
         }
-        guard view[end - 1] == 0x0D,
-            let header = ProxyHeader(line: String(decoding: view[..<(end - 1)], as: UTF8.self))
+        guard view[end - 1] == 0x0D, let header = ProxyHeader(line: String(decoding: view[..<(end - 1)], as: UTF8.self))
         else { throw Invalid(reason: "invalid PROXY header") }
         bytes.moveReaderIndex(forwardBy: end + 1 - view.startIndex)
         return header
@@ -45,9 +44,8 @@ package enum ProxyHeader: Hashable, Sendable {
             self = .client(nil)
             return
         }
-        guard words.count == 6, words[1] == (words[2].contains(":") ? "TCP6" : "TCP4"),
-            let port = UInt16(words[4]), UInt16(words[5]) != nil,
-            let source = SocketAddress(numericHost: words[2], port: port),
+        guard words.count == 6, words[1] == (words[2].contains(":") ? "TCP6" : "TCP4"), let port = UInt16(words[4]),
+            UInt16(words[5]) != nil, let source = SocketAddress(numericHost: words[2], port: port),
             SocketAddress(numericHost: words[3], port: 0) != nil
         else { return nil }
         self = .client(source)
@@ -70,8 +68,7 @@ package enum ProxyHeader: Hashable, Sendable {
         if command == 0x20 { return .local }
         guard family == 0x11 || family == 0x21 else { return .client(nil) }
         let addressBytes = family == 0x11 ? 4 : 16
-        guard let source = body.readSlice(length: addressBytes),
-            body.readSlice(length: addressBytes) != nil,
+        guard let source = body.readSlice(length: addressBytes), body.readSlice(length: addressBytes) != nil,
             let (port, _) = body.readMultipleIntegers(as: (UInt16, UInt16).self),
             let address = try? SocketAddress(packedIPAddress: source, port: Int(port))
         else { throw Invalid(reason: "PROXY header too short for its addresses") }

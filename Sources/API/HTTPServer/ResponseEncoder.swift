@@ -4,8 +4,8 @@ import StoreModel
 
 /// Encodes the responses of one connection as HTTP/1 bytes.
 ///
-/// All heads are written into one buffer, which the socket has usually released before the next
-/// response; NIO's encoder allocates for each part.
+/// All heads are written into one buffer, which the socket has usually released before the next response; NIO's encoder
+/// allocates for each part.
 /// Source: RFC 9112, sections 4, 6 and 7.1.
 struct ResponseEncoder {
     /// Largest head whose buffers are kept for the next one, in bytes.
@@ -23,8 +23,8 @@ struct ResponseEncoder {
 
     /// The status line and the headers, with those that frame the body.
     ///
-    /// `length` is that of the body; ``ResponseHeaders/contentLength`` takes precedence. Without
-    /// both, a body is chunked in HTTP/1.1. `connection` is the value of `Connection`.
+    /// `length` is that of the body; ``ResponseHeaders/contentLength`` takes precedence. Without both, a body is
+    /// chunked in HTTP/1.1. `connection` is the value of `Connection`.
     mutating func head(
         _ status: HTTPResponseStatus,
         _ headers: ResponseHeaders,

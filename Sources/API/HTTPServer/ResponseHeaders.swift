@@ -2,8 +2,8 @@ import StoreModel
 
 /// The header fields of a response, stored as the lines that are sent.
 ///
-/// A list of strings would be copied and released field by field in each response.
-/// ``ResponseEncoder`` adds the fields that frame the body.
+/// A list of strings would be copied and released field by field in each response. ``ResponseEncoder`` adds the fields
+/// that frame the body.
 package struct ResponseHeaders: Sendable, ExpressibleByDictionaryLiteral {
     /// Initial capacity, sufficient for most responses.
     private static let usualBytes = 480

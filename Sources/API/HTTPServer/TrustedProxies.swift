@@ -3,8 +3,8 @@ package import NIOHTTP1
 
 /// The reverse proxies that may name a client's address, and the one way in which they do.
 ///
-/// One way, since a proxy passes on the headers that it does not write, as the client sent them.
-/// Source: docs/operate/load-balancer.md.
+/// One way, since a proxy passes on the headers that it does not write, as the client sent them. Source:
+/// docs/operate/load-balancer.md.
 package struct TrustedProxies: Hashable, Sendable {
     package enum Header: String, CaseIterable, Sendable {
         case xForwardedFor = "x-forwarded-for"
@@ -14,8 +14,7 @@ package struct TrustedProxies: Hashable, Sendable {
         case proxyProtocol = "proxy-protocol"
     }
 
-    /// Maximum number of entries of a header that are read; the client behind more proxies is
-    /// unknown.
+    /// Maximum number of entries of a header that are read; the client behind more proxies is unknown.
     static let hopsMax = 16
 
     private let ranges: [AddressRange]
@@ -27,15 +26,14 @@ package struct TrustedProxies: Hashable, Sendable {
     }
 
     func contains(_ address: SocketAddress?) -> Bool {
-        guard !self.ranges.isEmpty, let address = address?.ipAddress.flatMap(AddressRange.init)
-        else { return false }
+        guard !self.ranges.isEmpty, let address = address?.ipAddress.flatMap(AddressRange.init) else { return false }
         return self.ranges.contains { $0.contains(address) }
     }
 
     /// The client of a request that a trusted proxy has sent; nil if it is the proxy's own.
     ///
-    /// Each proxy appends the address that connected to it. So entries are read from the last one
-    /// up to the first that is no trusted proxy; those before it are the client's own claims.
+    /// Each proxy appends the address that connected to it. So entries are read from the last one up to the first that
+    /// is no trusted proxy; those before it are the client's own claims.
     package func client(in headers: HTTPHeaders) -> ClientAddress? {
         var rest = headers[self.header.rawValue].joined(separator: ",").utf8[...]
         var client: SocketAddress?
@@ -59,9 +57,7 @@ package struct TrustedProxies: Hashable, Sendable {
             guard found == nil else { return nil }
             found = pair.dropFirst(4)
         }
-        guard let found, found.count >= 2, found.first == .quote, found.last == .quote else {
-            return found
-        }
+        guard let found, found.count >= 2, found.first == .quote, found.last == .quote else { return found }
         return found.dropFirst().dropLast()
     }
 
@@ -91,8 +87,8 @@ extension UInt8 {
 extension Substring.UTF8View {
     /// Removes the last item of a list and its separator; returns it without surrounding spaces.
     ///
-    /// Separators in quoted strings do not count. Reading backwards keeps an open quote of the
-    /// client from extending over what proxies have appended.
+    /// Separators in quoted strings do not count. Reading backwards keeps an open quote of the client from extending
+    /// over what proxies have appended.
     fileprivate mutating func removeLastItem(after separator: Unicode.Scalar) -> Self {
         var start = self.endIndex
         var isQuoted = false

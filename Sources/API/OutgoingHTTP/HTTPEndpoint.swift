@@ -8,9 +8,9 @@ import Synchronization
 
 /// A server to which async-http-client sends requests, under the rules of all outgoing HTTP.
 ///
-/// Every wait has a timeout, and every answer a bound. No redirect is followed, no proxy is used,
-/// and nothing is decompressed or retried. Unless ``reusesConnections`` is set, each request has a
-/// connection of its own, so that an idle one cannot fail a write with an unknown outcome.
+/// Every wait has a timeout, and every answer a bound. No redirect is followed, no proxy is used, and nothing is
+/// decompressed or retried. Unless ``reusesConnections`` is set, each request has a connection of its own, so that an
+/// idle one cannot fail a write with an unknown outcome.
 package struct HTTPEndpoint: Sendable {
     /// The body of a request.
     package enum Body: Sendable {
@@ -76,9 +76,7 @@ package struct HTTPEndpoint: Sendable {
         headers: HTTPHeaders,
         body: Body? = nil,
         deadline: NIODeadline = .distantFuture
-    )
-        async throws -> (head: HTTPResponseHead, body: HTTPResponseBody)
-    {
+    ) async throws -> (head: HTTPResponseHead, body: HTTPResponseBody) {
         var request = HTTPClientRequest(url: try self.url(of: target, headers: headers))
         request.method = method
         request.headers = headers
@@ -101,15 +99,8 @@ package struct HTTPEndpoint: Sendable {
             guard response.status.code >= 300 || unsentBytes.load(ordering: .acquiring) <= 0 else {
                 throw HTTPFailure.broken("the server reported a success before it had the content")
             }
-            let body = HTTPResponseBody(
-                origin: self.origin,
-                parts: response.body.makeAsyncIterator()
-            )
-            let head = HTTPResponseHead(
-                version: response.version,
-                status: response.status,
-                headers: response.headers
-            )
+            let body = HTTPResponseBody(origin: self.origin, parts: response.body.makeAsyncIterator())
+            let head = HTTPResponseHead(version: response.version, status: response.status, headers: response.headers)
             return (head, body)
         } catch { throw self.origin.failure(of: error) ?? error }
     }
@@ -146,11 +137,7 @@ package struct HTTPEndpoint: Sendable {
                 body: .byteBuffer(body),
                 tlsConfiguration: self.tls
             )
-            try await self.client.execute(
-                request: request,
-                delegate: reader,
-                deadline: .now() + timeout
-            ).get()
+            try await self.client.execute(request: request, delegate: reader, deadline: .now() + timeout).get()
         } catch {
             if reader.status == 0 { throw self.origin.failure(of: error) ?? error }
         }
@@ -171,17 +158,10 @@ package struct HTTPEndpoint: Sendable {
 
     private var client: HTTPClient {
         Self.clients.withLock { clients in
-            let key = ClientSettings(
-                idleTimeout: self.idleTimeout,
-                reusesConnections: self.reusesConnections
-            )
+            let key = ClientSettings(idleTimeout: self.idleTimeout, reusesConnections: self.reusesConnections)
             if let client = clients[key] { return client }
             var settings = HTTPClient.Configuration(redirectConfiguration: .disallow)
-            settings.timeout = .init(
-                connect: .seconds(5),
-                read: self.idleTimeout,
-                write: self.idleTimeout
-            )
+            settings.timeout = .init(connect: .seconds(5), read: self.idleTimeout, write: self.idleTimeout)
             settings.httpVersion = .http1Only
             settings.maximumUsesPerConnection = self.reusesConnections ? nil : 1
             // Servers close idle connections after five seconds or more.
@@ -194,13 +174,10 @@ package struct HTTPEndpoint: Sendable {
                     return channel.eventLoop.makeFailedFuture(error)
                 }
                 // One read of up to 256 KiB costs less than the library's four reads of 64 KiB.
-                let buffers = AdaptiveRecvByteBufferAllocator(
-                    minimum: 2_048,
-                    initial: 2_048,
-                    maximum: 256 << 10
-                )
-                return channel.setOption(.recvAllocator, value: buffers)
-                    .flatMap { channel.setOption(.maxMessagesPerRead, value: 1) }
+                let buffers = AdaptiveRecvByteBufferAllocator(minimum: 2_048, initial: 2_048, maximum: 256 << 10)
+                return channel.setOption(.recvAllocator, value: buffers).flatMap {
+                    channel.setOption(.maxMessagesPerRead, value: 1)
+                }
             }
             let client = HTTPClient(configuration: settings)
             clients[key] = client
@@ -219,20 +196,13 @@ private final class StatusReader: HTTPClientResponseDelegate {
     /// 0 until the head has arrived.
     var status: UInt { self.code.load(ordering: .acquiring) }
 
-    func didReceiveHead(task: HTTPClient.Task<Void>, _ head: HTTPResponseHead) -> EventLoopFuture<
-        Void
-    > {
+    func didReceiveHead(task: HTTPClient.Task<Void>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
         self.code.store(head.status.code, ordering: .releasing)
         return task.eventLoop.makeSucceededVoidFuture()
     }
 
-    func didReceiveBodyPart(task: HTTPClient.Task<Void>, _ buffer: ByteBuffer) -> EventLoopFuture<
-        Void
-    > {
-        guard
-            self.bodyBytes.add(buffer.readableBytes, ordering: .relaxed).newValue
-                <= Self.bodyBytesMax
-        else {
+    func didReceiveBodyPart(task: HTTPClient.Task<Void>, _ buffer: ByteBuffer) -> EventLoopFuture<Void> {
+        guard self.bodyBytes.add(buffer.readableBytes, ordering: .relaxed).newValue <= Self.bodyBytesMax else {
             return task.eventLoop.makeFailedFuture(HTTPFailure.tooLong(limit: Self.bodyBytesMax))
         }
         return task.eventLoop.makeSucceededVoidFuture()
@@ -249,8 +219,7 @@ extension HTTPOrigin {
             let cause = error.connectionErrors.first?.error as? IOError
             return .notConnected(self, cause?.plainText ?? "the host name is unknown")
         case let error as IOError:
-            return error.errnoCode == ECONNREFUSED
-                ? .notConnected(self, error.plainText) : .broken(error.plainText)
+            return error.errnoCode == ECONNREFUSED ? .notConnected(self, error.plainText) : .broken(error.plainText)
         case let error as HTTPClientError:
             return switch error {
             case .connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout:
@@ -273,8 +242,7 @@ extension HTTPOrigin {
 extension IOError {
     fileprivate var plainText: String {
         self.errnoCode == ECONNREFUSED
-            ? "connection refused (is the server running?)"
-            : unsafe String(cString: strerror(self.errnoCode))
+            ? "connection refused (is the server running?)" : unsafe String(cString: strerror(self.errnoCode))
     }
 }
 

@@ -3,9 +3,8 @@ import NIOHTTP1
 
 /// Passes to async-http-client only the responses that its state machines are known to handle.
 ///
-/// The library asserts the order of a response's parts, and a failed assertion stops the process.
-/// The other server chooses those parts. So this handler admits one grammar for each request, and
-/// fails the request on anything else:
+/// The library asserts the order of a response's parts, and a failed assertion stops the process. The other server
+/// chooses those parts. So this handler admits one grammar for each request, and fails the request on anything else:
 ///
 ///     request ─► up to 16 interim heads, dropped ─► one final head ─► body parts ─► end
 ///
@@ -60,8 +59,8 @@ final class ResponseGuard: ChannelDuplexHandler {
     private var refusal = ByteBuffer()
     /// The head of an early refusal, until its body has ended.
     ///
-    /// After such a head the library discards the parts of the upload, and at its end reports a
-    /// wrong length in place of the refusal.
+    /// After such a head the library discards the parts of the upload, and at its end reports a wrong length in place
+    /// of the refusal.
     private var refusalHead: HTTPResponseHead?
     /// Whether the socket has taken all of the last request.
     private var isRequestSent = true
@@ -107,9 +106,7 @@ final class ResponseGuard: ChannelDuplexHandler {
             guard !isRefusal else { return self.refusalHead = head }
             context.fireChannelRead(Self.wrapInboundOut(.head(head)))
         case (.awaitingHead(let count), .head(let head)):
-            guard (100...199).contains(head.status.code), head.status.code != 101,
-                count < Self.interimHeadsMax
-            else {
+            guard (100...199).contains(head.status.code), head.status.code != 101, count < Self.interimHeadsMax else {
                 return self.fail("the response has an unexpected status")
             }
             self.state = .awaitingHead(interimHeads: count + 1)

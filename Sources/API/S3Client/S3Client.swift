@@ -13,11 +13,7 @@ package struct S3Client: Sendable {
     private let now: @Sendable () -> CalendarTime
 
     /// `now` returns the time to sign; servers reject one that is off by 15 minutes.
-    package init(
-        _ origin: HTTPOrigin,
-        signer: RequestSigner,
-        now: @escaping @Sendable () -> CalendarTime
-    ) {
+    package init(_ origin: HTTPOrigin, signer: RequestSigner, now: @escaping @Sendable () -> CalendarTime) {
         self.origin = origin
         self.http = HTTPEndpoint(origin)
         self.signer = signer
@@ -35,8 +31,7 @@ package struct S3Client: Sendable {
                 query: request.query.map { .init(name: $0.0, value: $0.1) }
             ),
             request.headers,
-            payload: request.body == nil
-                ? .empty : request.bodyHash.map { .sha256($0) } ?? .unsigned,
+            payload: request.body == nil ? .empty : request.bodyHash.map { .sha256($0) } ?? .unsigned,
             body: request.body.map { .whole($0) }
         ) { head, body in S3Response(head, text: try await body.text()) }
         if let failure = S3Failure(status: answer.status, text: answer.text) { throw failure }
@@ -81,10 +76,7 @@ package struct S3Client: Sendable {
     ) async throws -> S3Response {
         try await self.send(
             "PUT",
-            RequestTarget(
-                path: self.target(bucket, key).path,
-                query: query.map { .init(name: $0.0, value: $0.1) }
-            ),
+            RequestTarget(path: self.target(bucket, key).path, query: query.map { .init(name: $0.0, value: $0.1) }),
             headers,
             payload: hash.map { .sha256($0) } ?? .unsigned,
             body: .stream(bytes: count, next: body)
@@ -140,10 +132,7 @@ package struct S3Client: Sendable {
     ) async throws -> (keys: [String], next: String?) {
         var query = [("list-type", "2"), ("prefix", prefix)]
         if let token { query.append(("continuation-token", token)) }
-        let target = RequestTarget(
-            path: Array("/\(bucket)".utf8),
-            query: query.map { .init(name: $0.0, value: $0.1) }
-        )
+        let target = RequestTarget(path: Array("/\(bucket)".utf8), query: query.map { .init(name: $0.0, value: $0.1) })
         let page = try await self.simple("GET", target).document()
         let keys = page.all("Contents").compactMap { $0["Key"] }
         return (keys: keys, next: page["NextContinuationToken"])

@@ -2,8 +2,8 @@ import StoreModel
 
 /// Request target: path and query, parsed once.
 ///
-/// Signature, authorization and operation all use these bytes: gateways have been broken by two
-/// interpretations of one path. Paths are never normalised: `//`, `.` and `..` are parts of keys.
+/// Signature, authorization and operation all use these bytes: gateways have been broken by two interpretations of one
+/// path. Paths are never normalised: `//`, `.` and `..` are parts of keys.
 package struct RequestTarget: Hashable, Sendable {
     package struct Item: Hashable, Sendable {
         package let name: String
@@ -44,10 +44,7 @@ package struct RequestTarget: Hashable, Sendable {
             text = text[(text.firstIndex(of: 0x2F) ?? text.endIndex)...]
         }
         let end = text.firstIndex(of: 0x3F) ?? text.endIndex
-        guard
-            text.first == 0x2F,
-            let path = PercentEncoding.decode(text[..<end])
-        else { throw S3Error(.invalidURI) }
+        guard text.first == 0x2F, let path = PercentEncoding.decode(text[..<end]) else { throw S3Error(.invalidURI) }
         self.path = path
         self.query = try Self.items(ofQuery: text[end...].dropFirst())
         var names = TextBudget(of: "the names of parameters", bytesMax: Limit.keyBytes)
@@ -63,19 +60,13 @@ package struct RequestTarget: Hashable, Sendable {
         var items: [Item] = []
         for part in text.split(separator: 0x26) {
             let equals = part.firstIndex(of: 0x3D) ?? part.endIndex
-            items.append(
-                Item(
-                    name: try Self.text(part[..<equals]),
-                    value: try Self.text(part[equals...].dropFirst())
-                )
-            )
+            items.append(Item(name: try Self.text(part[..<equals]), value: try Self.text(part[equals...].dropFirst())))
         }
         return items
     }
 
     private static func text(_ part: ArraySlice<UInt8>) throws(S3Error) -> String {
-        guard
-            let bytes = PercentEncoding.decode(part, plusIsSpace: true),
+        guard let bytes = PercentEncoding.decode(part, plusIsSpace: true),
             let text = String(validating: bytes, as: UTF8.self)
         else { throw S3Error(.invalidURI) }
         return text
@@ -93,11 +84,9 @@ package struct RequestTarget: Hashable, Sendable {
 
     /// The canonical query, which is signed: encoded, sorted by name and value, always with `=`.
     package func canonicalQuery(without excluded: String? = nil) -> String {
-        self.query.filter { $0.name != excluded }
-            .map { (PercentEncoding.encode($0.name.utf8), PercentEncoding.encode($0.value.utf8)) }
-            .sorted { ($0.0, $0.1) < ($1.0, $1.1) }
-            .map { "\($0.0)=\($0.1)" }
-            .joined(separator: "&")
+        self.query.filter { $0.name != excluded }.map {
+            (PercentEncoding.encode($0.name.utf8), PercentEncoding.encode($0.value.utf8))
+        }.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map { "\($0.0)=\($0.1)" }.joined(separator: "&")
     }
 
     /// The target in a request line.

@@ -30,16 +30,8 @@ package struct S3Error: Error, Hashable, Sendable {
     package var status: Int { self.code.status }
 
     /// A header or a parameter has an invalid value.
-    package static func invalidArgument(
-        _ message: String,
-        _ name: String,
-        _ value: String
-    ) -> S3Error {
-        S3Error(
-            .invalidArgument,
-            message,
-            [Element("ArgumentName", name), Element("ArgumentValue", value)]
-        )
+    package static func invalidArgument(_ message: String, _ name: String, _ value: String) -> S3Error {
+        S3Error(.invalidArgument, message, [Element("ArgumentName", name), Element("ArgumentValue", value)])
     }
 
     /// A feature of S3 that this server lacks.
@@ -49,20 +41,12 @@ package struct S3Error: Error, Hashable, Sendable {
 
     /// `resource` is the type in S3's terms: `SERVICE`, `BUCKET`, `OBJECT`.
     package static func methodNotAllowed(_ method: String, _ resource: String) -> S3Error {
-        S3Error(
-            .methodNotAllowed,
-            nil,
-            [Element("Method", method), Element("ResourceType", resource)]
-        )
+        S3Error(.methodNotAllowed, nil, [Element("Method", method), Element("ResourceType", resource)])
     }
 
     /// A body that is read completely exceeds its limit.
     package static func tooLong(bytesMax: Int) -> S3Error {
-        S3Error(
-            .maxMessageLengthExceeded,
-            nil,
-            [Element("MaxMessageLengthBytes", String(bytesMax))]
-        )
+        S3Error(.maxMessageLengthExceeded, nil, [Element("MaxMessageLengthBytes", String(bytesMax))])
     }
 
     /// The requested part number exceeds the number of parts.
@@ -70,10 +54,7 @@ package struct S3Error: Error, Hashable, Sendable {
         S3Error(
             .invalidPartNumber,
             nil,
-            [
-                Element("PartNumberRequested", String(number)),
-                Element("ActualPartCount", String(count)),
-            ]
+            [Element("PartNumberRequested", String(number)), Element("ActualPartCount", String(count))]
         )
     }
 

@@ -90,21 +90,18 @@ extension S3Error {
         package var status: Int {
             switch self {
             case .notModified: 304
-            case .accessDenied, .accessForbidden, .invalidAccessKeyId, .requestTimeTooSkewed,
-                .signatureDoesNotMatch, .quotaExceeded, .rollbackInProgress, .expiredToken,
-                .invalidToken:
+            case .accessDenied, .accessForbidden, .invalidAccessKeyId, .requestTimeTooSkewed, .signatureDoesNotMatch,
+                .quotaExceeded, .rollbackInProgress, .expiredToken, .invalidToken:
                 403
-            case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchJob,
-                .noSuchKey,
-                .noSuchLifecycleConfiguration, .noSuchPart, .noSuchPublicAccessBlock, .noSuchTagSet,
-                .noSuchUpload, .noSuchVersion, .noSuchWebsiteConfiguration,
-                .noSuchObjectLockConfiguration, .objectLockConfigurationNotFound,
-                .ownershipControlsNotFound,
-                .replicationConfigurationNotFound, .encryptionConfigurationNotFound:
+            case .noSuchBucket, .noSuchBucketPolicy, .noSuchCORSConfiguration, .noSuchJob, .noSuchKey,
+                .noSuchLifecycleConfiguration, .noSuchPart, .noSuchPublicAccessBlock, .noSuchTagSet, .noSuchUpload,
+                .noSuchVersion, .noSuchWebsiteConfiguration, .noSuchObjectLockConfiguration,
+                .objectLockConfigurationNotFound, .ownershipControlsNotFound, .replicationConfigurationNotFound,
+                .encryptionConfigurationNotFound:
                 404
             case .methodNotAllowed: 405
-            case .bucketAlreadyExists, .bucketAlreadyOwnedByYou, .bucketNotEmpty,
-                .conditionalRequestConflict, .invalidBucketState, .importFromItself:
+            case .bucketAlreadyExists, .bucketAlreadyOwnedByYou, .bucketNotEmpty, .conditionalRequestConflict,
+                .invalidBucketState, .importFromItself:
                 409
             case .missingContentLength: 411
             case .preconditionFailed: 412
@@ -130,16 +127,14 @@ extension S3Error {
             case .authorizationQueryParametersError:
                 "The authorization query parameters that you provided are not valid."
             case .badDigest:
-                "The Content-MD5 or checksum value that you specified did not match what the "
-                    + "server received."
+                "The Content-MD5 or checksum value that you specified did not match what the " + "server received."
             case .badRequest: "Bad Request"
             case .bucketAlreadyExists: "The requested bucket name is not available."
             case .bucketAlreadyOwnedByYou:
                 "Your previous request to create the named bucket succeeded and you already own it."
             case .bucketNotEmpty: "The bucket you tried to delete is not empty"
             case .conditionalRequestConflict:
-                "The conditional request cannot succeed due to a conflicting operation against "
-                    + "this resource."
+                "The conditional request cannot succeed due to a conflicting operation against " + "this resource."
             case .entityTooLarge:
                 "Your proposed upload exceeds the maximum allowed object size."
             case .entityTooSmall:
@@ -147,12 +142,10 @@ extension S3Error {
             case .idempotencyParameterMismatch:
                 "This client token was used for a request with other parameters. Use a new token."
             case .illegalLocationConstraint:
-                "The specified location constraint is incompatible with the region of this "
-                    + "endpoint."
+                "The specified location constraint is incompatible with the region of this " + "endpoint."
             case .illegalVersioningConfiguration: "The Versioning element must be specified"
             case .incompleteBody:
-                "You did not provide the number of bytes specified by the Content-Length HTTP "
-                    + "header"
+                "You did not provide the number of bytes specified by the Content-Length HTTP " + "header"
             case .internalError: "We encountered an internal error. Please try again."
             case .expiredToken: "The provided token has expired."
             case .invalidToken: "The provided token is malformed or altered, or it was revoked."
@@ -167,33 +160,27 @@ extension S3Error {
             case .invalidDigest: "The Content-MD5 you specified was invalid."
             case .invalidPart:
                 "One or more of the specified parts could not be found.  The part may not have "
-                    + "been uploaded, or the specified entity tag may not match the part's entity "
-                    + "tag."
+                    + "been uploaded, or the specified entity tag may not match the part's entity " + "tag."
             case .invalidPartNumber: "The requested partnumber is not satisfiable"
             case .invalidPartOrder:
-                "The list of parts was not in ascending order. Parts must be ordered by part "
-                    + "number."
+                "The list of parts was not in ascending order. Parts must be ordered by part " + "number."
             case .invalidPolicyDocument:
-                "The content of the form does not meet the conditions specified in the policy "
-                    + "document."
+                "The content of the form does not meet the conditions specified in the policy " + "document."
             case .invalidRange: "The requested range is not satisfiable"
             case .invalidRedirectLocation:
-                "The website redirect location must have a prefix of 'http://' or 'https://' or "
-                    + "'/'."
+                "The website redirect location must have a prefix of 'http://' or 'https://' or " + "'/'."
             case .invalidRequest: "Invalid Request"
             case .invalidStorageClass: "The storage class you specified is not valid"
             case .invalidTag: "The TagKey you have provided is invalid"
             case .invalidURI: "Couldn't parse the specified URI."
             case .keyTooLong: "Your key is too long"
             case .malformedACLError:
-                "The XML you provided was not well-formed or did not validate against our "
-                    + "published schema"
+                "The XML you provided was not well-formed or did not validate against our " + "published schema"
             case .malformedPolicy: "Policies must be valid JSON and the first byte must be '{'"
             case .malformedPOSTRequest:
                 "The body of your POST request is not well-formed multipart/form-data."
             case .malformedXML:
-                "The XML you provided was not well-formed or did not validate against our "
-                    + "published schema"
+                "The XML you provided was not well-formed or did not validate against our " + "published schema"
             case .malformedTrailer:
                 "The request contained trailing data that was not well-formed or did not conform "
                     + "to our published schema."
@@ -240,13 +227,11 @@ extension S3Error {
             case .replicationConfigurationNotFound:
                 "The replication configuration was not found"
             case .requestHeaderSectionTooLarge:
-                "Your request header section exceeds the maximum allowed request header section "
-                    + "size."
+                "Your request header section exceeds the maximum allowed request header section " + "size."
             case .requestTimeTooSkewed:
                 "The difference between the request time and the current time is too large."
             case .requestTimeout:
-                "Your socket connection to the server was not read from or written to within the "
-                    + "timeout period."
+                "Your socket connection to the server was not read from or written to within the " + "timeout period."
             case .encryptionConfigurationNotFound:
                 "The server side encryption configuration was not found"
             case .serviceUnavailable: "Please reduce your request rate."

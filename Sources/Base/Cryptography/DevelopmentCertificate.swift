@@ -19,19 +19,16 @@ package struct DevelopmentCertificate: Sendable {
             let isHost = host.utf8.allSatisfy {
                 switch $0 {
                 case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                    UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "."), UInt8(ascii: "-"),
-                    UInt8(ascii: "*"), UInt8(ascii: ":"), UInt8(ascii: "_"):
+                    UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "."), UInt8(ascii: "-"), UInt8(ascii: "*"),
+                    UInt8(ascii: ":"), UInt8(ascii: "_"):
                     true
                 default: false
                 }
             }
             guard isHost, !host.isEmpty else { throw .invalidHost(host) }
             let octets = host.split(separator: ".", omittingEmptySubsequences: false)
-            guard !host.contains("*") || Self.isWildcard(octets) else {
-                throw .invalidWildcard(host)
-            }
-            let isAddress =
-                host.contains(":") || octets.count == 4 && octets.allSatisfy { UInt8($0) != nil }
+            guard !host.contains("*") || Self.isWildcard(octets) else { throw .invalidWildcard(host) }
+            let isAddress = host.contains(":") || octets.count == 4 && octets.allSatisfy { UInt8($0) != nil }
             return (isAddress ? "IP:" : "DNS:") + host
         }
         let authorityKey = try PrivateKey()
@@ -68,12 +65,10 @@ package struct DevelopmentCertificate: Sendable {
 
     /// Whether clients accept a wildcard: the whole first label, with two labels or more behind it.
     ///
-    /// OpenSSL, and with it curl and Python, match `*.localhost` with no host. Source: RFC 9525,
-    /// section 6.3.
+    /// OpenSSL, and with it curl and Python, match `*.localhost` with no host. Source: RFC 9525, section 6.3.
     private static func isWildcard(_ labels: [Substring]) -> Bool {
         let rest = labels.dropFirst()
-        return labels.first == "*" && rest.count >= 2
-            && rest.allSatisfy { !$0.isEmpty && !$0.contains("*") }
+        return labels.first == "*" && rest.count >= 2 && rest.allSatisfy { !$0.isEmpty && !$0.contains("*") }
     }
 }
 
@@ -102,8 +97,7 @@ package enum CertificateError: Error, Hashable, Sendable, CustomStringConvertibl
         switch self {
         case .invalidHost(let host): "\"\(host)\" is neither a host name nor an IP address"
         case .invalidWildcard(let host):
-            "clients refuse the wildcard \"\(host)\": it needs two labels behind it, as in "
-                + "*.s3.localhost"
+            "clients refuse the wildcard \"\(host)\": it needs two labels behind it, as in " + "*.s3.localhost"
         case .refused(let step): "libcrypto refuses \(step)"
         }
     }
@@ -146,22 +140,18 @@ private final class Certificate {
         let signer = unsafe issuer?.certificate.pointer ?? made
         let serial = UInt64.random(in: 1...UInt64(Int64.max))
         let isFilled =
-            unsafe X509_set_version(made, 2) == 1
-            && ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial) == 1
+            unsafe X509_set_version(made, 2) == 1 && ASN1_INTEGER_set_uint64(X509_get_serialNumber(made), serial) == 1
             && X509_gmtime_adj(X509_getm_notBefore(made), -3_600) != nil
             && X509_gmtime_adj(X509_getm_notAfter(made), days * 86_400 - 3_600) != nil
             && triolet_add_common_name(X509_get_subject_name(made), name) == 1
-            && X509_set_issuer_name(made, X509_get_subject_name(signer)) == 1
-            && X509_set_pubkey(made, key.pointer) == 1
+            && X509_set_issuer_name(made, X509_get_subject_name(signer)) == 1 && X509_set_pubkey(made, key.pointer) == 1
         guard isFilled else { throw .refused("the name \(name)") }
         var context = unsafe X509V3_CTX()
         unsafe X509V3_set_ctx(&context, signer, made, nil, nil, 0)
         for (id, value) in extensions {
             let made = unsafe X509V3_EXT_conf_nid(nil, &context, id, value)
             defer { unsafe X509_EXTENSION_free(made) }
-            guard unsafe made != nil, unsafe X509_add_ext(self.pointer, made, -1) == 1 else {
-                throw .refused(value)
-            }
+            guard unsafe made != nil, unsafe X509_add_ext(self.pointer, made, -1) == 1 else { throw .refused(value) }
         }
         let signature = unsafe X509_sign(made, (issuer?.key ?? key).pointer, EVP_sha256())
         guard signature > 0 else { throw .refused("to sign") }

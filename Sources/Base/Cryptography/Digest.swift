@@ -40,11 +40,7 @@ package struct Digest: Sendable {
     package static func sha512(of bytes: [UInt8]) -> [UInt8] { Self.digest(.sha512, of: bytes) }
 
     /// Passes the SHA-256 of two strings, one after the other, to `body`; it is on the stack.
-    static func withSHA256<Value>(
-        of first: [UInt8],
-        _ second: Span<UInt8>,
-        _ body: (Span<UInt8>) -> Value
-    ) -> Value {
+    static func withSHA256<Value>(of first: [UInt8], _ second: Span<UInt8>, _ body: (Span<UInt8>) -> Value) -> Value {
         let context = DigestContext.idle(.sha256)
         unsafe first.withUnsafeBytes { unsafe context.update($0) }
         unsafe second.withUnsafeBytes { unsafe context.update($0) }
@@ -65,8 +61,8 @@ package struct Digest: Sendable {
 
 /// Context of a digest in libcrypto.
 ///
-/// Its functions fail only if memory is exhausted. Sendable unchecked: ``Digest`` changes it only
-/// while it has the only reference, and an idle one has no user.
+/// Its functions fail only if memory is exhausted. Sendable unchecked: ``Digest`` changes it only while it has the only
+/// reference, and an idle one has no user.
 @safe
 private final class DigestContext: @unchecked Sendable {
     private let context = unsafe EVP_MD_CTX_new()

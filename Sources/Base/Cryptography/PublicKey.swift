@@ -42,19 +42,14 @@ package enum PublicKey: Hashable, Sendable {
     }
 
     /// Verifies a signature; that of ECDSA consists of its two numbers, each of a fixed length.
-    package func isSignature(_ signature: [UInt8], of message: [UInt8], by algorithm: Algorithm)
-        -> Bool
-    {
+    package func isSignature(_ signature: [UInt8], of message: [UInt8], by algorithm: Algorithm) -> Bool {
         guard self.supports(algorithm) else { return false }
         var signature = signature
         if case .elliptic(let x, _) = self {
             guard signature.count == 2 * x.count else { return false }
-            signature = DER.sequence(
-                DER.integer(signature[..<x.count]) + DER.integer(signature[x.count...])
-            )
+            signature = DER.sequence(DER.integer(signature[..<x.count]) + DER.integer(signature[x.count...]))
         }
-        let key = unsafe self.subjectPublicKeyInfo(for: algorithm).withUnsafeBufferPointer {
-            bytes in
+        let key = unsafe self.subjectPublicKeyInfo(for: algorithm).withUnsafeBufferPointer { bytes in
             var start = bytes.baseAddress
             return unsafe d2i_PUBKEY(nil, &start, bytes.count)
         }
@@ -67,16 +62,12 @@ package enum PublicKey: Hashable, Sendable {
         }
         var options: OpaquePointer?
         let digest = algorithm == .edDSA ? nil : "SHA" + algorithm.rawValue.suffix(3)
-        guard unsafe key != nil,
-            unsafe EVP_DigestVerifyInit_ex(context, &options, digest, nil, nil, key, nil) == 1
+        guard unsafe key != nil, unsafe EVP_DigestVerifyInit_ex(context, &options, digest, nil, nil, key, nil) == 1
         else { return false }
         if algorithm.rawValue.hasPrefix("PS") {
-            guard unsafe EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) > 0 else {
-                return false
-            }
+            guard unsafe EVP_PKEY_CTX_set_rsa_padding(options, RSA_PKCS1_PSS_PADDING) > 0 else { return false }
         }
-        return unsafe EVP_DigestVerify(context, signature, signature.count, message, message.count)
-            == 1
+        return unsafe EVP_DigestVerify(context, signature, signature.count, message, message.count) == 1
     }
 
     /// The form in which libcrypto reads every kind of key (RFC 5280, section 4.1.2.7).
@@ -88,9 +79,7 @@ package enum PublicKey: Hashable, Sendable {
             kind = DER.objectID([0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 1, 1, 1]) + DER.null
             bits = DER.sequence(DER.integer(modulus[...]) + DER.integer(exponent[...]))
         case .elliptic(let x, let y):
-            kind =
-                DER.objectID([0x2A, 0x86, 0x48, 0xCE, 0x3D, 2, 1])
-                + DER.objectID(Self.curves[algorithm]?.id ?? [])
+            kind = DER.objectID([0x2A, 0x86, 0x48, 0xCE, 0x3D, 2, 1]) + DER.objectID(Self.curves[algorithm]?.id ?? [])
             bits = [4] + x + y
         case .ed25519(let point):
             kind = DER.objectID([0x2B, 0x65, 0x70])

@@ -10,9 +10,7 @@ package enum SHA1Code {
     package static func isCode(_ code: [UInt8], for message: [UInt8], secret: [UInt8]) -> Bool {
         var key = secret.count > Self.blockBytes ? Digest.sha1(of: secret) : secret
         key += repeatElement(0, count: Self.blockBytes - key.count)
-        let right = Digest.sha1(
-            of: key.map { $0 ^ 0x5C } + Digest.sha1(of: key.map { $0 ^ 0x36 } + message)
-        )
+        let right = Digest.sha1(of: key.map { $0 ^ 0x5C } + Digest.sha1(of: key.map { $0 ^ 0x36 } + message))
         guard code.count == right.count else { return false }
         return unsafe CRYPTO_memcmp(code, right, right.count) == 0
     }

@@ -2,8 +2,7 @@ import CLibcrypto
 
 /// A key of AES-256; it is never printed.
 ///
-/// Source: OpenSSL, EVP_EncryptInit(3). libcrypto fails only if memory is exhausted, or if
-/// ciphertext is not authentic.
+/// Source: OpenSSL, EVP_EncryptInit(3). libcrypto fails only if memory is exhausted, or if ciphertext is not authentic.
 package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     package static let byteCount = 32
     /// Bytes of a tag of GCM.
@@ -39,11 +38,8 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
     /// Encrypts bytes in place, and returns the tag of 16 bytes.
     ///
     /// - Precondition: this key has not encrypted anything with that nonce before.
-    package func encrypt(
-        _ bytes: UnsafeMutableRawBufferPointer,
-        nonce: UInt64,
-        authenticating data: [UInt8]
-    ) -> [UInt8] {
+    package func encrypt(_ bytes: UnsafeMutableRawBufferPointer, nonce: UInt64, authenticating data: [UInt8]) -> [UInt8]
+    {
         unsafe CipherContext(.gcm, key: self.bytes, iv: Self.iv(nonce), encrypts: true).seal(
             bytes,
             authenticating: data
@@ -77,12 +73,7 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
     }
 
     /// Returns the ciphertext of a message, followed by its tag.
-    package func seal(
-        _ message: [UInt8],
-        by cipher: AEAD,
-        nonce: [UInt8],
-        authenticating data: [UInt8]
-    ) -> [UInt8] {
+    package func seal(_ message: [UInt8], by cipher: AEAD, nonce: [UInt8], authenticating data: [UInt8]) -> [UInt8] {
         let context = self.context(cipher, nonce: nonce, encrypts: true)
         var bytes = message
         let tag = unsafe bytes.withUnsafeMutableBytes {
@@ -92,41 +83,27 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
     }
 
     /// Returns the message of a ciphertext with its tag; nil if that is not authentic.
-    package func open(
-        _ sealed: [UInt8],
-        by cipher: AEAD,
-        nonce: [UInt8],
-        authenticating data: [UInt8]
-    ) -> [UInt8]? {
+    package func open(_ sealed: [UInt8], by cipher: AEAD, nonce: [UInt8], authenticating data: [UInt8]) -> [UInt8]? {
         let context = self.context(cipher, nonce: nonce, encrypts: false)
         var bytes = Array(sealed.dropLast(Self.tagBytes))
         let isAuthentic = unsafe bytes.withUnsafeMutableBytes {
-            unsafe context.open(
-                .init($0),
-                into: $0,
-                authenticating: data,
-                tag: sealed.suffix(Self.tagBytes)
-            )
+            unsafe context.open(.init($0), into: $0, authenticating: data, tag: sealed.suffix(Self.tagBytes))
         }
         return isAuthentic ? bytes : nil
     }
 
     private func context(_ cipher: AEAD, nonce: [UInt8], encrypts: Bool) -> CipherContext {
         precondition(nonce.count == 12, "libcrypto reads 12 bytes.")
-        return CipherContext(
-            cipher == .aesGCM ? .gcm : .chaCha,
-            key: self.bytes,
-            iv: nonce,
-            encrypts: encrypts
-        )
+        return CipherContext(cipher == .aesGCM ? .gcm : .chaCha, key: self.bytes, iv: nonce, encrypts: encrypts)
     }
 
     // MARK: AES key wrap (RFC 3394)
 
     /// Encrypts another key: 40 bytes.
     package func wrap(_ key: SymmetricKey) -> [UInt8] {
-        guard let wrapped = CipherContext(.wrap, key: self.bytes, encrypts: true).run(key.bytes)
-        else { preconditionFailure("libcrypto does not wrap a key.") }
+        guard let wrapped = CipherContext(.wrap, key: self.bytes, encrypts: true).run(key.bytes) else {
+            preconditionFailure("libcrypto does not wrap a key.")
+        }
         return wrapped
     }
 
@@ -138,8 +115,9 @@ package struct SymmetricKey: Hashable, Sendable, CustomStringConvertible, Custom
     /// Applies AES, or its inverse, to one block: a keyed permutation of 16 bytes.
     package func permute(_ block: [UInt8], isInverse: Bool) -> [UInt8] {
         precondition(block.count == 16, "A block of AES has 16 bytes.")
-        guard let result = CipherContext(.block, key: self.bytes, encrypts: !isInverse).run(block)
-        else { preconditionFailure("libcrypto does not encrypt a block.") }
+        guard let result = CipherContext(.block, key: self.bytes, encrypts: !isInverse).run(block) else {
+            preconditionFailure("libcrypto does not encrypt a block.")
+        }
         return result
     }
 
@@ -180,14 +158,7 @@ private final class CipherContext {
 
     init(_ cipher: Cipher, key: [UInt8], iv: [UInt8]? = nil, encrypts: Bool) {
         let direction: Int32 = encrypts ? 1 : 0
-        let isReady = unsafe EVP_CipherInit_ex2(
-            self.context,
-            cipher.pointer,
-            key,
-            iv,
-            direction,
-            nil
-        )
+        let isReady = unsafe EVP_CipherInit_ex2(self.context, cipher.pointer, key, iv, direction, nil)
         precondition(isReady == 1, "libcrypto begins no cipher.")
     }
 
@@ -197,8 +168,8 @@ private final class CipherContext {
     func seal(_ bytes: UnsafeMutableRawBufferPointer, authenticating data: [UInt8]) -> [UInt8] {
         var tag = [UInt8](repeating: 0, count: SymmetricKey.tagBytes)
         let isDone =
-            unsafe self.authenticate(data) && self.update(.init(bytes), into: bytes)
-            && self.finish() && self.control(EVP_CTRL_AEAD_GET_TAG, &tag)
+            unsafe self.authenticate(data) && self.update(.init(bytes), into: bytes) && self.finish()
+            && self.control(EVP_CTRL_AEAD_GET_TAG, &tag)
         precondition(isDone, "libcrypto does not encrypt.")
         return tag
     }
@@ -211,9 +182,8 @@ private final class CipherContext {
         tag: [UInt8]
     ) -> Bool {
         var tag = tag
-        return unsafe tag.count == SymmetricKey.tagBytes && self.authenticate(data)
-            && self.update(source, into: target) && self.control(EVP_CTRL_AEAD_SET_TAG, &tag)
-            && self.finish()
+        return unsafe tag.count == SymmetricKey.tagBytes && self.authenticate(data) && self.update(source, into: target)
+            && self.control(EVP_CTRL_AEAD_SET_TAG, &tag) && self.finish()
     }
 
     func authenticate(_ data: [UInt8]) -> Bool {
@@ -221,9 +191,7 @@ private final class CipherContext {
         return unsafe EVP_CipherUpdate(self.context, nil, &count, data, Int32(data.count)) == 1
     }
 
-    func update(_ source: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Bool
-    {
+    func update(_ source: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Bool {
         precondition(source.count <= target.count, "The target has room for the output.")
         var count: Int32 = 0
         return unsafe EVP_CipherUpdate(
@@ -251,13 +219,7 @@ private final class CipherContext {
         var output = [UInt8](repeating: 0, count: input.count + 16)
         var count = Int32(0)
         unsafe EVP_CIPHER_CTX_set_padding(self.context, 0)
-        let result = unsafe EVP_CipherUpdate(
-            self.context,
-            &output,
-            &count,
-            input,
-            Int32(input.count)
-        )
+        let result = unsafe EVP_CipherUpdate(self.context, &output, &count, input, Int32(input.count))
         guard result == 1, count > 0 else {
             // Other users of libcrypto on this thread would find the error.
             ERR_clear_error()

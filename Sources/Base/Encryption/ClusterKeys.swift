@@ -3,8 +3,8 @@ package import StoreModel
 
 /// The cluster keys of a node, as its key file lists them.
 ///
-/// Each line of the file is `NAME VERSION KEY`: a name, a number from 1, and 64 hexadecimal digits.
-/// Lines that are empty or begin with `#` are ignored. Source: docs/operate/encryption.md.
+/// Each line of the file is `NAME VERSION KEY`: a name, a number from 1, and 64 hexadecimal digits. Lines that are
+/// empty or begin with `#` are ignored. Source: docs/operate/encryption.md.
 package struct ClusterKeys: Hashable, Sendable {
     /// Why a file is refused; the text never contains a key.
     package struct Invalid: Error, CustomStringConvertible {

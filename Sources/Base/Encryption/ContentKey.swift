@@ -25,12 +25,7 @@ package struct ContentKey: Sendable {
     init(_ key: SymmetricKey, wrappedBy wrapper: WrappingKey) {
         let bytes = WrappedBytes(exactly: wrapper.key.wrap(key))
         self.key = key
-        self.wrapped = WrappedKey(
-            wrapper.kind,
-            keyID: wrapper.id,
-            bytes: bytes,
-            label: wrapper.label
-        )
+        self.wrapped = WrappedKey(wrapper.kind, keyID: wrapper.id, bytes: bytes, label: wrapper.label)
         self.customer = wrapper.customer
     }
 
@@ -78,10 +73,7 @@ package struct ContentKey: Sendable {
     package func content(inline bytes: [UInt8], _ encryption: VersionEncryption) -> [UInt8]? {
         guard !bytes.isEmpty else { return [] }
         let chunk = StoredChunk(inline: bytes, tag: encryption.tag)
-        let content = try? encryption.extent?.key.flatMap(self.dataKey)?.content(
-            of: chunk.whole,
-            at: 0
-        )
+        let content = try? encryption.extent?.key.flatMap(self.dataKey)?.content(of: chunk.whole, at: 0)
         return content.map { Array($0.readableBytesView) }
     }
 
@@ -126,13 +118,7 @@ extension SecretHolder {
         var bytes = stored.ciphertext
         let data = Array(self.secretLabel.utf8)
         let isAuthentic = unsafe bytes.withUnsafeMutableBytes {
-            unsafe key.decrypt(
-                .init($0),
-                into: $0,
-                nonce: 0,
-                authenticating: data,
-                tag: stored.tag.encoded
-            )
+            unsafe key.decrypt(.init($0), into: $0, nonce: 0, authenticating: data, tag: stored.tag.encoded)
         }
         let secret = String(decoding: bytes, as: UTF8.self)
         guard isAuthentic, Self.isSecret(secret) else { return nil }

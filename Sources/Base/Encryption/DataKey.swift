@@ -5,8 +5,8 @@ package import Wire
 
 /// The key that encrypts the blocks of one request body, and nothing else.
 ///
-/// The nonce of a block is its position in that body, so no nonce repeats, and a block in another
-/// place is not authentic. Source: docs/protocol/encryption.md.
+/// The nonce of a block is its position in that body, so no nonce repeats, and a block in another place is not
+/// authentic. Source: docs/protocol/encryption.md.
 package struct DataKey: Sendable {
     let key: SymmetricKey
     /// The key as an ``Extent`` stores it.

@@ -3,11 +3,11 @@ import Glibc
 import Runtime
 import Synchronization
 
-/// Bounds the open files of a directory: it closes those that were opened first, and opens them
-/// again when they are used.
+/// Bounds the open files of a directory: it closes those that were opened first, and opens them again when they are
+/// used.
 ///
-/// A file with changes that no sync has covered stays open, because a new descriptor may miss the
-/// error of their write-back.
+/// A file with changes that no sync has covered stays open, because a new descriptor may miss the error of their
+/// write-back.
 final class DescriptorCache: Sendable {
     /// One file, whose descriptor may be closed.
     final class Entry: Sendable {
@@ -121,9 +121,7 @@ final class DescriptorCache: Sendable {
             var index = 0
             while open.count >= self.countMax, index < open.count {
                 let isEvicted = open[index].entry?.state.withLock { state in
-                    guard state.changes == state.synced, state.changesInFlight == 0 else {
-                        return false
-                    }
+                    guard state.changes == state.synced, state.changesInFlight == 0 else { return false }
                     if let descriptor = state.descriptor.take() { evicted.append(descriptor) }
                     return true
                 }

@@ -4,10 +4,7 @@ import Runtime
 /// Lists the regular files of a directory.
 enum DirectoryListing {
     /// Names in order of their bytes, without those that begin with a dot.
-    static func names(
-        in directory: FileDescriptor,
-        path: String
-    ) throws(DiskError) -> [String] {
+    static func names(in directory: FileDescriptor, path: String) throws(DiskError) -> [String] {
         var listing: OpaquePointer?
         let status = unsafe cplatform_list_begin(directory.number, &listing)
         guard status == 0, let listing = unsafe listing else {

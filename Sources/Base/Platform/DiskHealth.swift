@@ -4,8 +4,8 @@ import Synchronization
 
 /// Records that a sync failed, after which all writes and syncs fail the same way.
 ///
-/// It is unknown what the disk has then: the kernel may have dropped the pages that it could not
-/// write, and reports success for the next sync.
+/// It is unknown what the disk has then: the kernel may have dropped the pages that it could not write, and reports
+/// success for the next sync.
 final class DiskHealth: Sendable {
     private let failure = Mutex<String?>(nil)
 
@@ -15,11 +15,7 @@ final class DiskHealth: Sendable {
     }
 
     /// Runs a sync call, once.
-    func sync(
-        _ descriptor: Int32,
-        _ name: String,
-        _ call: (Int32) -> Int32
-    ) throws(DiskError) {
+    func sync(_ descriptor: Int32, _ name: String, _ call: (Int32) -> Int32) throws(DiskError) {
         try self.check()
         let status = call(descriptor)
         guard status != 0 else { return }

@@ -5,11 +5,6 @@ extension Environment {
     ///
     /// At the shutdown the caller waits for `background` to finish.
     package static func system(background: TaskBackground) -> Environment {
-        Environment(
-            time: SystemTime(),
-            random: SystemRandom(),
-            background: background,
-            threads: WorkerThreads.shared
-        )
+        Environment(time: SystemTime(), random: SystemRandom(), background: background, threads: WorkerThreads.shared)
     }
 }

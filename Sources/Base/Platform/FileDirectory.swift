@@ -4,8 +4,8 @@ package import Runtime
 
 /// One directory of files on a real disk.
 ///
-/// It is locked while it is open, so that two processes never share it. Names that begin with a
-/// dot, and subdirectories, are not listed. After a failed sync nothing is written any more.
+/// It is locked while it is open, so that two processes never share it. Names that begin with a dot, and
+/// subdirectories, are not listed. After a failed sync nothing is written any more.
 package final class FileDirectory: Disk {
     /// The file that is locked.
     static let lockName = ".lock"
@@ -21,12 +21,7 @@ package final class FileDirectory: Disk {
     private let path: String
     package let device: UInt64?
 
-    private init(
-        path: String,
-        descriptor: FileDescriptor,
-        lock: FileDescriptor,
-        threads: FileThreads
-    ) {
+    private init(path: String, descriptor: FileDescriptor, lock: FileDescriptor, threads: FileThreads) {
         self.path = path
         var status = stat()
         self.device = unsafe fstat(descriptor.number, &status) == 0 ? UInt64(status.st_dev) : nil
@@ -37,10 +32,7 @@ package final class FileDirectory: Disk {
     }
 
     /// Opens and locks an existing directory.
-    package static func open(
-        _ path: String,
-        threads: FileThreads = .shared
-    ) throws(DirectoryError) -> FileDirectory {
+    package static func open(_ path: String, threads: FileThreads = .shared) throws(DirectoryError) -> FileDirectory {
         var number: Int32 = -1
         let opened = unsafe cplatform_open_directory(path, &number)
         guard opened == 0 else { throw .notUsable(path: path, errno: opened) }
@@ -92,11 +84,7 @@ package final class FileDirectory: Disk {
     package func space() async throws(DiskError) -> (freeBytes: UInt64, sizeBytes: UInt64) {
         let space = try await self.run { _ throws(DiskError) in
             var space = Space()
-            let status = unsafe cplatform_space(
-                self.descriptor.number,
-                &space.freeBytes,
-                &space.sizeBytes
-            )
+            let status = unsafe cplatform_space(self.descriptor.number, &space.freeBytes, &space.sizeBytes)
             guard status == 0 else { throw DiskError(status, "statvfs", self.path) }
             return space
         }
@@ -121,8 +109,8 @@ package final class FileDirectory: Disk {
     private static func check(_ name: String) throws(DiskError) {
         let bytes = Array(name.utf8)
         let isPlain =
-            (1...255).contains(bytes.count) && bytes.first != UInt8(ascii: ".")
-            && !bytes.contains(UInt8(ascii: "/")) && !bytes.contains(0)
+            (1...255).contains(bytes.count) && bytes.first != UInt8(ascii: ".") && !bytes.contains(UInt8(ascii: "/"))
+            && !bytes.contains(0)
         guard isPlain else { throw .failed(operation: "name", errno: DiskErrno.invalid) }
     }
 }

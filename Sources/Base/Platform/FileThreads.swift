@@ -5,8 +5,7 @@ import Runtime
 ///
 /// A hop to a thread and back costs about 50 µs, so each operation needs one only.
 package final class FileThreads: Sendable {
-    /// Threads of ``shared``: enough to fill a disk's queue, few enough to leave the cores to
-    /// others.
+    /// Threads of ``shared``: enough to fill a disk's queue, few enough to leave the cores to others.
     package static let sharedThreads = 4
 
     /// The threads for all directories, as long as the process runs.

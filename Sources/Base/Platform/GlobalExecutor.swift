@@ -8,9 +8,8 @@ import NIOPosix
 package enum GlobalExecutor {
     /// Runs those tasks on the shared event loops from now on; call it before any other task runs.
     ///
-    /// SwiftNIO has a function for this, but that searches the runtime's hook with `dlsym`, which
-    /// finds nothing in a program with a static runtime. Here the linker resolves the hook, so a
-    /// runtime without it fails the build.
+    /// SwiftNIO has a function for this, but that searches the runtime's hook with `dlsym`, which finds nothing in a
+    /// program with a static runtime. Here the linker resolves the hook, so a runtime without it fails the build.
     package static func useEventLoops() {
         unsafe cplatform_set_global_executor { pointer in
             let job = unsafe unsafeBitCast(pointer, to: UnownedJob.self)

@@ -38,11 +38,7 @@ final class OpenFile: DiskFile {
         }
     }
 
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) {
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError) {
         try await self.change { descriptor throws(DiskError) in
             var offset = Int64(offset)
             for start in stride(from: 0, to: buffers.count, by: Self.buffersPerWrite) {
@@ -71,10 +67,7 @@ final class OpenFile: DiskFile {
             }
             return unsafe first.withUnsafeReadableBytes { bytes in
                 unsafe vectors.append(
-                    iovec(
-                        iov_base: UnsafeMutableRawPointer(mutating: bytes.baseAddress),
-                        iov_len: bytes.count
-                    )
+                    iovec(iov_base: UnsafeMutableRawPointer(mutating: bytes.baseAddress), iov_len: bytes.count)
                 )
                 return write(rest.dropFirst())
             }
@@ -82,19 +75,14 @@ final class OpenFile: DiskFile {
         return write(buffers)
     }
 
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer {
-        // Allocated by the caller's thread: from the file threads each of the allocator's arenas
-        // would get chunks, and keep their memory (``ProcessMemory``).
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer {
+        // Allocated by the caller's thread: from the file threads each of the allocator's arenas would get chunks, and
+        // keep their memory (``ProcessMemory``).
         let allocated = Mutex<ByteBuffer?>(ByteBufferAllocator().buffer(capacity: count))
         return try await self.run { descriptor, _ throws(DiskError) in
             var buffer = allocated.withLock { $0.take() } ?? ByteBuffer()
             var status: Int32 = 0
-            let got = unsafe buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) {
-                target in
+            let got = unsafe buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { target in
                 var got = 0
                 status = unsafe cplatform_read(
                     descriptor,
@@ -132,9 +120,7 @@ final class OpenFile: DiskFile {
     func close() async { await self.threads.run { self.file.close() } }
 
     /// Runs an operation that changes the file, unless a sync has failed.
-    private func change(_ work: @escaping @Sendable (Int32) throws(DiskError) -> Void)
-        async throws(DiskError)
-    {
+    private func change(_ work: @escaping @Sendable (Int32) throws(DiskError) -> Void) async throws(DiskError) {
         let result = await self.threads.run {
             Result { () throws(DiskError) in
                 try self.health.check()

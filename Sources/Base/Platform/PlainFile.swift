@@ -15,8 +15,7 @@ package final class PlainFile: Sendable {
     package let descriptor: Int32
 
     /// Opens a file; `mode` is for a new one, and a relative path starts at `folder`.
-    package init(_ path: String, _ flags: Int32, mode: mode_t = 0o600, in folder: PlainFile? = nil)
-        throws(SystemError)
+    package init(_ path: String, _ flags: Int32, mode: mode_t = 0o600, in folder: PlainFile? = nil) throws(SystemError)
     {
         let start = folder?.descriptor ?? AT_FDCWD
         self.descriptor = unsafe openat(start, path, flags | O_CLOEXEC, mode)
@@ -86,9 +85,7 @@ package final class PlainFile: Sendable {
     /// Creates a directory and those above it; an existing one stays as it is.
     package static func createDirectory(_ path: String, mode: mode_t = 0o777) throws(SystemError) {
         if unsafe mkdir(path, mode) == 0 || errno == EEXIST { return }
-        guard errno == ENOENT, let end = path.lastIndex(of: "/"), end > path.startIndex else {
-            throw SystemError()
-        }
+        guard errno == ENOENT, let end = path.lastIndex(of: "/"), end > path.startIndex else { throw SystemError() }
         try self.createDirectory(String(path[..<end]))
         guard unsafe mkdir(path, mode) == 0 || errno == EEXIST else { throw SystemError() }
     }
@@ -103,11 +100,7 @@ package final class PlainFile: Sendable {
 
 extension PlainFile.Status {
     fileprivate init(_ found: stat) {
-        self.init(
-            owner: found.st_uid,
-            mode: found.st_mode & 0o7777,
-            bytes: UInt64(max(0, found.st_size))
-        )
+        self.init(owner: found.st_uid, mode: found.st_mode & 0o7777, bytes: UInt64(max(0, found.st_size)))
     }
 }
 

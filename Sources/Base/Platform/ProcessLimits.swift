@@ -7,8 +7,7 @@ package enum ProcessLimits {
 
     /// Raises the soft limit of open files to the hard one.
     ///
-    /// Shells often set it to 1,024, which client connections can use up; then the node could not
-    /// open its own files.
+    /// Shells often set it to 1,024, which client connections can use up; then the node could not open its own files.
     ///
     /// - Returns: false if the system refuses.
     @discardableResult

@@ -4,12 +4,10 @@ import CPlatform
 package enum ProcessMemory {
     /// Each arena keeps free memory of its own; with four, threads rarely wait for each other.
     private static let arenas: Int32 = 4
-    /// Free memory that is kept for reuse (16 MiB): four chunks, as many as one copy or upload has
-    /// in flight.
+    /// Free memory that is kept for reuse (16 MiB): four chunks, as many as one copy or upload has in flight.
     ///
-    /// Otherwise each chunk returns its memory to the system and the next one faults it in again,
-    /// page by page. With 8 MiB nodes take some 25 MiB less, and copies and uploads of 1 GiB take a
-    /// tenth to a quarter more CPU.
+    /// Otherwise each chunk returns its memory to the system and the next one faults it in again, page by page. With 8
+    /// MiB nodes take some 25 MiB less, and copies and uploads of 1 GiB take a tenth to a quarter more CPU.
     private static let keptBytes: Int32 = 16 << 20
 
     /// Sets how much free memory the allocator keeps.
@@ -25,13 +23,12 @@ package enum ProcessMemory {
 
 /// Free memory that the allocator has not returned to the system.
 ///
-/// Unless trimmed, it returns only the free end of an arena, where long-lived blocks often lie
-/// behind those of chunks.
+/// Unless trimmed, it returns only the free end of an arena, where long-lived blocks often lie behind those of chunks.
 package struct FreeMemory: Sendable {
     /// What the process may keep (8 MiB), for the next requests for chunks.
     package static let bytesMax: Int64 = 8 << 20
-    /// Trim only if this much (4 MiB) has been freed beyond what could not be returned last time,
-    /// since those pages have blocks in use.
+    /// Trim only if this much (4 MiB) has been freed beyond what could not be returned last time, since those pages
+    /// have blocks in use.
     private static let leastBytes: Int64 = 4 << 20
 
     /// Free bytes that were left by the last trim.

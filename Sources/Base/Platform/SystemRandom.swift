@@ -4,8 +4,8 @@ import Synchronization
 
 /// The system's random numbers.
 ///
-/// Fetched 32 at a time, since a request needs several and each would cost a system call. A number
-/// is erased when it is returned.
+/// Fetched 32 at a time, since a request needs several and each would cost a system call. A number is erased when it is
+/// returned.
 package struct SystemRandom: RandomSource {
     /// 256 bytes are all that one call gives.
     ///

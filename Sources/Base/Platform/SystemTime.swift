@@ -12,8 +12,8 @@ package struct SystemTime: TimeSource {
 
     package var wallMicroseconds: UInt64 { cplatform_wall_microseconds() }
 
-    /// On an event loop it uses the loop's timers: Swift's run on other threads, from which each
-    /// sleeping task would have to hop back.
+    /// On an event loop it uses the loop's timers: Swift's run on other threads, from which each sleeping task would
+    /// have to hop back.
     package func sleep(for duration: Duration) async {
         guard let loop = MultiThreadedEventLoopGroup.currentEventLoop else {
             // Throws only if the task is cancelled: then it returns early.
@@ -29,8 +29,7 @@ package struct SystemTime: TimeSource {
     }
 }
 
-/// One sleep on an event loop: ends with its timer, by cancellation or with the loop, whichever
-/// comes first.
+/// One sleep on an event loop: ends with its timer, by cancellation or with the loop, whichever comes first.
 private final class LoopSleep: NIOScheduledCallbackHandler, Sendable {
     private enum State {
         case new

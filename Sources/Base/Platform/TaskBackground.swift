@@ -29,8 +29,8 @@ package final class TaskBackground: Background {
 
     /// Starts `work` in a task that runs on the caller's event loop, if the caller is bound to one.
     ///
-    /// Tasks of connections are. Those of maintenance are not, though they run on event loops, too:
-    /// what they start would load one loop and leave the others idle.
+    /// Tasks of connections are. Those of maintenance are not, though they run on event loops, too: what they start
+    /// would load one loop and leave the others idle.
     @discardableResult
     package func run(_ work: @escaping @Sendable () async -> Void) -> Task<Void, Never>? {
         let isBound = unsafe withUnsafeCurrentTask { unsafe $0?.unownedTaskExecutor != nil }
@@ -43,15 +43,12 @@ package final class TaskBackground: Background {
         RequestContext.$current.withValue(nil) { self.start(work, on: nil) }
     }
 
-    private func start(
-        _ work: @escaping @Sendable () async -> Void,
-        on loop: (any EventLoop)?
-    ) -> Task<Void, Never> {
+    private func start(_ work: @escaping @Sendable () async -> Void, on loop: (any EventLoop)?) -> Task<Void, Never> {
         self.state.withLock { state in
             let id = state.next
             state.next += 1
-            // Unstructured: the task outlives its caller. It cannot be removed before it is
-            // inserted, since both take the same lock.
+            // Unstructured: the task outlives its caller. It cannot be removed before it is inserted, since both take
+            // the same lock.
             let executor = loop.map { state.executor(of: $0) }
             let task = Task(executorPreference: executor) {
                 await work()

@@ -2,8 +2,8 @@ import Synchronization
 
 /// Asynchronous mutex: one task at a time, in order of arrival; waiting blocks no thread.
 ///
-/// For critical sections with an `await` in them, across which a `Mutex` must not be locked.
-/// Cancellation does not end the wait: critical sections are short and always end.
+/// For critical sections with an `await` in them, across which a `Mutex` must not be locked. Cancellation does not end
+/// the wait: critical sections are short and always end.
 package final class AsyncMutex: Sendable {
     private struct State {
         var isHeld = false
@@ -15,9 +15,7 @@ package final class AsyncMutex: Sendable {
     package init() {}
 
     /// Runs `body` under the lock.
-    package func run<Value, Failure: Error>(
-        _ body: () async throws(Failure) -> Value
-    ) async throws(Failure) -> Value {
+    package func run<Value, Failure: Error>(_ body: () async throws(Failure) -> Value) async throws(Failure) -> Value {
         await self.acquire()
         defer { self.release() }
         return try await body()

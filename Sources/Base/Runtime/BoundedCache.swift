@@ -1,8 +1,8 @@
 /// LRU cache with a maximum count and, optionally, a maximum cost and a maximum age.
 ///
-/// At a limit the entries that were used least recently are evicted. An entry's age counts from its
-/// insertion. Nothing depends on the order of a dictionary, so simulated runs repeat. A struct
-/// without a lock: callers keep it in a `Mutex`.
+/// At a limit the entries that were used least recently are evicted. An entry's age counts from its insertion. Nothing
+/// depends on the order of a dictionary, so simulated runs repeat. A struct without a lock: callers keep it in a
+/// `Mutex`.
 ///
 /// - Complexity: O(1) amortized for all functions but ``removeAll(where:)``.
 package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
@@ -47,21 +47,13 @@ package struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable
 
     /// Replaces the key's entry, and evicts others until this one fits.
     ///
-    /// An entry that alone costs more than ``costMax`` is not kept. A cache with a maximum age
-    /// needs the time.
-    package mutating func insert(
-        _ value: Value,
-        for key: Key,
-        cost: Int = 0,
-        at now: MonotonicInstant? = nil
-    ) {
+    /// An entry that alone costs more than ``costMax`` is not kept. A cache with a maximum age needs the time.
+    package mutating func insert(_ value: Value, for key: Key, cost: Int = 0, at now: MonotonicInstant? = nil) {
         precondition(cost >= 0)
         precondition(self.ageMax == nil || now != nil, "A cache with a maximum age needs the time.")
         self.remove(key)
         guard cost <= self.costMax else { return }
-        while let oldest = self.oldest,
-            self.count >= self.countMax || self.cost > self.costMax - cost
-        {
+        while let oldest = self.oldest, self.count >= self.countMax || self.cost > self.costMax - cost {
             self.removeSlot(oldest)
         }
         let index = self.free.popLast() ?? self.slots.count

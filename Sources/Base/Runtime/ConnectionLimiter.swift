@@ -4,10 +4,9 @@ import Synchronization
 
 /// Connection limiter: bounds the open connections of a port, in all and from each client address.
 ///
-/// A client that opens connections and sends nothing must not lock others out. At a limit a new
-/// connection replaces the one that has waited longest for a request: one of the same address at
-/// the limit of an address, any at that of the port. A connection with a request in progress is
-/// not closed; if there are no others, the new connection is refused.
+/// A client that opens connections and sends nothing must not lock others out. At a limit a new connection replaces the
+/// one that has waited longest for a request: one of the same address at the limit of an address, any at that of the
+/// port. A connection with a request in progress is not closed; if there are no others, the new connection is refused.
 package final class ConnectionLimiter: Sendable {
     private struct Table {
         var count = 0
@@ -20,9 +19,7 @@ package final class ConnectionLimiter: Sendable {
         }
 
         mutating func remove(_ connection: OpenConnection) {
-            guard self.open[connection.client]?.removeValue(forKey: connection.id) != nil else {
-                return
-            }
+            guard self.open[connection.client]?.removeValue(forKey: connection.id) != nil else { return }
             self.count -= 1
             if self.open[connection.client]?.isEmpty == true { self.open[connection.client] = nil }
         }
@@ -32,9 +29,7 @@ package final class ConnectionLimiter: Sendable {
             let clients = client.map { [self.open[$0] ?? [:]] } ?? Array(self.open.values)
             var found: (connection: OpenConnection, since: UInt64)?
             for (_, connection) in clients.joined() {
-                guard let since = connection.idleSince, since < found?.since ?? .max else {
-                    continue
-                }
+                guard let since = connection.idleSince, since < found?.since ?? .max else { continue }
                 found = (connection, since)
             }
             return found?.connection
@@ -63,8 +58,8 @@ package final class ConnectionLimiter: Sendable {
 
     /// `port` is the label of the metrics.
     ///
-    /// By default one client address may have three quarters of all connections: it cannot take
-    /// all, and a load balancer through which all clients come has enough.
+    /// By default one client address may have three quarters of all connections: it cannot take all, and a load
+    /// balancer through which all clients come has enough.
     package init(port: String, connectionsMax: Int, connectionsPerClient: Int? = nil) {
         self.connectionsMax = connectionsMax
         self.connectionsPerClient = connectionsPerClient ?? Self.threeQuarters(connectionsMax)
@@ -75,10 +70,7 @@ package final class ConnectionLimiter: Sendable {
             }
         )
         func counter(_ reason: String) -> Counter {
-            Counter(
-                label: "connections_dropped_total",
-                dimensions: [("port", port), ("reason", reason)]
-            )
+            Counter(label: "connections_dropped_total", dimensions: [("port", port), ("reason", reason)])
         }
         self.replaced = counter("replaced")
         self.refused = counter("refused")
@@ -89,16 +81,12 @@ package final class ConnectionLimiter: Sendable {
 
     /// Counts a new connection until it closes, and closes another one for it at a limit.
     ///
-    /// `client` replaces the channel's own address: the client behind a proxy. Only the limit of
-    /// the port applies to a proxy (`isProxy`), whose connections serve many clients.
+    /// `client` replaces the channel's own address: the client behind a proxy. Only the limit of the port applies to a
+    /// proxy (`isProxy`), whose connections serve many clients.
     ///
     /// - Returns: nil if the connection is refused; it is being closed then.
     /// - Complexity: O(open connections) at a limit, otherwise O(1).
-    package func admit(
-        _ channel: any Channel,
-        client: String? = nil,
-        isProxy: Bool = false
-    ) -> OpenConnection? {
+    package func admit(_ channel: any Channel, client: String? = nil, isProxy: Bool = false) -> OpenConnection? {
         let client = client ?? Self.client(channel.remoteAddress)
         let connection = OpenConnection(channel, client: client)
         let ownMax = isProxy ? .max : self.connectionsPerClient
@@ -116,20 +104,14 @@ package final class ConnectionLimiter: Sendable {
         return connection
     }
 
-    private func decide(
-        _ connection: OpenConnection,
-        ownMax: Int,
-        _ table: inout Table
-    ) -> Decision {
+    private func decide(_ connection: OpenConnection, ownMax: Int, _ table: inout Table) -> Decision {
         let own = table.open[connection.client]?.count ?? 0
         let isClientFull = own >= ownMax
         guard isClientFull || table.count >= self.connectionsMax else {
             table.insert(connection)
             return .admit
         }
-        guard let other = table.longestIdle(of: isClientFull ? connection.client : nil) else {
-            return .refuse
-        }
+        guard let other = table.longestIdle(of: isClientFull ? connection.client : nil) else { return .refuse }
         table.remove(other)
         table.insert(connection)
         return .replace(other)
@@ -162,8 +144,8 @@ package final class ConnectionLimiter: Sendable {
         for (state, gauge) in self.gauges { gauge.record(counts[state] ?? 0) }
     }
 
-    /// The client by which connections are counted: an IPv4 address, or the first 64 bits of an
-    /// IPv6 address, since one host can have all addresses with them.
+    /// The client by which connections are counted: an IPv4 address, or the first 64 bits of an IPv6 address, since one
+    /// host can have all addresses with them.
     package static func client(_ address: SocketAddress?) -> String {
         guard let text = address?.ipAddress else { return "" }
         guard text.contains(":") else { return text }

@@ -57,17 +57,9 @@ package protocol DiskFile: Sendable {
     /// Allocates space up to `size` without writing it; reads of it return zeroes.
     func preallocate(to size: UInt64) async throws(DiskError)
     /// Writes all buffers one after another from `offset`. Volatile until ``sync()``.
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError)
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError)
     /// Reads exactly `count` bytes.
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer
     /// Makes everything written before the call durable (`fdatasync`).
     func sync() async throws(DiskError)
     /// Frees the space of a range (punches a hole); reads of it return zeroes.

@@ -17,15 +17,14 @@ package protocol RandomSource: Sendable {
 package protocol Background: Sendable {
     /// Starts `work` in a task, which inherits the caller's ``RequestContext``.
     ///
-    /// - Returns: the task, which may be cancelled; nil if it was not started, since the simulated
-    ///   machine has crashed.
+    /// - Returns: the task, which may be cancelled; nil if it was not started, since the simulated machine has crashed.
     @discardableResult
     func run(_ work: @escaping @Sendable () async -> Void) -> Task<Void, Never>?
 
     /// Starts `work` that takes long and belongs to no request, such as a migration.
     ///
-    /// It is not bound to the caller's event loop, whose connections would wait for all of it, and
-    /// does not inherit the caller's ``RequestContext``.
+    /// It is not bound to the caller's event loop, whose connections would wait for all of it, and does not inherit the
+    /// caller's ``RequestContext``.
     @discardableResult
     func runLong(_ work: @escaping @Sendable () async -> Void) -> Task<Void, Never>?
 }
@@ -44,8 +43,8 @@ package protocol ThreadPool: Sendable {
 
 /// The environment of a node: clock, randomness, background tasks and worker threads.
 ///
-/// Code below the gateway reaches the system only through it and through ``Disk``, ``Network`` and
-/// ``KeyValueEngine``, so that the same code runs in the simulation.
+/// Code below the gateway reaches the system only through it and through ``Disk``, ``Network`` and ``KeyValueEngine``,
+/// so that the same code runs in the simulation.
 package struct Environment: Sendable {
     package let time: any TimeSource
     package let random: any RandomSource
@@ -54,12 +53,7 @@ package struct Environment: Sendable {
     /// Called at each failpoint; nil except in the simulation.
     package var onFailpoint: (@Sendable (Failpoint) async -> Void)?
 
-    package init(
-        time: any TimeSource,
-        random: any RandomSource,
-        background: any Background,
-        threads: any ThreadPool
-    ) {
+    package init(time: any TimeSource, random: any RandomSource, background: any Background, threads: any ThreadPool) {
         self.time = time
         self.random = random
         self.background = background

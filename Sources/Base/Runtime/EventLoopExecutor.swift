@@ -3,12 +3,11 @@ import Synchronization
 
 /// Runs the jobs of tasks on one event loop.
 ///
-/// As a task's preferred executor: each call of a nonisolated function then continues in place
-/// instead of being queued, and the task touches the channels of that loop without changing
-/// threads. Child tasks inherit the preference.
+/// As a task's preferred executor: each call of a nonisolated function then continues in place instead of being queued,
+/// and the task touches the channels of that loop without changing threads. Child tasks inherit the preference.
 ///
-/// Jobs that wait at the same time run in order, in one task of the loop: at most one for each
-/// Swift task. They may overtake closures that were submitted to the loop itself.
+/// Jobs that wait at the same time run in order, in one task of the loop: at most one for each Swift task. They may
+/// overtake closures that were submitted to the loop itself.
 package final class EventLoopExecutor: TaskExecutor {
     private struct Registered {
         weak var executor: EventLoopExecutor?

@@ -1,12 +1,11 @@
-/// Failpoints: places where the simulation delays the code or crashes its machine, so that rare
-/// interleavings happen often.
+/// Failpoints: places where the simulation delays the code or crashes its machine, so that rare interleavings happen
+/// often.
 ///
 /// In production a failpoint costs one check of an optional.
 package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     /// Before the prepares of an object's register are sent.
     case prepare
-    /// Before the accepts of an object's register are sent: their preconditions may be lost by
-    /// then.
+    /// Before the accepts of an object's register are sent: their preconditions may be lost by then.
     case accept
     /// Before the accept that creates a manifest is sent.
     case creationBallot
@@ -44,12 +43,12 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case snapshot
     /// Before rows of a snapshot are read, and before revisions are pruned.
     case readSnapshot, prune
-    /// Before and after a relay stores a chunk, before the coordinator asks for a pull from it, and
-    /// before it serves that pull.
+    /// Before and after a relay stores a chunk, before the coordinator asks for a pull from it, and before it serves
+    /// that pull.
     case relay
     /// Before a request reads the rows of a bucket that it has found in a live move.
     case readThrough
-    /// Between the steps of a batch of moves or of holes, and before a scan, the scrub or a repair
-    /// round stores its position.
+    /// Between the steps of a batch of moves or of holes, and before a scan, the scrub or a repair round stores its
+    /// position.
     case batch
 }

@@ -2,11 +2,11 @@
 ///
 /// The calls of stragglers go on in the background, so that a slow replica still gets its copy.
 ///
-/// `enough` is called with the replies so far, in order of arrival, with `nil` for a replica that
-/// failed; true ends the wait.
+/// `enough` is called with the replies so far, in order of arrival, with `nil` for a replica that failed; true ends the
+/// wait.
 ///
-/// - Returns: the replies that had arrived by then, or all. If the caller's task is cancelled,
-///   replicas that have not replied count as failed.
+/// - Returns: the replies that had arrived by then, or all. If the caller's task is cancelled, replicas that have not
+///   replied count as failed.
 package func gather<Node: Sendable, Reply: Sendable>(
     from replicas: [Node],
     background: any Background,
@@ -35,8 +35,7 @@ package func gather<Node: Sendable, Reply: Sendable>(
 extension Background {
     /// Runs `work` for each item, `width` of them at the same time.
     ///
-    /// - Returns: the results in the order of the items; nil for those that a cancelled task has
-    ///   not waited for.
+    /// - Returns: the results in the order of the items; nil for those that a cancelled task has not waited for.
     package func map<Item: Sendable, Value: Sendable>(
         _ items: [Item],
         width: Int,

@@ -2,9 +2,9 @@
 
 /// A bug that tests inject on purpose, to prove that the checkers notice it.
 ///
-/// Each bug breaks one rule of docs/protocol. The name of a case is an argument of `triolet-sim
-/// --inject`, and its raw value says what the bug does. A new bug is a case here, its hook in the
-/// code that it breaks, and its scenario. Source: docs/internals/testing.md, "Injected bugs".
+/// Each bug breaks one rule of docs/protocol. The name of a case is an argument of `triolet-sim --inject`, and its raw
+/// value says what the bug does. A new bug is a case here, its hook in the code that it breaks, and its scenario.
+/// Source: docs/internals/testing.md, "Injected bugs".
 package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     // Registers: quorums, retries, conditions.
     case registerQuorumOfOne = "one replica's reply counts as a majority"
@@ -52,18 +52,15 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case absentManifestIsDeleted = "chunks of a missing manifest are deleted (R7)"
     case preventionWithoutPrepare = "a manifest's creation is prevented without a prepare"
     case creationOnMinority = "a manifest counts as created when one replica has it"
-    case borrowReleasedBeforeDeletion =
-        "a child manifest releases its parent before it is deleted (R8)"
+    case borrowReleasedBeforeDeletion = "a child manifest releases its parent before it is deleted (R8)"
     case absentOwnerIsDeleted = "a missing child manifest counts as deleted (R8)"
     case overwriteWithoutGarbage = "an overwrite does not record the old version as garbage (R9)"
 
     // Multipart uploads.
     case partRowBeforeReference = "a part is visible before its references exist (R1)"
     case sealRemovesUploadReference = "sealing a manifest removes the upload's reference (H3)"
-    case completionIgnoresSealedParts =
-        "a completion continues although another list of parts is sealed (H4)"
-    case replacedPartDeletedEarly =
-        "chunks of a replaced part are deleted while the upload is open (R7, H5)"
+    case completionIgnoresSealedParts = "a completion continues although another list of parts is sealed (H4)"
+    case replacedPartDeletedEarly = "chunks of a replaced part are deleted while the upload is open (R7, H5)"
     case borrowReleasedWhileOpen = "the orphan search releases what an open upload borrows (R8, H5)"
     case sealIgnoresFreedParts = "a completion seals a replaced part whose chunks are freed (H6)"
     case noRepair = "missing and corrupt chunks are not repaired"
@@ -118,24 +115,20 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case sealComparesMajority = "the seal compares only a majority of the replicas (B2)"
     case sealTrustsLowerBallot = "the seal trusts a value below the highest ballot (B3)"
     case changeKeepsNoRevision = "a change keeps no revision (S1, S7)"
-    case revisionOfClosedGenerationLost =
-        "a version of the closed generation itself gets no revision (S1)"
+    case revisionOfClosedGenerationLost = "a version of the closed generation itself gets no revision (S1)"
     case dropIgnoresRevisions = "a version becomes garbage although a revision has it (S2)"
     case orphanSearchIgnoresRevisions = "the orphan search ignores revisions (S3)"
     case pruneIgnoresNewerSnapshots = "pruning ignores snapshots that are newer than its list (S4)"
     case pruneReleasesLiveVersion = "pruning releases a version that the key still has (S4)"
     case pruneReleasesSharedVersion = "pruning releases a version that another revision has (S4)"
     case moveInNewerGeneration = "a rename moves in a later generation than its offer (S5)"
-    case arrivalInOwnGeneration =
-        "a renamed version arrives in a later generation than its offer (S5)"
+    case arrivalInOwnGeneration = "a renamed version arrives in a later generation than its offer (S5)"
     case snapshotNotCheckedAfterRead = "a read does not check that its snapshot still exists (S6)"
-    case rollbackReplacesLaterWrite =
-        "a rollback replaces a write that has followed its start (RESTORE-2)"
+    case rollbackReplacesLaterWrite = "a rollback replaces a write that has followed its start (RESTORE-2)"
     case jobBeginsWithoutFence = "a rollback begins without a fence (RESTORE-3)"
     case writeIgnoresFreeze = "a client writes a key while a rollback restores it (RESTORE-6)"
     case fenceLostByRestart = "a node forgets the fences of buckets when it restarts (B1)"
-    case joinedWithoutFences =
-        "a node that joins a partition accepts writes before it has the fences (B4)"
+    case joinedWithoutFences = "a node that joins a partition accepts writes before it has the fences (B4)"
 
     // Coded content and further disks.
     case stripeWithoutSpare = "a stripe is acknowledged as soon as it is readable (E12)"
@@ -168,10 +161,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case surveyOutlastsScan = "a survey from the time of a scan stays in force after it (DISK-8)"
     case unscannedVolumeRemoved = "a volume counts as empty before it is scanned (DISK-6)"
     case dropOvertakesScan = "a scan inserts a record that was dropped after it was read (DISK-6)"
-    case scanPositionBeforeRows =
-        "a scan stores its position before the rows that it found (DISK-7)"
-    case redoLogLeftToScan =
-        "a node votes before the redo log of a reset volume is replayed (DISK-9)"
+    case scanPositionBeforeRows = "a scan stores its position before the rows that it found (DISK-7)"
+    case redoLogLeftToScan = "a node votes before the redo log of a reset volume is replayed (DISK-9)"
 
     // Background work.
     case movedBatchNotSynced = "the index names a batch of moved chunks before its sync (WORK-4)"
@@ -193,18 +184,14 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
 
     // Forwarded and combined changes.
     case forwardWithoutDeduplication = "a forwarded change is applied for each copy of its message"
-    case combinedCeilingNotRaised =
-        "of combined changes only the first has its reference's ceiling raised (R2)"
+    case combinedCeilingNotRaised = "of combined changes only the first has its reference's ceiling raised (R2)"
 
     // Creation and deletion of manifests.
     case referenceToDeleted = "a reference to a deleted manifest counts (R6)"
     case deletionInTwoSteps = "a manifest is deleted in a later change than its last reference (R6)"
-    case orphanSearchLowFence =
-        "the orphan search's fence is below the ceiling of the reference (R4, R5)"
-    case orphanSearchReleasesOpen =
-        "the orphan search removes an upload's reference after a plain read (R4)"
-    case orphanSearchIgnoresManifest =
-        "the orphan search compares versions, not the manifests they name (R10)"
+    case orphanSearchLowFence = "the orphan search's fence is below the ceiling of the reference (R4, R5)"
+    case orphanSearchReleasesOpen = "the orphan search removes an upload's reference after a plain read (R4)"
+    case orphanSearchIgnoresManifest = "the orphan search compares versions, not the manifests they name (R10)"
     case fenceOnOneReplica = "the orphan search's evidence is on one replica (R4)"
     case sealAfterAbort = "a deleted manifest is sealed (R6)"
     case deletionAtCreationBallot = "the orphan search proposes a deletion at the creation ballot"
@@ -213,8 +200,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case creationIgnoresFloor = "a manifest is created below its partition's floor (H1)"
     case preventionIgnoresMinority = "the creation of a manifest that one replica has is prevented"
     case preventionBelowCreation = "a creation is prevented at a ballot below its own"
-    case chunksDroppedBeforeDeletion =
-        "chunks are deleted when the deletion of their manifest is proposed (R7)"
+    case chunksDroppedBeforeDeletion = "chunks are deleted when the deletion of their manifest is proposed (R7)"
     case handoffDroppedFirst = "a handoff node drops its copy before the primary replica has one"
     case handoffTrustsIndex = "a handoff copy is deleted on the word of its primary replica's index"
     case missingDetachedListIsEmpty = "a corrupt or missing segment list counts as empty"
@@ -231,15 +217,13 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case firstTryCountsAsRetry = "a first try with a known id is taken for a retry (D2)"
 
     // Archive pages, upload registers and settled tombstones.
-    case movedVersionDeletedMeanwhile =
-        "a version that is deleted during its compaction gets no mask"
+    case movedVersionDeletedMeanwhile = "a version that is deleted during its compaction gets no mask"
     case editByOldPage = "a change trusts a page that the record no longer names"
     case returnedVersionDeletedInRecordOnly = "a deleted version that had returned gets no mask"
     case allDeletionsForgotten = "a compaction removes masks that it has not applied"
     case nullVersionArchived = "the null version moves to a page"
     case pagesChangedMeanwhile = "a compaction commits after another one"
-    case movedVersionEditedMeanwhile =
-        "a version that is edited during its compaction leaves the record"
+    case movedVersionEditedMeanwhile = "a version that is edited during its compaction leaves the record"
     case pageNamedAboveItsCeiling = "a compaction commits above the ceilings of its pages"
     case orphanPageWithoutFence = "the orphan search releases a page after a plain read"
     case pageNamedBeforeDurable = "a compaction commits before its pages are stored"
@@ -266,8 +250,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case newestEventFirst = "the waiting events of a key are delivered in reverse"
     case failedEventAcknowledged = "an event is acknowledged although its delivery has failed"
     case subscriptionWithoutFence = "a new subscription does not fence older writes"
-    case staleBucketDiscardsEvents =
-        "events are discarded because a cached bucket lacks their subscriber"
+    case staleBucketDiscardsEvents = "events are discarded because a cached bucket lacks their subscriber"
     case eventsDroppedAtTheBound = "events are acknowledged although the dead letters have no room"
     case unsentVersionExpires = "a lifecycle rule removes a version that waits for its target"
     case acknowledgementIgnoresChange = "a sender removes a note although its key has changed"

@@ -76,8 +76,8 @@ extension RawSpan {
 
 /// Ordered key-value store: atomic batches, durable once synced, iteration in byte order of keys.
 ///
-/// After a crash it has a prefix of the committed batches, in order, with at least every batch
-/// whose durable commit had returned.
+/// After a crash it has a prefix of the committed batches, in order, with at least every batch whose durable commit had
+/// returned.
 package protocol KeyValueEngine: Sendable {
     func get(_ family: ColumnFamily, _ key: [UInt8]) async throws(EngineError) -> [UInt8]?
 
@@ -86,12 +86,10 @@ package protocol KeyValueEngine: Sendable {
     /// A failed engine returns ``RowLookup/wouldBlock``; ``get(_:_:)`` throws its error.
     func tryGet(_ family: ColumnFamily, _ key: [UInt8]) -> RowLookup
 
-    /// Iterates over a snapshot of the rows with `start <= key < end`, in order; `end` nil means to
-    /// the last row.
+    /// Iterates over a snapshot of the rows with `start <= key < end`, in order; `end` nil means to the last row.
     ///
-    /// Calls `visit` with a state that begins as `state`, and with a row's key and value, and goes
-    /// on as it returns. `visit` must neither block nor take long: it blocks a thread of the
-    /// engine, or the engine itself.
+    /// Calls `visit` with a state that begins as `state`, and with a row's key and value, and goes on as it returns.
+    /// `visit` must neither block nor take long: it blocks a thread of the engine, or the engine itself.
     ///
     /// - Returns: the last state.
     func iterate<State: Sendable>(
@@ -102,8 +100,8 @@ package protocol KeyValueEngine: Sendable {
         visit: @escaping @Sendable (inout State, RawSpan, RawSpan) -> IterationStep
     ) async throws(EngineError) -> State
 
-    /// Applies the batch. With `durable`, returns only after a sync that covers it; commits that
-    /// arrive while one sync runs share the next.
+    /// Applies the batch. With `durable`, returns only after a sync that covers it; commits that arrive while one sync
+    /// runs share the next.
     func commit(_ batch: RowBatch, durable: Bool) async throws(EngineError)
 
     /// Syncs made since the engine was opened. For tests and metrics.

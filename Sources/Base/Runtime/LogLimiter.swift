@@ -16,11 +16,7 @@ package final class LogLimiter: Sendable {
     private let interval: Duration
     private let state = Mutex(State())
 
-    package init(
-        _ time: any TimeSource,
-        messagesMax: Int = 10,
-        interval: Duration = .seconds(60)
-    ) {
+    package init(_ time: any TimeSource, messagesMax: Int = 10, interval: Duration = .seconds(60)) {
         precondition(messagesMax > 0)
         self.time = time
         self.messagesMax = messagesMax
@@ -29,8 +25,8 @@ package final class LogLimiter: Sendable {
 
     /// Whether to log the next message.
     ///
-    /// - Returns: nil to suppress it; otherwise the number of messages suppressed since the last
-    ///   one admitted, for its metadata.
+    /// - Returns: nil to suppress it; otherwise the number of messages suppressed since the last one admitted, for its
+    ///   metadata.
     package func admit() -> Int? {
         let now = self.time.now
         return self.state.withLock { state in

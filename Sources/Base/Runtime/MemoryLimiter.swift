@@ -2,8 +2,7 @@ import Synchronization
 
 /// Memory limiter: a counting semaphore over bytes.
 ///
-/// Tasks that want more than is left wait in order of arrival, so that small requests do not starve
-/// a large one.
+/// Tasks that want more than is left wait in order of arrival, so that small requests do not starve a large one.
 package final class MemoryLimiter: Sendable {
     private struct Waiter {
         let number: UInt64
@@ -54,11 +53,7 @@ package final class MemoryLimiter: Sendable {
     ///
     /// - Returns: false if they are not; then nothing was taken.
     /// - Precondition: `bytes` is at most ``total``.
-    package func take(
-        _ bytes: Int,
-        within timeout: Duration,
-        _ environment: Environment
-    ) async -> Bool {
+    package func take(_ bytes: Int, within timeout: Duration, _ environment: Environment) async -> Bool {
         var alarm: Task<Void, Never>?
         let isTaken = await self.take(bytes) { number in
             alarm = environment.background.run {
@@ -101,9 +96,7 @@ package final class MemoryLimiter: Sendable {
 
     private func giveUp(_ number: UInt64) {
         let (late, ready): (Waiter?, [Waiter]) = self.state.withLock { state in
-            guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
-                return (nil, [])
-            }
+            guard let index = state.waiters.firstIndex(where: { $0.number == number }) else { return (nil, []) }
             let late = state.waiters.remove(at: index)
             // The waiters behind it may need less.
             return (late, state.grant())

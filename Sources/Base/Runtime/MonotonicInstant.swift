@@ -30,8 +30,7 @@ package struct MonotonicInstant: InstantProtocol {
             : Self.duration(nanoseconds: other.nanoseconds - self.nanoseconds)
     }
 
-    /// The time since `earlier`; zero if that is later, since another thread may have read the
-    /// clock meanwhile.
+    /// The time since `earlier`; zero if that is later, since another thread may have read the clock meanwhile.
     package func elapsed(since earlier: MonotonicInstant) -> Duration {
         Self.duration(nanoseconds: self.nanoseconds.elapsed(since: earlier.nanoseconds))
     }
@@ -42,10 +41,7 @@ package struct MonotonicInstant: InstantProtocol {
 
     private static func duration(nanoseconds: UInt64) -> Duration {
         let (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
-        return Duration(
-            secondsComponent: Int64(seconds),
-            attosecondsComponent: Int64(rest) * 1_000_000_000
-        )
+        return Duration(secondsComponent: Int64(seconds), attosecondsComponent: Int64(rest) * 1_000_000_000)
     }
 }
 

@@ -24,8 +24,8 @@ package typealias CallResult = Result<PeerMessage, NetworkError>
 package protocol Network: Sendable {
     /// Sends `request` to `node` and waits for the reply, at most `timeout`.
     ///
-    /// Cancelling the calling task abandons the call. Requests may be lost, delayed, or executed
-    /// without a reply; each reply belongs to its request.
+    /// Cancelling the calling task abandons the call. Requests may be lost, delayed, or executed without a reply; each
+    /// reply belongs to its request.
     ///
     /// - Precondition: `node` is not the local node.
     func call(
@@ -36,8 +36,8 @@ package protocol Network: Sendable {
 
     /// Sends `request` to `node` with a completion handler; needs no task and cannot be cancelled.
     ///
-    /// `completion` is called once, on any thread, possibly before this returns. It must neither
-    /// block nor use the network.
+    /// `completion` is called once, on any thread, possibly before this returns. It must neither block nor use the
+    /// network.
     func send(
         _ request: PeerMessage,
         to node: NodeID,
@@ -78,11 +78,7 @@ extension PeerHandler {
     package func confirm(_ progress: NodeProgress?, rememberedBy node: NodeID) -> Bool { true }
 
     /// Answers one request on behalf of an S3 request, if `context` has one.
-    package func handle(
-        _ request: PeerMessage,
-        from node: NodeID,
-        of context: RequestContext?
-    ) async -> PeerMessage {
+    package func handle(_ request: PeerMessage, from node: NodeID, of context: RequestContext?) async -> PeerMessage {
         guard let context else { return await self.handle(request, from: node) }
         return await RequestContext.$current.withValue(context) {
             await self.handle(request, from: node)

@@ -3,13 +3,12 @@ import StoreModel
 
 /// One request to a node, or its reply.
 ///
-/// `kind` defines the format of `head` (docs/protocol/messages.md). `body` has stored blocks of
-/// chunks and nothing else; it is sent without a copy.
+/// `kind` defines the format of `head` (docs/protocol/messages.md). `body` has stored blocks of chunks and nothing
+/// else; it is sent without a copy.
 package struct PeerMessage: Sendable {
     /// Longest `head`: the largest register value and its envelope, or a page of rows.
     package static let headBytesMax = 8 << 20
-    /// Longest `body`: a chunk as stored, which is never larger than its content, and its block
-    /// table.
+    /// Longest `body`: a chunk as stored, which is never larger than its content, and its block table.
     package static let bodyBytesMax = Limit.chunkBytes + (64 << 10)
 
     package var kind: UInt8

@@ -3,8 +3,8 @@ import StoreModel
 
 /// The S3 request that the current task works for: its id is in the log lines of all nodes.
 ///
-/// A task-local value, which child tasks and tasks started by ``Background/run(_:)`` inherit. A
-/// long-lived task started from within a request resets it: `$current.withValue(nil)`.
+/// A task-local value, which child tasks and tasks started by ``Background/run(_:)`` inherit. A long-lived task started
+/// from within a request resets it: `$current.withValue(nil)`.
 package struct RequestContext: Hashable, Sendable, CustomStringConvertible {
     /// Nil outside of requests: maintenance, for example.
     @TaskLocal package static var current: RequestContext?

@@ -3,8 +3,8 @@ import Synchronization
 
 /// The registers whose record some part of this node has failed to decode.
 ///
-/// One replica's row may be outdated, so a quorum read decides whether a key becomes a warning.
-/// Source: docs/protocol/registers.md, "Undecodable records".
+/// One replica's row may be outdated, so a quorum read decides whether a key becomes a warning. Source:
+/// docs/protocol/registers.md, "Undecodable records".
 package final class SuspectRecords: Sendable {
     /// The set holds this many keys; further ones are found again when they are read.
     package static let countMax = 100

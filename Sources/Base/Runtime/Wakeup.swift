@@ -1,7 +1,7 @@
 /// The continuation of one suspended task, resumed at most once.
 ///
-/// Unchecked, since a task of a crashed node in the simulation is never resumed, which a checked
-/// continuation would report.
+/// Unchecked, since a task of a crashed node in the simulation is never resumed, which a checked continuation would
+/// report.
 @safe package struct Wakeup<Value: Sendable>: Sendable {
     private let continuation: UnsafeContinuation<Value, Never>
 

@@ -31,11 +31,7 @@ package final class WorkerRunner: Sendable {
     private let statusByName = Mutex<[String: Status]>([:])
 
     /// `isFailureExpected` is true during a fault that has a warning of its own: a node is down.
-    package init(
-        time: any TimeSource,
-        logger: Logger,
-        isFailureExpected: @escaping @Sendable () -> Bool = { false }
-    ) {
+    package init(time: any TimeSource, logger: Logger, isFailureExpected: @escaping @Sendable () -> Bool = { false }) {
         self.isFailureExpected = isFailureExpected
         self.time = time
         self.logger = logger
@@ -58,10 +54,7 @@ package final class WorkerRunner: Sendable {
         var worker = worker
         var status = Status(name: worker.name)
         let steps = Counter(label: "worker_steps_total", dimensions: [("worker", status.name)])
-        let failures = Counter(
-            label: "worker_failures_total",
-            dimensions: [("worker", status.name)]
-        )
+        let failures = Counter(label: "worker_failures_total", dimensions: [("worker", status.name)])
         var next = NextStep.after(worker.firstPause)
         var retryPause = Self.firstRetryPause
         var failingSince: MonotonicInstant?

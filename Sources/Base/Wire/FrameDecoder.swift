@@ -2,9 +2,8 @@ package import NIOCore
 
 /// Incremental decoder of frames.
 ///
-/// Returns payloads of data frames in the pieces that arrive, so that they are copied only once,
-/// into the message; all other frames are short and returned whole. Checks lengths before it
-/// allocates.
+/// Returns payloads of data frames in the pieces that arrive, so that they are copied only once, into the message; all
+/// other frames are short and returned whole. Checks lengths before it allocates.
 package struct FrameDecoder: Sendable {
     package enum Part: Hashable, Sendable {
         /// A whole frame of any kind but data, its checksum verified.
@@ -37,8 +36,7 @@ package struct FrameDecoder: Sendable {
                 guard let header = try FrameHeader.decode(from: &bytes) else { return nil }
                 self.state =
                     header.kind == .data
-                    ? .data(header, left: header.payloadBytes, checksum: header.checksumOfHeader())
-                    : .payload(header)
+                    ? .data(header, left: header.payloadBytes, checksum: header.checksumOfHeader()) : .payload(header)
             case .payload(let header):
                 guard let payload = self.take(header.payloadBytes, from: &input) else { return nil }
                 var checksum = header.checksumOfHeader()

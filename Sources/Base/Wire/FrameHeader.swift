@@ -37,8 +37,8 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     var payloadBytes: ClosedRange<Int> {
         switch self {
         case .request, .requestWithID, .requestWithCredit, .reply:
-            (self.leadingBytes + MessagePrefix.byteCount)...(self.leadingBytes
-                + MessagePrefix.byteCount + FrameLimit.windowBytes)
+            (self.leadingBytes + MessagePrefix.byteCount)...(self.leadingBytes + MessagePrefix.byteCount
+                + FrameLimit.windowBytes)
         case .data: 1...FrameLimit.payloadBytes
         case .credit, .standingCredit: 4...4
         case .cancel, .ping, .pong, .goAway: 0...0
@@ -77,9 +77,7 @@ package struct FrameHeader: Hashable, Sendable {
     /// - Returns: `nil`, with the buffer untouched, until ``byteCount`` bytes have arrived.
     package static func decode(from buffer: inout ByteBuffer) throws(FrameError) -> FrameHeader? {
         typealias Fields = (UInt32, UInt8, UInt8, UInt16, UInt64, UInt32, UInt32)
-        guard
-            let (magic, version, tag, flags, stream, bytes, checksum) =
-                buffer.readMultipleIntegers(as: Fields.self)
+        guard let (magic, version, tag, flags, stream, bytes, checksum) = buffer.readMultipleIntegers(as: Fields.self)
         else { return nil }
         guard magic == Self.magic else { throw .badMagic(found: magic) }
         guard version == Self.version else { throw .unsupportedVersion(found: version) }
@@ -89,23 +87,13 @@ package struct FrameHeader: Hashable, Sendable {
         guard kind.payloadBytes.contains(Int(bytes)) else {
             throw .badLength(kind: kind, bytes: Int(bytes))
         }
-        return FrameHeader(
-            kind: kind,
-            stream: stream,
-            payloadBytes: Int(bytes),
-            checksum: checksum
-        )
+        return FrameHeader(kind: kind, stream: stream, payloadBytes: Int(bytes), checksum: checksum)
     }
 
     /// Appends the header of a frame with that payload, but not the payload.
     ///
     /// - Precondition: the length of the payload and the stream number go with the kind.
-    package static func encode(
-        _ kind: FrameKind,
-        stream: UInt64,
-        payload: ByteBuffer,
-        into buffer: inout ByteBuffer
-    ) {
+    package static func encode(_ kind: FrameKind, stream: UInt64, payload: ByteBuffer, into buffer: inout ByteBuffer) {
         precondition(
             kind.payloadBytes.contains(payload.readableBytes) && kind.hasStream == (stream != 0),
             "The sender checks what the receiver checks."
@@ -113,8 +101,7 @@ package struct FrameHeader: Hashable, Sendable {
         let bytes = payload.readableBytes
         var checksum = Self.headerChecksum(kind, stream: stream, payloadBytes: bytes)
         checksum.update(payload)
-        FrameHeader(kind: kind, stream: stream, payloadBytes: bytes, checksum: checksum.value)
-            .write(into: &buffer)
+        FrameHeader(kind: kind, stream: stream, payloadBytes: bytes, checksum: checksum.value).write(into: &buffer)
     }
 
     /// Writes the header into ``byteCount`` bytes at `start`; all after them are the payload.
@@ -130,12 +117,9 @@ package struct FrameHeader: Hashable, Sendable {
             unsafe checksum.update(UnsafeRawBufferPointer(rebasing: payload))
         }
         frame.moveWriterIndex(to: start)
-        FrameHeader(
-            kind: kind,
-            stream: stream,
-            payloadBytes: payloadBytes,
-            checksum: checksum.value
-        ).write(into: &frame)
+        FrameHeader(kind: kind, stream: stream, payloadBytes: payloadBytes, checksum: checksum.value).write(
+            into: &frame
+        )
         frame.moveWriterIndex(forwardBy: payloadBytes)
     }
 
@@ -145,11 +129,7 @@ package struct FrameHeader: Hashable, Sendable {
     }
 
     /// The checksum of the 20 bytes before the checksum field.
-    private static func headerChecksum(
-        _ kind: FrameKind,
-        stream: UInt64,
-        payloadBytes: Int
-    ) -> CRC32C {
+    private static func headerChecksum(_ kind: FrameKind, stream: UInt64, payloadBytes: Int) -> CRC32C {
         let fields = (
             Self.magic.bigEndian, Self.version, kind.rawValue, UInt16(0), stream.bigEndian,
             UInt32(payloadBytes).bigEndian

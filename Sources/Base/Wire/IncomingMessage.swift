@@ -2,8 +2,8 @@ package import NIOCore
 
 /// Reassembles a message from its frames.
 ///
-/// Memory for content beyond the window is allocated by ``grant()``, once it has been reserved, and
-/// not when the sender announces it.
+/// Memory for content beyond the window is allocated by ``grant()``, once it has been reserved, and not when the sender
+/// announces it.
 package struct IncomingMessage: Sendable {
     package let stream: UInt64
     package let prefix: MessagePrefix
@@ -39,8 +39,7 @@ package struct IncomingMessage: Sendable {
     /// Bytes that have arrived on standing credit, and that the message's own does not cover yet.
     package var advancedBytes: Int { max(0, self.received - self.allowed) }
 
-    /// Allocates memory for all of the content; the caller sends ``MessagePrefix/creditBytes`` of
-    /// credit.
+    /// Allocates memory for all of the content; the caller sends ``MessagePrefix/creditBytes`` of credit.
     ///
     /// - Precondition: called once, for a message that needs credit.
     package mutating func grant() {

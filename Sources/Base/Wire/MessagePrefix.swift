@@ -35,12 +35,7 @@ package struct MessagePrefix: Hashable, Sendable {
     }
 
     package func encode(into buffer: inout ByteBuffer) {
-        buffer.writeMultipleIntegers(
-            self.kind,
-            self.epoch,
-            UInt32(self.headBytes),
-            UInt32(self.bodyBytes)
-        )
+        buffer.writeMultipleIntegers(self.kind, self.epoch, UInt32(self.headBytes), UInt32(self.bodyBytes))
     }
 
     /// Bytes of head and body.

@@ -2,15 +2,14 @@ package import NIOCore
 
 /// Cuts a message into frames, one at a time.
 ///
-/// The first frame carries the prefix and up to ``FrameLimit/windowBytes`` of the head; data frames
-/// carry the rest of the head, then the body, as slices of the buffers given. Content beyond the
-/// window waits for credit.
+/// The first frame carries the prefix and up to ``FrameLimit/windowBytes`` of the head; data frames carry the rest of
+/// the head, then the body, as slices of the buffers given. Content beyond the window waits for credit.
 package struct OutgoingMessage: Sendable {
     package let kind: FrameKind
     package let stream: UInt64
     package let prefix: MessagePrefix
-    /// Of the S3 request that a request belongs to; nil if there is none, or if the receiver does
-    /// not support such frames.
+    /// Of the S3 request that a request belongs to; nil if there is none, or if the receiver does not support such
+    /// frames.
     private let requestID: UInt64?
     /// The longest reply, in bytes, that needs no credit frame; 0 if the request brings no credit.
     private let replyCredit: Int
@@ -77,8 +76,7 @@ package struct OutgoingMessage: Sendable {
         guard self.isStarted else { return [self.firstFrame()] }
         let bytes = min(self.credit, FrameLimit.dataBytes)
         let payload =
-            self.head.readableBytes > 0
-            ? Self.take(bytes, from: &self.head) : Self.take(bytes, from: &self.body)
+            self.head.readableBytes > 0 ? Self.take(bytes, from: &self.head) : Self.take(bytes, from: &self.body)
         self.credit -= payload.readableBytes
         var header = ByteBufferAllocator().buffer(capacity: FrameHeader.byteCount)
         FrameHeader.encode(.data, stream: self.stream, payload: payload, into: &header)
@@ -100,9 +98,7 @@ package struct OutgoingMessage: Sendable {
         self.isStarted = true
         let part = Self.take(self.prefix.firstPartBytes, from: &self.head)
         self.credit -= part.readableBytes
-        let bytes =
-            FrameHeader.byteCount + self.kind.leadingBytes + MessagePrefix.byteCount
-            + part.readableBytes
+        let bytes = FrameHeader.byteCount + self.kind.leadingBytes + MessagePrefix.byteCount + part.readableBytes
         var frame = ByteBufferAllocator().buffer(capacity: bytes)
         self.writeFirstFrame(with: part, into: &frame)
         return frame

@@ -4,9 +4,8 @@ package import StoreModel
 ///
 ///     version u8 = 1 | CRC32C u32 of the key, the version and the content | content
 ///
-/// The engine has checksums of its own; this one also detects a value under another key, and damage
-/// between the engine and the node. A row with a wrong checksum is unknown, never absent. Layout:
-/// docs/format/metadata.md, "Sealed rows".
+/// The engine has checksums of its own; this one also detects a value under another key, and damage between the engine
+/// and the node. A row with a wrong checksum is unknown, never absent. Layout: docs/format/metadata.md, "Sealed rows".
 package enum SealedRow {
     /// Bytes before the content.
     static let overheadBytes = 5
@@ -21,10 +20,7 @@ package enum SealedRow {
     }
 
     /// - Throws: ``RecordError`` if one bit of the key or the value is not what was sealed.
-    package static func open(
-        _ value: [UInt8],
-        under key: [UInt8]
-    ) throws(RecordError) -> ByteReader {
+    package static func open(_ value: [UInt8], under key: [UInt8]) throws(RecordError) -> ByteReader {
         var reader = ByteReader(value)
         let version: UInt8 = try reader.read()
         guard version == Self.version else { throw .unsupportedVersion(version) }

@@ -50,10 +50,6 @@ struct BlockRangePlan: Sendable {
         let stop = min(end, (last + 1) * Limit.blockBytes)
         let base = first * Limit.blockBytes
         self.rest = (self.rest.lowerBound + UInt64(stop - start))..<self.rest.upperBound
-        return Step(
-            chunk: run.chunk(chunk),
-            blocks: first..<(last + 1),
-            part: (start - base)..<(stop - base)
-        )
+        return Step(chunk: run.chunk(chunk), blocks: first..<(last + 1), part: (start - base)..<(stop - base))
     }
 }

@@ -5,8 +5,8 @@ import StoreModel
 
 /// Computes the MD5 of a body on a worker thread, while the caller receives and stores more of it.
 ///
-/// MD5 cannot use several cores, so it limits the rate of one upload. It hashes one piece at a
-/// time, and keeps no other piece in memory.
+/// MD5 cannot use several cores, so it limits the rate of one upload. It hashes one piece at a time, and keeps no other
+/// piece in memory.
 struct BodyHasher {
     /// Maximum size of a piece that is hashed on the calling thread, in bytes: it takes 110 us.
     private static let inlineBytes = 64 << 10

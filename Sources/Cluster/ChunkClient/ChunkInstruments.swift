@@ -5,14 +5,8 @@ import Metrics
 /// All names: docs/reference/metrics.md.
 package struct ChunkInstruments: Sendable {
     /// Stored bytes of content that passed through this coordinator.
-    private let written = Counter(
-        label: "coordinator_chunk_bytes_total",
-        dimensions: [("direction", "written")]
-    )
-    private let fetched = Counter(
-        label: "coordinator_chunk_bytes_total",
-        dimensions: [("direction", "read")]
-    )
+    private let written = Counter(label: "coordinator_chunk_bytes_total", dimensions: [("direction", "written")])
+    private let fetched = Counter(label: "coordinator_chunk_bytes_total", dimensions: [("direction", "read")])
     private let pulled = Counter(label: "copy_chunk_bytes_pulled_total")
     private let pullRetries = Counter(label: "copy_chunk_retries_total")
     private let relayed = Counter(label: "relayed_chunk_bytes_total")

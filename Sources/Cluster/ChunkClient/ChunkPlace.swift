@@ -33,9 +33,7 @@ package struct ChunkPlace: Sendable {
     }
 
     /// Takes the names of the next run; one with a code begins with a stripe (rule E2).
-    package mutating func nextRun(of code: ErasureCode?, chunkBytes: Int, length: UInt64)
-        -> SegmentRun
-    {
+    package mutating func nextRun(of code: ErasureCode?, chunkBytes: Int, length: UInt64) -> SegmentRun {
         let run = SegmentRun(from: self.start(of: code), chunkBytes: chunkBytes, length: length)
         self.first = run.first + UInt32(run.count)
         return run
@@ -43,17 +41,11 @@ package struct ChunkPlace: Sendable {
 
     /// The segments of a replicated body with this many bytes.
     func runs(of bytes: UInt64) -> [SegmentRun] {
-        bytes == 0
-            ? [] : [SegmentRun(from: self.chunk(0), chunkBytes: Limit.chunkBytes, length: bytes)]
+        bytes == 0 ? [] : [SegmentRun(from: self.chunk(0), chunkBytes: Limit.chunkBytes, length: bytes)]
     }
 
     /// The name of a replicated chunk.
     func chunk(_ index: UInt32) -> ChunkName {
-        ChunkName(
-            manifest: self.manifest,
-            part: self.part,
-            attempt: self.attempt,
-            index: self.first + index
-        )
+        ChunkName(manifest: self.manifest, part: self.part, attempt: self.attempt, index: self.first + index)
     }
 }

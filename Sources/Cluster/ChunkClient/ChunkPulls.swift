@@ -7,19 +7,17 @@ import Runtime
 package import StoreModel
 import Wire
 
-/// The chunks of an independent copy: the target's replicas pull whole chunks unchanged, and
-/// compose others of pieces.
+/// The chunks of an independent copy: the target's replicas pull whole chunks unchanged, and compose others of pieces.
 ///
-/// The bytes go from node to node, not through the coordinator. At most
-/// ``ChunkSettings/parallelPulls`` chunks are in flight. A chunk that fails is retried with
-/// exponential backoff, each time from another source first; completed chunks are kept.
+/// The bytes go from node to node, not through the coordinator. At most ``ChunkSettings/parallelPulls`` chunks are in
+/// flight. A chunk that fails is retried with exponential backoff, each time from another source first; completed
+/// chunks are kept.
 ///
-/// Only if the source or the target is coded, the blocks pass through the coordinator (rule E36):
-/// a pull knows one location of a coded chunk, and writes no parity.
+/// Only if the source or the target is coded, the blocks pass through the coordinator (rule E36): a pull knows one
+/// location of a coded chunk, and writes no parity.
 package struct ChunkPulls: Sendable {
     private enum Step: Sendable {
-        /// Copies a source run into a target run of the same length, and of the same chunk size
-        /// unless that is coded.
+        /// Copies a source run into a target run of the same length, and of the same chunk size unless that is coded.
         case pull(SegmentRun, as: SegmentRun)
         /// Composes one target chunk from pieces of other chunks.
         case compose([ChunkPiece], as: SegmentRun)
@@ -57,15 +55,11 @@ package struct ChunkPulls: Sendable {
             var code = ErasureCode?.none
             var chunkBytes = Int(run.chunkBytes)
             // Blocks can form other chunks as they are, if only the last one is short.
-            if mayCode, let wanted = self.place.code,
-                run.length > self.chunks.settings.replicatedBytesMax,
+            if mayCode, let wanted = self.place.code, run.length > self.chunks.settings.replicatedBytesMax,
                 run.count == 1 || chunkBytes.isMultiple(of: Limit.blockBytes)
             {
                 code = wanted
-                chunkBytes = wanted.chunkBytes(
-                    for: run.length,
-                    blocksMax: self.chunks.settings.codedChunkBlocks
-                )
+                chunkBytes = wanted.chunkBytes(for: run.length, blocksMax: self.chunks.settings.codedChunkBlocks)
             }
             let target = self.place.nextRun(of: code, chunkBytes: chunkBytes, length: run.length)
             self.steps.append(.pull(run, as: target))
@@ -78,11 +72,7 @@ package struct ChunkPulls: Sendable {
     /// - Returns: its run.
     package mutating func compose(_ pieces: [ChunkPiece]) -> SegmentRun {
         let bytes = pieces.reduce(0) { $0 + $1.range.count }
-        let target = self.place.nextRun(
-            of: nil,
-            chunkBytes: Limit.chunkBytes,
-            length: UInt64(bytes)
-        )
+        let target = self.place.nextRun(of: nil, chunkBytes: Limit.chunkBytes, length: UInt64(bytes))
         self.steps.append(.compose(pieces, as: target))
         return target
     }
@@ -119,10 +109,10 @@ package struct ChunkPulls: Sendable {
 
     /// Pulls and composes all chunks.
     ///
-    /// - Returns: the stored bytes that were transferred between nodes, as far as the awaited
-    ///   replicas reported them; the MD5 if a single chunk was composed.
-    /// - Throws: the first chunk's failure, or `cancelled` once the copy is stopped. The caller
-    ///   deletes the chunks that were stored by then, after ``awaitStragglers()``.
+    /// - Returns: the stored bytes that were transferred between nodes, as far as the awaited replicas reported them;
+    ///   the MD5 if a single chunk was composed.
+    /// - Throws: the first chunk's failure, or `cancelled` once the copy is stopped. The caller deletes the chunks that
+    ///   were stored by then, after ``awaitStragglers()``.
     package func run() async throws(ClusterError) -> ChunkReplicas.Stored {
         try self.progress.check()
         let result = await self.progress.unlessStopped {
@@ -169,19 +159,15 @@ package struct ChunkPulls: Sendable {
     }
 
     /// Stores one chunk on its replicas, or all chunks of a coded run.
-    private func store(_ index: Int, of step: Step) async throws(ClusterError)
-        -> ChunkReplicas.Stored
-    {
+    private func store(_ index: Int, of step: Step) async throws(ClusterError) -> ChunkReplicas.Stored {
         guard case .pull(let source, as: let target) = step, target.code != nil else {
-            return try await self.retrying(step.target.chunk(index)) {
-                attempt throws(ClusterError) in
+            return try await self.retrying(step.target.chunk(index)) { attempt throws(ClusterError) in
                 try await self.store(index, of: step, attempt: attempt)
             }
         }
         var stored = ChunkReplicas.Stored()
         let observer = { (_: Stripe) in self.newObserver() }
-        try await self.chunks.store(coded: target, observer: observer) {
-            index throws(ClusterError) in
+        try await self.chunks.store(coded: target, observer: observer) { index throws(ClusterError) in
             // Only reads are retried: another replica may have other stored bytes (rule E8).
             let chunk = try await self.retrying(target.chunk(index)) { _ throws(ClusterError) in
                 try await self.chunks.storedChunk(target.range(ofChunk: index), of: source)
@@ -223,8 +209,7 @@ package struct ChunkPulls: Sendable {
             } catch {
                 let isTransient = error.code == .quorumUnavailable || error.code == .dataUnavailable
                 let elapsed = time.now.elapsed(since: start)
-                guard isTransient, !Task.isCancelled, elapsed + delay < settings.pullTimeout
-                else { throw error }
+                guard isTransient, !Task.isCancelled, elapsed + delay < settings.pullTimeout else { throw error }
                 self.chunks.logger.debug(
                     "chunk pull failed: retrying",
                     metadata: [
@@ -241,11 +226,7 @@ package struct ChunkPulls: Sendable {
         }
     }
 
-    private func store(
-        _ index: Int,
-        of step: Step,
-        attempt: Int
-    ) async throws(ClusterError) -> ChunkReplicas.Stored {
+    private func store(_ index: Int, of step: Step, attempt: Int) async throws(ClusterError) -> ChunkReplicas.Stored {
         let target = step.target
         let coded = try await self.readCoded(index, of: step)
         let transfer: ChunkTransfer
@@ -273,56 +254,42 @@ package struct ChunkPulls: Sendable {
         return stored
     }
 
-    /// Reads a replicated chunk of the target from a coded source, with the MD5 of composed
-    /// content.
+    /// Reads a replicated chunk of the target from a coded source, with the MD5 of composed content.
     ///
     /// - Returns: nil if the source is replicated, so that the target's replicas read it.
-    private func readCoded(_ index: Int, of step: Step) async throws(ClusterError) -> (
-        chunk: StoredChunk, digest: [UInt8]?
-    )? {
+    private func readCoded(
+        _ index: Int,
+        of step: Step
+    ) async throws(ClusterError) -> (chunk: StoredChunk, digest: [UInt8]?)? {
         #if INJECTED_BUGS
         if self.chunks.settings.injects(.codedSourcePulled) { return nil }
         #endif
         switch step {
         case .pull(let source, as: let target):
             guard source.code != nil else { return nil }
-            return (
-                try await self.chunks.storedChunk(target.range(ofChunk: index), of: source), nil
-            )
+            return (try await self.chunks.storedChunk(target.range(ofChunk: index), of: source), nil)
         case .compose(let pieces, as: _):
             guard pieces.contains(where: { $0.source.coded != nil }) else { return nil }
             var content = ByteBuffer()
             for piece in pieces {
-                let bytes = try await self.chunks.read(piece.source, blocks: piece.blocks) {
-                    slice in
+                let bytes = try await self.chunks.read(piece.source, blocks: piece.blocks) { slice in
                     (try? slice.content()).flatMap(piece.bytes(in:))
                 }
                 content.writeImmutableBuffer(bytes)
             }
             let codec = self.chunks.local.blockCodec
             return await self.chunks.environment.threads.run { [content] in
-                (
-                    StoredChunk.encode(content, with: codec),
-                    Digest.md5(of: Array(content.readableBytesView))
-                )
+                (StoredChunk.encode(content, with: codec), Digest.md5(of: Array(content.readableBytesView)))
             }
         }
     }
 
-    private func transfer(
-        _ index: Int,
-        of step: Step,
-        attempt: Int
-    ) throws(ClusterError) -> ChunkTransfer {
+    private func transfer(_ index: Int, of step: Step, attempt: Int) throws(ClusterError) -> ChunkTransfer {
         switch step {
         case .pull(let source, as: let target):
             let name = source.chunk(index)
             return .pullChunk(
-                PullRequest(
-                    source: name,
-                    target: target.chunk(index),
-                    sources: try self.sources(of: name, attempt)
-                )
+                PullRequest(source: name, target: target.chunk(index), sources: try self.sources(of: name, attempt))
             )
         case .compose(var pieces, as: let target):
             for piece in pieces.indices {
@@ -333,10 +300,7 @@ package struct ChunkPulls: Sendable {
     }
 
     /// Returns the source nodes, rotated by `attempt` because a replica tries only the first few.
-    private func sources(
-        of chunk: ChunkName,
-        _ attempt: Int
-    ) throws(ClusterError) -> [NodeID] {
+    private func sources(of chunk: ChunkName, _ attempt: Int) throws(ClusterError) -> [NodeID] {
         let sources = try self.chunks.sources(of: chunk)
         let shift = sources.isEmpty ? 0 : attempt % sources.count
         return Array(sources[shift...] + sources[..<shift])

@@ -13,8 +13,7 @@ package protocol ChunkedContent: Sendable {
 
     /// How the segments are encrypted; nil if they are plain.
     func encryption(of segments: [SegmentRun]) async throws(ClusterError) -> EncryptedContent?
-    /// Replaces `dataUnavailable` if the content was deleted meanwhile; returns other errors
-    /// unchanged.
+    /// Replaces `dataUnavailable` if the content was deleted meanwhile; returns other errors unchanged.
     func explain(_ error: ClusterError) async -> ClusterError
 
     /// Is called once if a read is longer than its read-ahead; the reader retains the result.
@@ -33,8 +32,8 @@ package protocol ReadObserver: AnyObject, Sendable {
 
 /// Reads a byte range in steps of ``ChunkSettings/readBlocks`` blocks, with read-ahead.
 ///
-/// The steps that fit into the ``ReadWindow`` are fetched and decompressed in parallel, while the
-/// caller sends the one that it got last. Calls of ``next()`` must not overlap.
+/// The steps that fit into the ``ReadWindow`` are fetched and decompressed in parallel, while the caller sends the one
+/// that it got last. Calls of ``next()`` must not overlap.
 package final class ChunkReader: BodyReader {
     private typealias Step = AsyncPromise<Result<ByteBuffer, ClusterError>>
 
@@ -63,9 +62,7 @@ package final class ChunkReader: BodyReader {
         self.range = range
         let settings = content.chunks.settings
         let blocks = settings.readAheadSteps * settings.readBlocks
-        self.state = Mutex(
-            State(window: ReadWindow(minimum: blocks, memory: content.chunks.readAhead))
-        )
+        self.state = Mutex(State(window: ReadWindow(minimum: blocks, memory: content.chunks.readAhead)))
     }
 
     package func next() async throws(ClusterError) -> ByteBuffer? {
@@ -127,10 +124,7 @@ package final class ChunkReader: BodyReader {
             guard state.ahead.count < Self.stepsMax, let step = state.waiting else { return nil }
             let isAdded = state.window.tryAdd(
                 blocks: step.blocks.count,
-                roundTrip: self.content.chunks.roundTrip(
-                    to: step.chunk,
-                    as: self.content.storageClass
-                )
+                roundTrip: self.content.chunks.roundTrip(to: step.chunk, as: self.content.storageClass)
             )
             return isAdded ? state.waiting.take() : nil
         }

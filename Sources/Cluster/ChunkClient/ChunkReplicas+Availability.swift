@@ -21,11 +21,12 @@ extension ChunkReplicas {
 
     /// Requests of some nodes which of the chunks their indexes have.
     ///
-    /// - Returns: the sorted holders of each chunk that has any, and the nodes that have failed to
-    ///   answer a request; these get no further one.
-    package func holders(of chunks: [ChunkName], among nodes: [NodeID]) async -> (
-        holders: [ChunkName: [NodeID]], silent: Set<NodeID>
-    ) {
+    /// - Returns: the sorted holders of each chunk that has any, and the nodes that have failed to answer a request;
+    ///   these get no further one.
+    package func holders(
+        of chunks: [ChunkName],
+        among nodes: [NodeID]
+    ) async -> (holders: [ChunkName: [NodeID]], silent: Set<NodeID>) {
         var holders: [ChunkName: [NodeID]] = [:]
         var silent: Set<NodeID> = []
         for start in stride(from: 0, to: chunks.count, by: Limit.chunkNames) {
@@ -53,14 +54,12 @@ extension ChunkReplicas {
 
     /// Finds the contents of which a chunk is on none of the nodes, and cannot be reconstructed.
     ///
-    /// Each content is a list of own or borrowed runs. It reads only indexes, unless a stripe has
-    /// fewer chunks than a full one needs; then it tries to read a block.
+    /// Each content is a list of own or borrowed runs. It reads only indexes, unless a stripe has fewer chunks than a
+    /// full one needs; then it tries to read a block.
     ///
-    /// - Returns: the ascending indexes of these contents, and whether all nodes have answered. One
-    ///   that has not counts as having nothing.
-    package func lost(among contents: [[SegmentRun]], on nodes: [NodeID]) async -> (
-        indexes: [Int], isCertain: Bool
-    ) {
+    /// - Returns: the ascending indexes of these contents, and whether all nodes have answered. One that has not counts
+    ///   as having nothing.
+    package func lost(among contents: [[SegmentRun]], on nodes: [NodeID]) async -> (indexes: [Int], isCertain: Bool) {
         var lost: Set<Int> = []
         var responding = nodes
         var page: [(content: Int, chunk: ChunkName)] = []

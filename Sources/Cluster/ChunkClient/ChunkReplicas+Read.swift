@@ -52,18 +52,13 @@ extension ChunkReplicas {
 
     /// Reads some blocks of a chunk from the nearest intact copy.
     ///
-    /// The local node is read first, unless its disk is slow, and then the others in turn. Each is
-    /// hedged with the next. Copies missing on primary replicas are queued for repair; nodes queue
-    /// their damaged ones.
+    /// The local node is read first, unless its disk is slow, and then the others in turn. Each is hedged with the
+    /// next. Copies missing on primary replicas are queued for repair; nodes queue their damaged ones.
     ///
-    /// The caller's task reads the own node, which saves a task, and may wait for its disk long
-    /// after the result is known. `completion` is called once: with the decoded bytes of the step,
-    /// or with `dataUnavailable` if no node returns them.
-    func read(
-        _ step: ReadPlan.Step,
-        as storageClass: StorageClass,
-        completion: @escaping ReadCompletion
-    ) async {
+    /// The caller's task reads the own node, which saves a task, and may wait for its disk long after the result is
+    /// known. `completion` is called once: with the decoded bytes of the step, or with `dataUnavailable` if no node
+    /// returns them.
+    func read(_ step: ReadPlan.Step, as storageClass: StorageClass, completion: @escaping ReadCompletion) async {
         let chunk = step.chunk
         let holders: [NodeID]
         do throws(ClusterError) {
@@ -71,10 +66,7 @@ extension ChunkReplicas {
                 let bytes = try await self.read(chunk, blocks: step.blocks) { step.bytes(in: $0) }
                 return completion(.success(bytes))
             }
-            holders = self.local.roundTrips.nearestFirst(
-                try self.holders(of: chunk),
-                among: storageClass.replicas
-            )
+            holders = self.local.roundTrips.nearestFirst(try self.holders(of: chunk), among: storageClass.replicas)
         } catch { return completion(.failure(error)) }
         let own = self.caller.own
         let (trusted, suspects) = self.health.split(holders.filter { $0 != own }, asking: 1)
@@ -115,18 +107,10 @@ extension ChunkReplicas {
     }
 
     /// `afterOwn` gets the reply of the own node, if that is late and still awaited.
-    private func run(_ search: Search, afterOwn: OwnRead.Events? = nil) async
-        -> Result<ByteBuffer, ClusterError>
-    {
+    private func run(_ search: Search, afterOwn: OwnRead.Events? = nil) async -> Result<ByteBuffer, ClusterError> {
         let chunk = search.step.chunk
         var misses = search.misses
-        guard
-            let content = await self.first(
-                of: search.nodes,
-                step: search.step,
-                afterOwn: afterOwn,
-                misses: &misses
-            )
+        guard let content = await self.first(of: search.nodes, step: search.step, afterOwn: afterOwn, misses: &misses)
         else {
             return .failure(self.unavailable(chunk, since: search.start, errors: misses.errors))
         }
@@ -157,8 +141,8 @@ extension ChunkReplicas {
         }
     }
 
-    /// Reads from one node after another until one returns the content: from the next if one fails,
-    /// and also from the next after each hedge delay.
+    /// Reads from one node after another until one returns the content: from the next if one fails, and also from the
+    /// next after each hedge delay.
     private func first(
         of nodes: [NodeID],
         step: ReadPlan.Step,
@@ -220,22 +204,16 @@ extension ChunkReplicas {
     private func logHedge(of chunk: ChunkName, slow: [NodeID], next: NodeID) {
         self.logger.debug(
             "hedged chunk read",
-            metadata: [
-                "chunk": "\(chunk)", "slow": .array(slow.map { "\($0.short)" }),
-                "peer": "\(next.short)",
-            ]
+            metadata: ["chunk": "\(chunk)", "slow": .array(slow.map { "\($0.short)" }), "peer": "\(next.short)"]
         )
     }
 
     /// Reads from one node.
-    private func content(
-        of step: ReadPlan.Step,
-        from node: NodeID
-    ) async -> Result<ByteBuffer, PeerCallError> {
+    private func content(of step: ReadPlan.Step, from node: NodeID) async -> Result<ByteBuffer, PeerCallError> {
         do throws(PeerCallError) {
             let slice = try await self.requestBlocks(step.blocks, of: step.chunk, from: node)
-            // Nodes verify blocks before sending them, so an error here means damage in transit, or
-            // encrypted blocks that were forged or swapped.
+            // Nodes verify blocks before sending them, so an error here means damage in transit, or encrypted blocks
+            // that were forged or swapped.
             let content = await self.environment.threads.run { step.bytes(in: slice) }
             guard let content else { throw .invalid(.invalid("blocks damaged or not authentic")) }
             return .success(content)
@@ -246,11 +224,7 @@ extension ChunkReplicas {
     }
 
     /// Queues repairs for primary replicas that lack the chunk, after a read found an intact copy.
-    private func queueRepair(
-        of chunk: ChunkName,
-        missingAt nodes: [NodeID],
-        as storageClass: StorageClass
-    ) {
+    private func queueRepair(of chunk: ChunkName, missingAt nodes: [NodeID], as storageClass: StorageClass) {
         guard !nodes.isEmpty, let layout = self.layouts.layout else { return }
         let primaryReplicas = layout.primaryReplicas(of: chunk, as: storageClass)
         for node in nodes where primaryReplicas.contains(node) {

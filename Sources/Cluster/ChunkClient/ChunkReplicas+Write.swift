@@ -43,13 +43,13 @@ extension ChunkReplicas {
 
     /// Stores a chunk on its replicas, and returns once as many as the class needs have it durably.
     ///
-    /// Nodes that fail, or are slow for too long, are replaced by the next of the preference list
-    /// (hinted handoff). Stragglers continue in the background, also if the caller is cancelled,
-    /// unless their node has stopped answering (``StragglerWrites``).
+    /// Nodes that fail, or are slow for too long, are replaced by the next of the preference list (hinted handoff).
+    /// Stragglers continue in the background, also if the caller is cancelled, unless their node has stopped answering
+    /// (``StragglerWrites``).
     ///
     /// - Returns: what the nodes that were awaited have transferred.
-    /// - Throws: `quorumUnavailable`, `storageFull`, or `dataUnavailable` if no node of those that
-    ///   were to pull it found a source. Some replicas may have the chunk all the same.
+    /// - Throws: `quorumUnavailable`, `storageFull`, or `dataUnavailable` if no node of those that were to pull it
+    ///   found a source. Some replicas may have the chunk all the same.
     package func store(
         _ chunk: ChunkName,
         as storageClass: StorageClass,
@@ -99,20 +99,14 @@ extension ChunkReplicas {
 
     /// How the coordinator sends a chunk of content that has this length in all, in bytes.
     func transfer(of chunk: StoredChunk, inBodyOf bytes: UInt64) -> ChunkTransfer {
-        bytes > self.settings.directBodyBytes
-            && chunk.blocks.readableBytes > self.settings.directChunkBytes
+        bytes > self.settings.directBodyBytes && chunk.blocks.readableBytes > self.settings.directChunkBytes
             ? .relayChunk(chunk) : .writeChunk(chunk)
     }
 
     /// Queues the primary replicas that a write has missed, once all its requests have ended.
-    private func queueMissed(
-        of chunk: ChunkName,
-        as storageClass: StorageClass,
-        storedOn nodes: [NodeID]
-    ) {
+    private func queueMissed(of chunk: ChunkName, as storageClass: StorageClass, storedOn nodes: [NodeID]) {
         guard !nodes.isEmpty, let layout = self.layouts.layout else { return }
-        for node in layout.primaryReplicas(of: chunk, as: storageClass) where !nodes.contains(node)
-        {
+        for node in layout.primaryReplicas(of: chunk, as: storageClass) where !nodes.contains(node) {
             self.repairs.add(chunk, missedAt: node, by: Copyset(needed: 1, among: [nodes]))
         }
     }
@@ -122,10 +116,7 @@ extension ChunkReplicas {
     /// Each replica verifies its copy, or pulls the chunk. A coded run must be an own one.
     ///
     /// - Throws: as ``store(_:as:_:)``; `cancelled` in a cancelled task.
-    package func ensureReplicated(
-        _ run: SegmentRun,
-        as storageClass: StorageClass
-    ) async throws(ClusterError) {
+    package func ensureReplicated(_ run: SegmentRun, as storageClass: StorageClass) async throws(ClusterError) {
         guard run.code == nil else {
             for stripe in [run].stripes {
                 guard !Task.isCancelled else {
@@ -158,11 +149,7 @@ extension ChunkReplicas {
     }
 
     /// Sends one node the request to store a chunk.
-    func send(
-        _ transfer: ChunkTransfer,
-        of chunk: ChunkName,
-        to node: NodeID
-    ) async -> Result<Stored, PeerCallError> {
+    func send(_ transfer: ChunkTransfer, of chunk: ChunkName, to node: NodeID) async -> Result<Stored, PeerCallError> {
         switch transfer {
         case .writeChunk(let content, _), .relayChunk(let content):
             self.instruments.sent(storedBytes: content.blocks.readableBytes)
@@ -175,16 +162,15 @@ extension ChunkReplicas {
         return await self.call(node, with: transfer, of: chunk)
     }
 
-    private func call(_ node: NodeID, with transfer: ChunkTransfer, of chunk: ChunkName) async
-        -> Result<Stored, PeerCallError>
-    {
+    private func call(
+        _ node: NodeID,
+        with transfer: ChunkTransfer,
+        of chunk: ChunkName
+    ) async -> Result<Stored, PeerCallError> {
         do throws(PeerCallError) {
-            let stored = try await self.request(from: node) {
-                caller,
-                timeout throws(PeerCallError) in
+            let stored = try await self.request(from: node) { caller, timeout throws(PeerCallError) in
                 switch transfer {
-                case .writeChunk(let content, let creation?)
-                where creation.epoch == self.layouts.epoch:
+                case .writeChunk(let content, let creation?) where creation.epoch == self.layouts.epoch:
                     await self.environment.failpoint(.creationToOne)
                     let isAccepted = try await caller.writeChunk(
                         content,
@@ -369,10 +355,7 @@ private struct ChunkWrite {
         guard !self.waiting.isEmpty else { return }
         self.replicas.logger.debug(
             "hedged chunk write",
-            metadata: [
-                "chunk": "\(self.chunk)",
-                "slow": .array(self.hedging.pending.map { "\($0.short)" }),
-            ]
+            metadata: ["chunk": "\(self.chunk)", "slow": .array(self.hedging.pending.map { "\($0.short)" })]
         )
         for _ in self.copies..<self.needed { self.sendToNext() }
     }

@@ -8,14 +8,14 @@ package import StoreModel
 import Synchronization
 import Wire
 
-/// The replicas of chunks: stores chunks on as many nodes as their storage class needs, and reads
-/// them from the nearest.
+/// The replicas of chunks: stores chunks on as many nodes as their storage class needs, and reads them from the
+/// nearest.
 ///
-/// Both hedge requests: if a node is slow, another one gets the request as well
-/// (``HedgingPolicy``). Source: docs/protocol/content.md, "Repair".
+/// Both hedge requests: if a node is slow, another one gets the request as well (``HedgingPolicy``). Source:
+/// docs/protocol/content.md, "Repair".
 package final class ChunkReplicas: Sendable {
-    /// Maximum number of layouts under which one request is tried; a quick layout change produces
-    /// two new layouts in a row.
+    /// Maximum number of layouts under which one request is tried; a quick layout change produces two new layouts in a
+    /// row.
     package static let layoutsMax = 4
 
     let caller: PeerCaller
@@ -70,12 +70,7 @@ package final class ChunkReplicas: Sendable {
         self.readTimes = TransferTimes(own: caller.own, time: environment.time)
         self.writeTimes = TransferTimes(own: caller.own, time: environment.time)
         self.pullTimes = TransferTimes(own: caller.own, time: environment.time)
-        self.stragglers = StragglerWrites(
-            caller: caller,
-            health: health,
-            environment: environment,
-            logger: logger
-        )
+        self.stragglers = StragglerWrites(caller: caller, health: health, environment: environment, logger: logger)
         self.ownReadTimer = HedgeTimer(after: health.hedgeDelay, environment: environment)
         self.repairs = RepairQueue(time: environment.time)
         self.settings = settings
@@ -150,9 +145,11 @@ package final class ChunkReplicas: Sendable {
     }
 
     /// Requests some blocks of a chunk from one node; the caller verifies them.
-    func requestBlocks(_ blocks: Range<Int>, of chunk: ChunkName, from node: NodeID)
-        async throws(PeerCallError) -> ChunkSlice
-    {
+    func requestBlocks(
+        _ blocks: Range<Int>,
+        of chunk: ChunkName,
+        from node: NodeID
+    ) async throws(PeerCallError) -> ChunkSlice {
         let start = self.environment.time.now
         let slice: ChunkSlice
         do throws(PeerCallError) {
@@ -173,15 +170,9 @@ package final class ChunkReplicas: Sendable {
 
     /// The error of a read that has begun at `start`, and has found no intact copy.
     ///
-    /// It is temporary if any node has left a doubt since then. That may have been about another
-    /// chunk, which only makes a client try again.
-    func unavailable(
-        _ chunk: ChunkName,
-        since start: MonotonicInstant,
-        errors: [PeerCallError] = []
-    )
-        -> ClusterError
-    {
+    /// It is temporary if any node has left a doubt since then. That may have been about another chunk, which only
+    /// makes a client try again.
+    func unavailable(_ chunk: ChunkName, since start: MonotonicInstant, errors: [PeerCallError] = []) -> ClusterError {
         var error = ClusterError(
             .dataUnavailable,
             "read chunk \(chunk)",
@@ -196,10 +187,7 @@ package final class ChunkReplicas: Sendable {
     ///
     /// - Returns: how many the node had.
     @discardableResult
-    package func deleteCopies(
-        of chunks: [ChunkName],
-        on node: NodeID
-    ) async throws(PeerCallError) -> UInt64 {
+    package func deleteCopies(of chunks: [ChunkName], on node: NodeID) async throws(PeerCallError) -> UInt64 {
         try await self.request(from: node) { caller, timeout throws(PeerCallError) in
             try await caller.deleteCopies(of: chunks, on: node, within: timeout)
         }
@@ -217,11 +205,7 @@ package final class ChunkReplicas: Sendable {
     /// Calls `passed` after the hedge delay, and two round trips to the farthest of these nodes.
     ///
     /// It waits longer, up to half of ``ChunkSettings/chunkTimeout``, while the link is full.
-    func awaitHedgeDelay(
-        of nodes: [NodeID],
-        like times: TransferTimes,
-        _ passed: @escaping @Sendable () -> Void
-    ) {
+    func awaitHedgeDelay(of nodes: [NodeID], like times: TransferTimes, _ passed: @escaping @Sendable () -> Void) {
         let roundTrip = self.local.roundTrips.longest(to: nodes)
         let delay = self.health.hedgeDelay + roundTrip * 2
         self.environment.background.run {

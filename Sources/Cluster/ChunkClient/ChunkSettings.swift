@@ -51,8 +51,8 @@ package struct ChunkSettings: Sendable {
     package var directChunkBytes = 256 << 10
     /// How long a node is no relay after it has failed as one, or was late.
     package var relayExclusion: Duration = .seconds(30)
-    /// How long the first chunk of an upload waits for its share of ``uploadBytes``; then the
-    /// upload fails with 503 SlowDown.
+    /// How long the first chunk of an upload waits for its share of ``uploadBytes``; then the upload fails with 503
+    /// SlowDown.
     var admissionTimeout: Duration = .seconds(10)
     #if INJECTED_BUGS
     package var injectedBugs: Set<InjectedBug> = []

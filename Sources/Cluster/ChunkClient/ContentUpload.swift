@@ -25,10 +25,10 @@ package struct UploadedContent<Receipt: Sendable>: Sendable {
 
 /// Divides a body into chunks and stores them while it arrives.
 ///
-/// While one chunk is gathered, ``ChunkSettings/parallelChunks`` are encoded and written locally.
-/// More would only wait for the disk; ``UploadWindow`` says how many may wait for their quorum. All
-/// uploads of a coordinator share ``ChunkReplicas/uploads`` (backpressure): no body is read faster
-/// than the replicas store it. A body with a code goes to a ``StripeWriter``.
+/// While one chunk is gathered, ``ChunkSettings/parallelChunks`` are encoded and written locally. More would only wait
+/// for the disk; ``UploadWindow`` says how many may wait for their quorum. All uploads of a coordinator share
+/// ``ChunkReplicas/uploads`` (backpressure): no body is read faster than the replicas store it. A body with a code goes
+/// to a ``StripeWriter``.
 package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Maximum size of a chunk that is encoded on the calling thread, in bytes.
     ///
@@ -46,8 +46,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     /// Builds the manifest creation to piggyback on a short body's chunk; nil if impossible.
     private let creation: @Sendable ([SegmentRun]) -> ManifestCreation?
     /// Creates or seals the manifest with its segments, while the last chunks are being stored.
-    private let finish:
-        @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) -> Receipt
+    private let finish: @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) -> Receipt
     /// Records each chunk that nodes are storing.
     private let writes: ChunkWrites?
     /// Encrypts the chunks; it is used for this body only.
@@ -62,9 +61,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         key: DataKey? = nil,
         open: @escaping @Sendable () async throws(ClusterError) -> Void,
         creation: @escaping @Sendable ([SegmentRun]) -> ManifestCreation? = { _ in nil },
-        finish:
-            @escaping @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) ->
-            Receipt
+        finish: @escaping @Sendable ([SegmentRun], ManifestProgress) async throws(ClusterError) -> Receipt
     ) {
         self.replicas = replicas
         self.place = place
@@ -79,12 +76,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
 
     /// Reads the body to its end.
     ///
-    /// - Throws: the body's errors, and `ClusterError`. The caller deletes the chunks that were
-    ///   stored by then.
-    package func run(
-        _ body: any BodySource,
-        announced: UInt64?
-    ) async throws -> UploadedContent<Receipt> {
+    /// - Throws: the body's errors, and `ClusterError`. The caller deletes the chunks that were stored by then.
+    package func run(_ body: any BodySource, announced: UInt64?) async throws -> UploadedContent<Receipt> {
         var pieces = BodyPieces(body)
         guard let inlineBytes = self.inlineBytes else {
             return try await self.upload(nil, pieces: &pieces, announced: announced)
@@ -111,8 +104,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         }
         // The form is decided before the first chunk, which is short in a coded body (rule E37).
         let bytesMax = self.replicas.settings.replicatedBytesMax
-        let start =
-            announced == nil ? try await pieces.next(upTo: bytesMax + 1, after: first) : first
+        let start = announced == nil ? try await pieces.next(upTo: bytesMax + 1, after: first) : first
         guard announced ?? UInt64(start?.readableBytes ?? 0) > bytesMax else {
             return try await self.replicate(start, pieces: &pieces, announced: announced)
         }
@@ -121,20 +113,14 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     }
 
     /// Stores the body in stripes, and finishes once all of them are acknowledged.
-    private func encode(_ pieces: inout BodyPieces, with code: ErasureCode, announced: UInt64?)
-        async throws -> UploadedContent<Receipt>
-    {
-        let chunkBytes = code.chunkBytes(
-            for: announced,
-            blocksMax: self.replicas.settings.codedChunkBlocks
-        )
+    private func encode(
+        _ pieces: inout BodyPieces,
+        with code: ErasureCode,
+        announced: UInt64?
+    ) async throws -> UploadedContent<Receipt> {
+        let chunkBytes = code.chunkBytes(for: announced, blocksMax: self.replicas.settings.codedChunkBlocks)
         let first = self.place.chunk(0).nextStripe(of: code)
-        var writer = StripeWriter(
-            from: first,
-            chunkBytes: chunkBytes,
-            sender: pieces.sender,
-            replicas: self.replicas
-        ) {
+        var writer = StripeWriter(from: first, chunkBytes: chunkBytes, sender: pieces.sender, replicas: self.replicas) {
             [writes] stripe in
             for name in stripe.chunks { writes?.begin(name) }
             return ChunkObserver(finished: { for _ in stripe.chunks { writes?.end() } })
@@ -152,23 +138,16 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 self.encoder(of: piece, at: offset)
             )
             #if INJECTED_BUGS
-            if self.replicas.settings.injects(.codedBodyPiggybacked),
-                body.bytes <= 256 << 10
-            {
+            if self.replicas.settings.injects(.codedBodyPiggybacked), body.bytes <= 256 << 10 {
                 break
             }
             #endif
         }
         try await writer.finish()
         let segments =
-            body.bytes == 0
-            ? [] : [SegmentRun(from: first.first, chunkBytes: chunkBytes, length: body.bytes)]
+            body.bytes == 0 ? [] : [SegmentRun(from: first.first, chunkBytes: chunkBytes, length: body.bytes)]
         let receipt = try await self.finish(segments, body.manifest)
-        return UploadedContent(
-            bytes: body.bytes,
-            etag: await body.hasher.etag,
-            content: .chunks(segments, receipt)
-        )
+        return UploadedContent(bytes: body.bytes, etag: await body.hasher.etag, content: .chunks(segments, receipt))
     }
 
     /// What has been read of a body.
@@ -179,25 +158,23 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
     }
 
     /// Counts and hashes a piece, and creates the manifest once the body is known to be long.
-    private func add(_ piece: ByteBuffer, to body: inout Progress, announced: UInt64?)
-        async throws(ClusterError)
-    {
+    private func add(_ piece: ByteBuffer, to body: inout Progress, announced: UInt64?) async throws(ClusterError) {
         body.bytes += UInt64(piece.readableBytes)
         guard body.bytes <= self.bytesMax else {
             throw ClusterError(.entityTooLarge, "store a body", facts: ["bytes": "\(body.bytes)"])
         }
         await body.hasher.add(piece)
-        if case .absent = body.manifest,
-            max(announced ?? 0, body.bytes) > self.replicas.settings.openManifestBytes
-        {
+        if case .absent = body.manifest, max(announced ?? 0, body.bytes) > self.replicas.settings.openManifestBytes {
             try await self.open()
             body.manifest = .open
         }
     }
 
-    private func replicate(_ first: ByteBuffer?, pieces: inout BodyPieces, announced: UInt64?)
-        async throws -> UploadedContent<Receipt>
-    {
+    private func replicate(
+        _ first: ByteBuffer?,
+        pieces: inout BodyPieces,
+        announced: UInt64?
+    ) async throws -> UploadedContent<Receipt> {
         try await withThrowingTaskGroup(of: Duration.self) { group in
             var body = Progress(hasher: BodyHasher(self.replicas.environment))
             var start = first
@@ -223,8 +200,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
                 )
                 let name = self.place.chunk(index)
                 self.writes?.begin(name)
-                if case .absent = body.manifest,
-                    body.bytes <= self.replicas.settings.piggybackBytes,
+                if case .absent = body.manifest, body.bytes <= self.replicas.settings.piggybackBytes,
                     let creation = self.creation(self.place.runs(of: body.bytes))
                 {
                     // The body has ended, since the piece is shorter than a chunk.
@@ -279,8 +255,8 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
 
     /// Encodes a chunk once and sends it to its replicas.
     ///
-    /// Its memory is released once all writes have ended, those of stragglers included. The
-    /// permit of `local` is released as soon as this node has no work left for the chunk.
+    /// Its memory is released once all writes have ended, those of stragglers included. The permit of `local` is
+    /// released as soon as this node has no work left for the chunk.
     private func store(
         _ content: ByteBuffer,
         at offset: UInt64,
@@ -298,10 +274,7 @@ package struct ContentUpload<Receipt: Sendable>: Sendable {
         }
         defer { release() }
         let own = self.replicas.caller.own
-        let nodes = self.replicas.layouts.layout?.primaryReplicas(
-            of: name,
-            as: self.place.storageClass
-        )
+        let nodes = self.replicas.layouts.layout?.primaryReplicas(of: name, as: self.place.storageClass)
         if nodes?.contains(own) != true { release() }
         let observer = ChunkObserver(
             stored: { node, _ in if node == own { release() } },

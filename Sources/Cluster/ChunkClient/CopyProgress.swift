@@ -107,9 +107,7 @@ package final class CopyProgress: Sendable {
     /// Executes work in a task that is cancelled when the copy is stopped.
     ///
     /// - Precondition: no other such work is in progress.
-    func unlessStopped<Value: Sendable>(
-        _ work: @escaping @Sendable () async -> Value
-    ) async -> Value {
+    func unlessStopped<Value: Sendable>(_ work: @escaping @Sendable () async -> Value) async -> Value {
         let (stops, stop) = AsyncStream.makeStream(of: Void.self)
         let isStopped = self.state.withLock { state in
             precondition(state.onStop == nil, "One part of a copy at a time.")

@@ -19,8 +19,8 @@ struct HedgingPolicy {
     private var delays = 0
     private var hasReply = false
 
-    /// - Parameter delaysWithoutReply: hedge delays without any reply after which further nodes get
-    ///   the request: 1 where one reply is enough.
+    /// - Parameter delaysWithoutReply: hedge delays without any reply after which further nodes get the request: 1
+    ///   where one reply is enough.
     init(delaysWithoutReply: Int) {
         precondition(delaysWithoutReply > 0)
         self.delaysWithoutReply = delaysWithoutReply

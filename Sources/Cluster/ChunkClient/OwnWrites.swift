@@ -4,9 +4,9 @@ import Synchronization
 
 /// The chunks that a coordinator sends to its own node, whose calls have no timeout.
 ///
-/// Problem: a write to an own disk that hangs keeps its share of the memory of all uploads. Idea: a
-/// straggler leaves such a write behind after 3 s. Invariant: the own node gets no chunk
-/// while such a write has not ended, so these take at most the memory of uploads once more.
+/// Problem: a write to an own disk that hangs keeps its share of the memory of all uploads. Idea: a straggler leaves
+/// such a write behind after 3 s. Invariant: the own node gets no chunk while such a write has not ended, so these take
+/// at most the memory of uploads once more.
 ///
 /// Source: docs/protocol/disks.md, rule DISK-2.
 final class OwnWrites: Sendable {

@@ -1,7 +1,7 @@
 package import StoreModel
 
-/// A range of an object, divided for a part: whole chunks, which can be shared or pulled unchanged,
-/// and the pieces of chunks at its ends; pure.
+/// A range of an object, divided for a part: whole chunks, which can be shared or pulled unchanged, and the pieces of
+/// chunks at its ends; pure.
 package struct PartPieces: Hashable, Sendable {
     /// The piece before the first whole chunk; offsets in the object.
     package var head: Range<UInt64>?

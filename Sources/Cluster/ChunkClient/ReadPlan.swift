@@ -56,12 +56,7 @@ package struct ReadPlan: Sendable {
     /// Plans a range of the content in steps of at most `blocks` blocks.
     ///
     /// - Precondition: the range lies within the content.
-    package init(
-        _ segments: [SegmentRun],
-        _ encrypted: EncryptedContent?,
-        range: Range<UInt64>,
-        blocks: Int
-    ) {
+    package init(_ segments: [SegmentRun], _ encrypted: EncryptedContent?, range: Range<UInt64>, blocks: Int) {
         self.key = encrypted?.key
         self.extents = encrypted?.extents.slice(range)[...] ?? []
         let first = encrypted == nil ? range : self.extents.first?.stored ?? 0..<0

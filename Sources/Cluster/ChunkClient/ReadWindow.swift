@@ -4,10 +4,9 @@ import StoreModel
 
 /// The read-ahead window of one read, in blocks, which grows with the bandwidth-delay product.
 ///
-/// It is a fixed minimum plus what the client has taken within the last ``gain`` round trips. So it
-/// grows exponentially while latency limits the rate, as in TCP's slow start, and it stays small
-/// for a slow client or a slow link. Blocks beyond the minimum take memory that all reads share; a
-/// read never waits for that. Source: docs/internals/network.md.
+/// It is a fixed minimum plus what the client has taken within the last ``gain`` round trips. So it grows exponentially
+/// while latency limits the rate, as in TCP's slow start, and it stays small for a slow client or a slow link. Blocks
+/// beyond the minimum take memory that all reads share; a read never waits for that. Source: docs/internals/network.md.
 struct ReadWindow: ~Copyable {
     /// More than one round trip is needed, because local and remote chunks alternate in a stripe.
     private static let gain = 4
@@ -41,8 +40,7 @@ struct ReadWindow: ~Copyable {
             // The newest step is recent for every client, however slow, so it does not count.
             let extra = min(self.taken.dropLast().reduce(0) { $0 + $1.blocks }, Self.extraBlocksMax)
             let bytes = self.sharedBytes(of: total) - self.sharedBytes(of: self.blocks)
-            guard total <= self.minimum + extra, self.memory.tryTake(bytes)
-            else { return false }
+            guard total <= self.minimum + extra, self.memory.tryTake(bytes) else { return false }
         }
         self.blocks = total
         return true
@@ -57,8 +55,7 @@ struct ReadWindow: ~Copyable {
         guard self.roundTrip > .zero else { return }
         self.taken.append((blocks, now))
         while let oldest = self.taken.first,
-            now.elapsed(since: oldest.at) > self.roundTrip * Self.gain
-                || self.taken.count > Self.extraBlocksMax
+            now.elapsed(since: oldest.at) > self.roundTrip * Self.gain || self.taken.count > Self.extraBlocksMax
         {
             self.taken.removeFirst()
         }

@@ -5,8 +5,8 @@ import Synchronization
 
 /// Queue of chunk copies that are damaged or missing.
 ///
-/// Bounded and in memory: what it drops is found again by the next repair round or scrub. Reads and
-/// writes add to it, ``ChunkRepair`` empties it. Source: docs/protocol/content.md, "Repair".
+/// Bounded and in memory: what it drops is found again by the next repair round or scrub. Reads and writes add to it,
+/// ``ChunkRepair`` empties it. Source: docs/protocol/content.md, "Repair".
 package final class RepairQueue: Sendable {
     /// What has found a copy that is damaged or missing.
     package enum Reason: Sendable, CaseIterable {
@@ -157,8 +157,7 @@ package final class RepairQueue: Sendable {
         }
     }
 
-    /// Records the result of an attempt; `retry` puts the entry back, for a limited number of
-    /// times.
+    /// Records the result of an attempt; `retry` puts the entry back, for a limited number of times.
     ///
     /// - Returns: whether a failed attempt was the last.
     @discardableResult

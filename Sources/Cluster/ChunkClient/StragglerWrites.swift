@@ -6,10 +6,9 @@ import Synchronization
 
 /// Straggler writes: chunk writes that continue after enough other replicas have the chunk.
 ///
-/// Each keeps its chunk in memory, and its share of ``ChunkReplicas/uploads``: one paused node
-/// would soon use all of it and block every upload. So a write is cancelled if its node has
-/// answered nothing for one hedge delay, and then no ping for ``pingTimeout``. The node is suspect
-/// from then on, and gets few chunks.
+/// Each keeps its chunk in memory, and its share of ``ChunkReplicas/uploads``: one paused node would soon use all of it
+/// and block every upload. So a write is cancelled if its node has answered nothing for one hedge delay, and then no
+/// ping for ``pingTimeout``. The node is suspect from then on, and gets few chunks.
 final class StragglerWrites: Sendable {
     /// Timeout of the ping, which has to wait behind all data already sent to the node.
     private static let pingTimeout = Duration.seconds(1)
@@ -67,9 +66,7 @@ final class StragglerWrites: Sendable {
         self.health.suspect(node)
         self.logger.debug(
             "straggler writes cancelled: the node does not answer",
-            metadata: [
-                "peer": "\(node.short)", "writes": "\(writes.count)", "error": "\(failure)",
-            ]
+            metadata: ["peer": "\(node.short)", "writes": "\(writes.count)", "error": "\(failure)"]
         )
         for write in writes { write.cancel() }
     }

@@ -1,8 +1,7 @@
 /// The congestion window of one upload: how many of its chunks may wait for their quorum; pure.
 ///
-/// It grows to three times ``ChunkSettings/parallelChunks``, which keeps the links to and from
-/// relays busy. It shrinks while chunks take a tenth of their timeout, because on a slow link the
-/// last of many would time out in the queue.
+/// It grows to three times ``ChunkSettings/parallelChunks``, which keeps the links to and from relays busy. It shrinks
+/// while chunks take a tenth of their timeout, because on a slow link the last of many would time out in the queue.
 struct UploadWindow {
     private let minimum: Int
     private let slow: Duration
@@ -26,9 +25,6 @@ struct UploadWindow {
     mutating func remove(after duration: Duration) {
         precondition(self.chunks > 0, "The chunk was added before.")
         self.chunks -= 1
-        self.size = min(
-            max(self.size + (duration < self.slow ? 2 : -1), self.minimum),
-            3 * self.minimum
-        )
+        self.size = min(max(self.size + (duration < self.slow ? 2 : -1), self.minimum), 3 * self.minimum)
     }
 }

@@ -10,11 +10,10 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// Executes changes that other coordinators forward to this one: the affinity node of a contended
-/// key.
+/// Executes changes that other coordinators forward to this one: the affinity node of a contended key.
 ///
-/// Each is executed at most once, even if the network duplicates or delays requests, and never
-/// forwarded again. Source: docs/protocol/registers.md, "Forwarded changes".
+/// Each is executed at most once, even if the network duplicates or delays requests, and never forwarded again. Source:
+/// docs/protocol/registers.md, "Forwarded changes".
 package final class ChangeReceiver: ChangeHandler {
     /// Forwarded changes in flight; one more is refused.
     private static let inFlightMax = 256
@@ -48,8 +47,8 @@ package final class ChangeReceiver: ChangeHandler {
     }
 
     package func answer(_ request: ChangeRequest, from node: NodeID) async -> ChangeReply {
-        // Requests of other nodes than members are not recorded: their number has no bound. The
-        // sender may become a member before a duplicate arrives, so this is no certain refusal.
+        // Requests of other nodes than members are not recorded: their number has no bound. The sender may become a
+        // member before a duplicate arrives, so this is no certain refusal.
         guard self.metadata.layouts.layout?.index(of: node) != nil else { return .begun }
         guard request.receiver == self.incarnation else {
             return .refused(incarnation: self.incarnation)
@@ -73,10 +72,7 @@ package final class ChangeReceiver: ChangeHandler {
         }
     }
 
-    private func begin(
-        _ request: ChangeRequest,
-        from node: NodeID
-    ) -> RequestDeduplicator.Admission {
+    private func begin(_ request: ChangeRequest, from node: NodeID) -> RequestDeduplicator.Admission {
         self.state.withLock { state in
             let known = state.deduplicators[node]
             var deduplicator = known ?? RequestDeduplicator(incarnation: request.sender)
@@ -123,14 +119,11 @@ package final class ChangeReceiver: ChangeHandler {
     /// The sender's reference for a version; this node raises its ceiling to cover its own ballots.
     ///
     /// If the sender raised it, other changes would win the register meanwhile.
-    private func reference(
-        for version: Version,
-        of request: ChangeRequest
-    ) throws -> ReferenceGuard? {
+    private func reference(for version: Version, of request: ChangeRequest) throws -> ReferenceGuard? {
         guard let ceiling = request.ceiling else { return nil }
-        guard
-            let reference = ManifestReference(of: version, at: request.key, ceiling: ceiling)
-        else { throw RecordError.invalid("ceiling") }
+        guard let reference = ManifestReference(of: version, at: request.key, ceiling: ceiling) else {
+            throw RecordError.invalid("ceiling")
+        }
         return self.manifests.referenceGuard(reference)
     }
 

@@ -38,34 +38,14 @@ struct ClientOperations: Sendable {
         let idempotency = Idempotency(metadata: metadata, local: local)
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
         self.versions = VersionWriter(manifests: manifests, idempotency: idempotency)
-        let readThrough = ReadThrough(
-            versions: self.versions,
-            connector: settings.jobs.remotes,
-            logger: logger
-        )
+        let readThrough = ReadThrough(versions: self.versions, connector: settings.jobs.remotes, logger: logger)
         self.redundancy = maintenance.redundancy
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata, membership: membership)
-        self.lister = ObjectLister(
-            archive: manifests.archive,
-            lifecycleDay: lifecycleDay,
-            readThrough: readThrough
-        )
-        self.opener = ObjectOpener(
-            manifests: manifests,
-            lifecycleDay: lifecycleDay,
-            readThrough: readThrough
-        )
-        self.writer = ObjectWriter(
-            versions: self.versions,
-            lifecycleDay: lifecycleDay,
-            readThrough: readThrough
-        )
-        self.deleter = ObjectDeleter(
-            archive: manifests.archive,
-            idempotency: idempotency,
-            readThrough: readThrough
-        )
+        self.lister = ObjectLister(archive: manifests.archive, lifecycleDay: lifecycleDay, readThrough: readThrough)
+        self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay, readThrough: readThrough)
+        self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay, readThrough: readThrough)
+        self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency, readThrough: readThrough)
         self.copier = ObjectCopier(
             versions: self.versions,
             table: self.copies,
@@ -73,17 +53,9 @@ struct ClientOperations: Sendable {
             readThrough: readThrough
         )
         self.renamer = ObjectRenamer(versions: self.versions, lifecycleDay: lifecycleDay)
-        self.uploads = MultipartUploads(
-            manifests: manifests,
-            idempotency: idempotency,
-            lifecycleDay: lifecycleDay
-        )
+        self.uploads = MultipartUploads(manifests: manifests, idempotency: idempotency, lifecycleDay: lifecycleDay)
         let hints = UploadHints()
-        self.partWriter = PartWriter(
-            manifests: manifests,
-            cleaner: maintenance.uploads,
-            hints: hints
-        )
+        self.partWriter = PartWriter(manifests: manifests, cleaner: maintenance.uploads, hints: hints)
         self.partCopier = PartCopier(
             writer: self.partWriter,
             table: self.copies,

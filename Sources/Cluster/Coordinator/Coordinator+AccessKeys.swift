@@ -31,9 +31,7 @@ extension Coordinator {
     }
 
     /// The form in which a new secret is stored: encrypted, if the cluster has keys.
-    package func protected<Holder: SecretHolder>(_ holder: Holder) async throws(ClusterError)
-        -> Holder
-    {
+    package func protected<Holder: SecretHolder>(_ holder: Holder) async throws(ClusterError) -> Holder {
         guard let wrapper = try await self.metadata.keyring.defaultWrapper() else { return holder }
         return holder.encrypted(by: wrapper, self.metadata.environment.random)
     }
@@ -43,9 +41,7 @@ extension Coordinator {
     /// - Returns: the record before the change, with its secrets as they are stored.
     /// - Throws: `ClusterError`, `AccessKeysChange.Refusal`, or the error of `edit`.
     @discardableResult
-    package func changeAccessKeys(_ edit: @escaping AccessKeysChange.Edit) async throws
-        -> AccessKeysRecord
-    {
+    package func changeAccessKeys(_ edit: @escaping AccessKeysChange.Edit) async throws -> AccessKeysRecord {
         func attempt() async throws -> AccessKeysRecord {
             let change = AccessKeysChange(
                 at: self.metadata.ballots.now(),

@@ -17,25 +17,18 @@ extension Coordinator: ObjectStore {
         try await self.operations.buckets.buckets(keeping: BucketDocument.Kind.allCases)
     }
 
-    package func createBucket(
-        _ bucket: some BucketSelector,
-        settings: BucketSettings
-    ) async throws(ClusterError) {
+    package func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError) {
         try await self.operations.buckets.createBucket(bucket, settings: settings)
     }
 
     /// Creates a bucket of a backup; the quota of its owner does not limit that.
     ///
     /// - Throws: `bucketAlreadyOwned`, `storageFull`.
-    package func restoreBucket(_ name: BucketName, settings: BucketSettings)
-        async throws(ClusterError)
-    {
+    package func restoreBucket(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
         try await self.operations.buckets.create(name, settings: settings)
     }
 
-    package func set(_ setting: BucketSetting, of bucket: some BucketSelector)
-        async throws(ClusterError)
-    {
+    package func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
         try await self.operations.buckets.set(setting, of: bucket)
     }
 
@@ -44,9 +37,7 @@ extension Coordinator: ObjectStore {
     }
 
     package func webhooks(allowedFor bucket: BucketName) async throws(ClusterError) -> [String] {
-        try await self.feed.webhooks.read().sortedByName.filter { $0.value.allows(bucket) }.map(
-            \.key
-        )
+        try await self.feed.webhooks.read().sortedByName.filter { $0.value.allows(bucket) }.map(\.key)
     }
 
     package func usage(of bucket: some BucketSelector) async throws(ClusterError) -> Usage {
@@ -73,18 +64,12 @@ extension Coordinator: ObjectStore {
 
     // MARK: - Objects
 
-    package func put(
-        _ request: PutRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> ObjectSummary {
+    package func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
         self.jobs.activity.recordRequest()
         return try await self.operations.writer.put(request, body: body)
     }
 
-    package func open(
-        _ name: ObjectName,
-        version: VersionName?
-    ) async throws(ClusterError) -> any ObjectHandle {
+    package func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle {
         self.jobs.activity.recordRequest()
         return try await self.operations.opener.open(name, version: version)
     }
@@ -95,9 +80,7 @@ extension Coordinator: ObjectStore {
         return try await self.operations.deleter.delete(request)
     }
 
-    package func delete(
-        _ requests: [DeleteRequest]
-    ) async -> [Result<DeleteResult, ClusterError>] {
+    package func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {
         self.jobs.activity.recordRequest()
         return await self.operations.deleter.delete(requests)
     }
@@ -126,18 +109,14 @@ extension Coordinator: ObjectStore {
         return try await self.operations.lister.list(request)
     }
 
-    package func listVersions(
-        _ request: ListVersionsRequest
-    ) async throws(ClusterError) -> VersionPage {
+    package func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
         self.jobs.activity.recordRequest()
         return try await self.operations.lister.listVersions(request)
     }
 
     // MARK: - Multipart uploads
 
-    package func createUpload(
-        _ request: CreateUploadRequest
-    ) async throws(ClusterError) -> UploadSummary {
+    package func createUpload(_ request: CreateUploadRequest) async throws(ClusterError) -> UploadSummary {
         try await self.operations.uploads.createUpload(request)
     }
 
@@ -145,10 +124,7 @@ extension Coordinator: ObjectStore {
         try await self.operations.uploads.upload(name)
     }
 
-    package func putPart(
-        _ request: PutPartRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> PartSummary {
+    package func putPart(_ request: PutPartRequest, body: any BodySource) async throws(ClusterError) -> PartSummary {
         self.jobs.activity.recordRequest()
         return try await self.operations.partWriter.putPart(request, body: body)
     }
@@ -158,9 +134,7 @@ extension Coordinator: ObjectStore {
         return try await self.operations.partCopier.copyPart(request)
     }
 
-    package func completeUpload(
-        _ request: CompleteUploadRequest
-    ) async throws(ClusterError) -> CompleteUploadOutcome {
+    package func completeUpload(_ request: CompleteUploadRequest) async throws(ClusterError) -> CompleteUploadOutcome {
         try await self.operations.completer.completeUpload(request)
     }
 
@@ -168,10 +142,7 @@ extension Coordinator: ObjectStore {
         try await self.operations.uploads.abortUpload(name)
     }
 
-    package func openPart(
-        _ number: PartNumber,
-        of upload: UploadName
-    ) async throws(ClusterError) -> FoundPart {
+    package func openPart(_ number: PartNumber, of upload: UploadName) async throws(ClusterError) -> FoundPart {
         try await self.operations.opener.openPart(number, of: upload)
     }
 
@@ -179,9 +150,7 @@ extension Coordinator: ObjectStore {
         try await self.operations.lister.listParts(request)
     }
 
-    package func listUploads(
-        _ request: ListUploadsRequest
-    ) async throws(ClusterError) -> UploadPage {
+    package func listUploads(_ request: ListUploadsRequest) async throws(ClusterError) -> UploadPage {
         try await self.operations.lister.listUploads(request)
     }
 }

@@ -18,21 +18,15 @@ package enum RestoredContent: Sendable {
     case chunks(RestoredChunks)
 }
 
-/// Writes buckets and versions of another cluster with their ids and times, by the rules of puts
-/// and copies.
+/// Writes buckets and versions of another cluster with their ids and times, by the rules of puts and copies.
 ///
 /// Quotas do not apply.
 extension Coordinator {
     /// Creates a bucket with the id, time, owner and versioning of `record`, but without documents.
     ///
     /// - Throws: `bucketAlreadyOwned` if a bucket with another id has the name.
-    package func restoreBucket(_ name: BucketName, record: BucketRecord)
-        async throws(ClusterError)
-    {
-        let settings = BucketSettings(
-            versioning: record.settings.versioning,
-            access: record.settings.access
-        )
+    package func restoreBucket(_ name: BucketName, record: BucketRecord) async throws(ClusterError) {
+        let settings = BucketSettings(versioning: record.settings.versioning, access: record.settings.access)
         let new = BucketRecord(
             state: .active,
             id: record.id,
@@ -52,9 +46,7 @@ extension Coordinator {
     }
 
     /// Whether a key has this version or delete marker.
-    package func hasVersion(_ version: VersionName, of name: ObjectName) async throws(ClusterError)
-        -> Bool
-    {
+    package func hasVersion(_ version: VersionName, of name: ObjectName) async throws(ClusterError) -> Bool {
         try await self.manifests.archive.read(try await self.location(of: name)) { record, pages in
             pages.version(version, of: record)
         } != nil
@@ -62,8 +54,8 @@ extension Coordinator {
 
     /// Adds a version to a key whose newest one is `previous`.
     ///
-    /// - Returns: the version as stored; nil if the key has another newest one, or shared content
-    ///   is deleted or too fragmented.
+    /// - Returns: the version as stored; nil if the key has another newest one, or shared content is deleted or too
+    ///   fragmented.
     /// - Throws: as ``put(_:body:)``.
     package func restore(
         _ old: Version,
@@ -72,27 +64,23 @@ extension Coordinator {
         _ content: RestoredContent
     ) async throws(ClusterError) -> Version? {
         let target = try await self.location(of: name)
-        return try await self.operations.versions.withDraft(
-            at: target,
-            admission: .diskOnly,
-            id: old.id
-        ) { draft throws(ClusterError) -> Version? in
+        return try await self.operations.versions.withDraft(at: target, admission: .diskOnly, id: old.id) {
+            draft throws(ClusterError) -> Version? in
             if !old.lock.isEmpty, !target.bucket.settings.hasObjectLock {
                 // The record of the bucket was lost, or is older than the version.
                 try await self.set(.versioning(.enabled), of: name.bucket)
-                try await self.set(
-                    .document(.objectLock, LockConfiguration().encoded),
-                    of: name.bucket
-                )
+                try await self.set(.document(.objectLock, LockConfiguration().encoded), of: name.bucket)
             }
             guard let stored = try await self.store(content, of: old, in: draft) else { return nil }
             return try await draft.restore(draft.version(of: stored, like: old), after: previous)
         }
     }
 
-    private func store(_ content: RestoredContent, of old: Version, in draft: VersionDraft)
-        async throws(ClusterError) -> DraftContent?
-    {
+    private func store(
+        _ content: RestoredContent,
+        of old: Version,
+        in draft: VersionDraft
+    ) async throws(ClusterError) -> DraftContent? {
         switch content {
         case .body(let body):
             return try await draft.store(
@@ -107,9 +95,9 @@ extension Coordinator {
             return try await draft.store(inline: inline, as: old.storageClass)
         case .chunks(let chunks): return try await self.store(chunks, of: old, in: draft)
         case .shared(let other):
-            guard case .manifest = other.content,
-                let shared = try await self.manifests.content(of: other)
-            else { return nil }
+            guard case .manifest = other.content, let shared = try await self.manifests.content(of: other) else {
+                return nil
+            }
             return try await draft.share(shared, as: DraftContent(of: old))
         }
     }
@@ -118,9 +106,6 @@ extension Coordinator {
         if let cached = self.metadata.freshCachedBucket(of: name.bucket) {
             return ObjectLocation(name: name, bucket: cached)
         }
-        return ObjectLocation(
-            name: name,
-            bucket: try await self.metadata.writableBucket(name.bucket)
-        )
+        return ObjectLocation(name: name, bucket: try await self.metadata.writableBucket(name.bucket))
     }
 }

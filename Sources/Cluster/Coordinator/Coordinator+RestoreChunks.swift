@@ -38,8 +38,8 @@ package struct RestoredChunks: Sendable {
     }
 }
 
-/// Restores versions that were made of part copies as a completed upload is stored: a manifest that
-/// borrows the chunks which others have.
+/// Restores versions that were made of part copies as a completed upload is stored: a manifest that borrows the chunks
+/// which others have.
 extension Coordinator {
     /// Visits the old chunks of a restored version with what they have become.
     ///
@@ -49,28 +49,23 @@ extension Coordinator {
         in stored: Version,
         _ visit: (ChunkName, RestoredChunks.Copy) -> Void
     ) async throws(ClusterError) {
-        guard case .manifest = stored.content,
-            let content = try await self.manifests.content(of: stored)
-        else { return }
+        guard case .manifest = stored.content, let content = try await self.manifests.content(of: stored) else {
+            return
+        }
         for (old, new) in zip(runs.chunks, content.segments.chunks) {
             guard old.bytes == new.bytes else { return }
-            visit(
-                old.name,
-                RestoredChunks.Copy(
-                    chunk: new.name,
-                    lender: content.manifest,
-                    digest: content.digest
-                )
-            )
+            visit(old.name, RestoredChunks.Copy(chunk: new.name, lender: content.manifest, digest: content.digest))
         }
     }
 
     /// Stores each chunk that has no copy yet once, and borrows the others.
     ///
     /// - Returns: nil if a lender is deleted, or a manifest cannot list the result.
-    func store(_ chunks: RestoredChunks, of version: Version, in draft: VersionDraft)
-        async throws(ClusterError) -> DraftContent?
-    {
+    func store(
+        _ chunks: RestoredChunks,
+        of version: Version,
+        in draft: VersionDraft
+    ) async throws(ClusterError) -> DraftContent? {
         let writer = draft.newManifest(as: version.storageClass)
         let epoch = self.manifests.chunks.placementEpoch
         try await self.manifests.open(writer)
@@ -100,19 +95,11 @@ extension Coordinator {
                 if let new = own[old] { segments.append(new, as: index, of: run) }
             }
             let runsMax = chunks.parts == nil ? Limit.segmentRuns : Limit.encryptedRuns
-            guard segments.count <= runsMax, lenders.count <= Limit.borrows else {
-                return nil
-            }
+            guard segments.count <= runsMax, lenders.count <= Limit.borrows else { return nil }
         }
 
         guard let borrows = try await self.borrow(from: lenders, for: writer) else { return nil }
-        let sealed = try await self.manifests.finish(
-            writer,
-            segments,
-            .open,
-            parts: chunks.parts,
-            borrows: borrows
-        )
+        let sealed = try await self.manifests.finish(writer, segments, .open, parts: chunks.parts, borrows: borrows)
         try await self.manifests.ensureReplicated(written, as: writer.storageClass, since: epoch)
         return draft.keep(DraftContent(of: version), in: segments, by: sealed)
     }
@@ -150,9 +137,10 @@ extension Coordinator {
     /// References manifests, given with their digests, as the parts of an upload do.
     ///
     /// - Returns: the manifests that have the references, sorted; nil if one is deleted.
-    private func borrow(from lenders: [ManifestID: UInt64], for writer: ManifestWriter)
-        async throws(ClusterError) -> [ManifestID]?
-    {
+    private func borrow(
+        from lenders: [ManifestID: UInt64],
+        for writer: ManifestWriter
+    ) async throws(ClusterError) -> [ManifestID]? {
         var borrows: Set<ManifestID> = []
         for (lender, digest) in lenders.sorted(by: { $0.key < $1.key }) {
             let content = SharedContent(
@@ -183,12 +171,6 @@ extension [SegmentRun] {
 
     /// Adds the new name of a chunk of an old run, to the last run if it continues that.
     fileprivate mutating func append(_ chunk: ChunkName, as index: Int, of old: SegmentRun) {
-        self.join([
-            SegmentRun(
-                from: chunk,
-                chunkBytes: Int(old.chunkBytes),
-                length: UInt64(old.bytes(ofChunk: index))
-            )
-        ])
+        self.join([SegmentRun(from: chunk, chunkBytes: Int(old.chunkBytes), length: UInt64(old.bytes(ofChunk: index)))])
     }
 }

@@ -15,8 +15,7 @@ extension Coordinator {
     /// Ends a session on all nodes; `now` is in seconds since 1970.
     ///
     /// - Throws: `notReady` while a node runs release 0.2.0, `busy` if the record is full.
-    package func signOut(_ session: SignOutsRecord.Entry, at now: UInt64) async throws(ClusterError)
-    {
+    package func signOut(_ session: SignOutsRecord.Entry, at now: UInt64) async throws(ClusterError) {
         guard self.metadata.clusterFormat >= .second else {
             throw ClusterError(.notReady, "not all nodes are upgraded")
         }
@@ -32,8 +31,7 @@ private struct SignOutChange: RegisterChange {
     let session: SignOutsRecord.Entry
     let now: UInt64
 
-    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool>
-    {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         var record = try SignOutsRecord(body: value?.body)
         guard !record.contains(self.session) else { return .keep(true) }
         guard record.add(self.session, at: self.now) else { return .keep(false) }

@@ -16,9 +16,8 @@ package import StoreModel
 ///     Coordinator ─► Maintenance, Membership ─► Manifests ─► MetadataClient, ChunkClient ─► nodes
 ///          └─► ClientOperations ─────────────────────┘
 ///
-/// Every node has one, and each can execute every request: it has no durable state, and none that
-/// another coordinator must know. A class, since copying its parts into each task would retain them
-/// one by one.
+/// Every node has one, and each can execute every request: it has no durable state, and none that another coordinator
+/// must know. A class, since copying its parts into each task would retain them one by one.
 package final class Coordinator: Sendable {
     package let settings: CoordinatorSettings
     package let metadata: MetadataClient
@@ -36,9 +35,9 @@ package final class Coordinator: Sendable {
 
     /// Composes a coordinator for the local node of `network`.
     ///
-    /// `local` is that node, whose rows are accessed directly. `inFlightOperations` is where it
-    /// answers from when another one requests what is in flight here. `makeLogger` creates the
-    /// logger of each part from its label; nothing is logged by default.
+    /// `local` is that node, whose rows are accessed directly. `inFlightOperations` is where it answers from when
+    /// another one requests what is in flight here. `makeLogger` creates the logger of each part from its label;
+    /// nothing is logged by default.
     package init(
         network: LoopbackNetwork,
         local: any LocalStorage,
@@ -51,11 +50,7 @@ package final class Coordinator: Sendable {
     ) {
         let batcher = RequestBatcher(network: network, background: environment.background)
         let caller = PeerCaller(network: network, layouts: layouts, batcher: batcher)
-        let health = NodeHealth(
-            time: environment.time,
-            suspicion: settings.suspicion,
-            hedgeDelay: settings.hedgeDelay
-        )
+        let health = NodeHealth(time: environment.time, suspicion: settings.suspicion, hedgeDelay: settings.hedgeDelay)
         self.settings = settings
         self.metadata = MetadataClient(
             caller: caller,
@@ -116,11 +111,7 @@ package final class Coordinator: Sendable {
             logger: makeLogger("triolet.jobs")
         )
         self.snapshots = SnapshotRegistry(jobs: self.jobs)
-        self.feed = ChangeFeed(
-            metadata: self.metadata,
-            settings: settings.feed,
-            logger: makeLogger("triolet.events")
-        )
+        self.feed = ChangeFeed(metadata: self.metadata, settings: settings.feed, logger: makeLogger("triolet.events"))
         self.replicator = Replicator(
             snapshots: self.snapshots,
             settings: settings.replicator,

@@ -22,16 +22,14 @@ package struct CoordinatorSettings: Sendable {
     package var replicator = ReplicatorSettings()
     /// Hedge delay of requests for chunks: how long one may take before another node gets it too.
     ///
-    /// Longer than a sync on a busy disk, and short enough for clients not to notice a node that
-    /// has stalled.
+    /// Longer than a sync on a busy disk, and short enough for clients not to notice a node that has stalled.
     package var hedgeDelay: Duration = .milliseconds(300)
-    /// How long a node that was slower than its hedged request gets no new chunks, unless it is
-    /// needed, and is the last to be read from.
+    /// How long a node that was slower than its hedged request gets no new chunks, unless it is needed, and is the last
+    /// to be read from.
     package var suspicion: Duration = .seconds(2)
     /// Smallest part of an upload except the last, in bytes.
     package var partBytesMin = Limit.partBytesMin
-    /// Longest independent part copy that is stored as one chunk, in bytes; at most
-    /// ``Limit/chunkBytes``.
+    /// Longest independent part copy that is stored as one chunk, in bytes; at most ``Limit/chunkBytes``.
     ///
     /// The replicas that compose such a chunk return its MD5, for the ETag.
     package var shortPartBytes = UInt64(Limit.chunkBytes)

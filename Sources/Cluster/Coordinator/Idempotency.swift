@@ -8,16 +8,15 @@ import Register
 import Runtime
 import StoreModel
 
-/// Makes writes idempotent: derives the idempotency key of a request, and looks up its first try if
-/// a retry is refused before it reaches the register.
+/// Makes writes idempotent: derives the idempotency key of a request, and looks up its first try if a retry is refused
+/// before it reaches the register.
 ///
-/// Problem: a client whose answer is lost sends its request again, perhaps to another node, and
-/// must not write twice. Idea: the change that writes also records a key of the request in the same
-/// register, and a retry that finds it gets the first answer. This type derives those keys, and
-/// looks one up if a retry is refused before it reaches the register.
+/// Problem: a client whose answer is lost sends its request again, perhaps to another node, and must not write twice.
+/// Idea: the change that writes also records a key of the request in the same register, and a retry that finds it gets
+/// the first answer. This type derives those keys, and looks one up if a retry is refused before it reaches the
+/// register.
 ///
-/// Invariant: a retry is only ever answered by a try with the same token, user, operation, object
-/// and parameters.
+/// Invariant: a retry is only ever answered by a try with the same token, user, operation, object and parameters.
 ///
 /// Source: docs/protocol/idempotency.md.
 final class Idempotency: Sendable {
@@ -89,8 +88,8 @@ final class Idempotency: Sendable {
 
     /// Looks up the first try of a request that was refused before its change was evaluated.
     ///
-    /// The first try, or a later write, may have caused the refusal: for example, a retried rename
-    /// finds that its source is gone.
+    /// The first try, or a later write, may have caused the refusal: for example, a retried rename finds that its
+    /// source is gone.
     ///
     /// - Throws: `refusal` if no earlier try has taken effect; the lookup's error if that fails.
     func firstTry(
@@ -118,10 +117,7 @@ final class Idempotency: Sendable {
 
     /// Counts a request that gets the answer of its first try.
     func countRepetition(_ operation: Operation) {
-        Counter(
-            label: "s3_requests_deduplicated_total",
-            dimensions: [("op", operation.rawValue)]
-        ).increment()
+        Counter(label: "s3_requests_deduplicated_total", dimensions: [("op", operation.rawValue)]).increment()
     }
 
     private static func word(_ bytes: ArraySlice<UInt8>) -> UInt64 {
@@ -167,20 +163,16 @@ extension ClusterError.Code {
     /// Whether clients do not retry this error, although an earlier try may have succeeded.
     fileprivate var dependsOnObjects: Bool {
         switch self {
-        case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound,
-            .sourceNotFound, .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed,
-            .entityTooLarge, .tooManyVersions, .bucketKeepsVersions, .uploadNotFound,
-            .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey, .snapshotNotFound,
-            .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked, .replicaOnly:
+        case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound, .sourceNotFound,
+            .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed, .entityTooLarge, .tooManyVersions,
+            .bucketKeepsVersions, .uploadNotFound, .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey,
+            .snapshotNotFound, .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked, .replicaOnly:
             true
-        case .needsUpstream, .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets,
-            .versionGone,
-            .tokenReused,
-            .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled,
-            .outcomeUnknown, .dataUnavailable, .storageFull, .notReady, .internalError,
-            .locked, .lockNotEnabled, .lockNeedsVersioning, .timeUnconfirmed, .olderRelease,
-            .noClusterKeys, .unknownKey, .keyUnavailable, .snapshotConflict, .snapshotProtected,
-            .snapshotUnavailable, .forkInProgress, .invalidBucketName, .notAuthorized:
+        case .needsUpstream, .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
+            .tokenReused, .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled, .outcomeUnknown,
+            .dataUnavailable, .storageFull, .notReady, .internalError, .locked, .lockNotEnabled, .lockNeedsVersioning,
+            .timeUnconfirmed, .olderRelease, .noClusterKeys, .unknownKey, .keyUnavailable, .snapshotConflict,
+            .snapshotProtected, .snapshotUnavailable, .forkInProgress, .invalidBucketName, .notAuthorized:
             false
         }
     }

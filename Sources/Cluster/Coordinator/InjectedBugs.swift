@@ -31,8 +31,7 @@ extension ObjectCopier {
         in draft: VersionDraft
     ) async -> DraftContent? {
         let settings = self.metadata.settings
-        guard settings.injects(.copyWithoutReference) || settings.injects(.referenceAfterAccept)
-        else { return nil }
+        guard settings.injects(.copyWithoutReference) || settings.injects(.referenceAfterAccept) else { return nil }
         let reference = ManifestReference(
             manifest: source.manifest,
             owner: .version(draft.target.key, draft.id),
@@ -46,8 +45,7 @@ extension ObjectCopier {
 
     /// Rule R1: a copy adds its reference when it is visible already.
     func addReferenceLate(in draft: VersionDraft) async {
-        guard self.metadata.settings.injects(.referenceAfterAccept), let reference = draft.reference
-        else { return }
+        guard self.metadata.settings.injects(.referenceAfterAccept), let reference = draft.reference else { return }
         _ = try? await self.manifests.addReference(reference)
     }
 }
@@ -55,8 +53,7 @@ extension ObjectCopier {
 extension UploadCompleter {
     /// Traps H3 and H4 of docs/protocol/content.md.
     ///
-    /// The seal removes the upload's reference, or a version references a list that it will not
-    /// name.
+    /// The seal removes the upload's reference, or a version references a list that it will not name.
     ///
     /// - Returns: the reference of the second case.
     func sealWithBugs(
@@ -73,13 +70,9 @@ extension UploadCompleter {
                 fence: Ballot(highestOf: upload.ceiling)
             )
         }
-        guard outcome == .otherSegments, settings.injects(.completionIgnoresSealedParts) else {
-            return nil
-        }
+        guard outcome == .otherSegments, settings.injects(.completionIgnoresSealedParts) else { return nil }
         let state = try await self.metadata.read(.manifest(reference.manifest))
-        guard let body = state.body, let record = try? ManifestRecord(decoding: body) else {
-            throw ClusterError(.busy)
-        }
+        guard let body = state.body, let record = try? ManifestRecord(decoding: body) else { throw ClusterError(.busy) }
         _ = try await self.manifests.addReference(
             ManifestReference(
                 manifest: reference.manifest,
@@ -100,10 +93,7 @@ extension PartWriter {
         try await self.metadata.forEachPart(of: upload.id, key: target.key, bucket: target.bucket) {
             kept += $1.segments
         }
-        await self.cleaner.deleteChunks(
-            of: upload.manifest,
-            keeping: kept
-        )
+        await self.cleaner.deleteChunks(of: upload.manifest, keeping: kept)
     }
 }
 

@@ -1,11 +1,10 @@
 import PeerProtocol
 import Runtime
 
-/// Deduplicates the requests of one incarnation of one sender, by a sliding window over their
-/// numbers.
+/// Deduplicates the requests of one incarnation of one sender, by a sliding window over their numbers.
 ///
-/// Each number is begun at most once, though the network may duplicate and delay messages. A
-/// refused request counts as begun, so that no duplicate of it is executed later.
+/// Each number is begun at most once, though the network may duplicate and delay messages. A refused request counts as
+/// begun, so that no duplicate of it is executed later.
 struct RequestDeduplicator {
     /// The width of the window; numbers further below the highest count as begun.
     static let size: UInt64 = 1_024

@@ -4,15 +4,15 @@ package import Runtime
 
 /// The change feed of a node: it delivers the events that writes leave in their records.
 ///
-/// Problem: an event that is queued after its write is lost in a crash, and one that is queued
-/// before it may announce nothing. Idea: the transactional outbox. The event is part of the value
-/// that the write proposes, and leaves that record only after a receiver has confirmed it.
+/// Problem: an event that is queued after its write is lost in a crash, and one that is queued before it may announce
+/// nothing. Idea: the transactional outbox. The event is part of the value that the write proposes, and leaves that
+/// record only after a receiver has confirmed it.
 ///
 ///     write ─► outbox ─► FeedDispatcher ─► receiver ─► acknowledgement
 ///                 └► OutboxSurvey ─┘   └─► DeadLetters ─┘
 ///
-/// Invariant: while its subscription exists, each event of a chosen write is in the outbox, among
-/// the dead letters, or confirmed. Source: docs/protocol/events.md.
+/// Invariant: while its subscription exists, each event of a chosen write is in the outbox, among the dead letters, or
+/// confirmed. Source: docs/protocol/events.md.
 package struct ChangeFeed: Sendable {
     package let webhooks: WebhookDirectory
     package let deadLetters: DeadLetters
@@ -23,11 +23,7 @@ package struct ChangeFeed: Sendable {
         self.webhooks = WebhookDirectory(metadata: metadata, settings: settings, logger: logger)
         self.monitor = FeedMonitor(time: metadata.environment.time)
         self.deadLetters = DeadLetters(metadata: metadata, webhooks: self.webhooks)
-        self.dispatcher = FeedDispatcher(
-            deadLetters: self.deadLetters,
-            monitor: self.monitor,
-            settings: settings
-        )
+        self.dispatcher = FeedDispatcher(deadLetters: self.deadLetters, monitor: self.monitor, settings: settings)
         if settings.connect != nil { metadata.writer.dispatcher = self.dispatcher }
     }
 

@@ -24,15 +24,11 @@ struct DeadLetterSurvey: Worker {
                 }
             } catch { failure = WorkFailure(at: "bucket \(id.bucket)", reason: "\(error)") }
         }
-        let counts =
-            subscriptions.isEmpty
-            ? [] : try await self.deadLetters.counts(of: subscriptions.map(\.id))
+        let counts = subscriptions.isEmpty ? [] : try await self.deadLetters.counts(of: subscriptions.map(\.id))
         var letters: [FeedMonitor.Letters] = []
         for (subscription, count) in zip(subscriptions, counts) where count > 0 {
             let webhook = try await self.deadLetters.webhooks.channel(of: subscription).record
-            letters.append(
-                .init(subscription: subscription, count: count, bound: Int(webhook.deadLettersMax))
-            )
+            letters.append(.init(subscription: subscription, count: count, bound: Int(webhook.deadLettersMax)))
         }
         self.dispatcher.monitor.letters = letters
         for id in ended { try await self.removeLetters(of: id) }
@@ -48,9 +44,7 @@ struct DeadLetterSurvey: Worker {
         var found: [SubscriptionID] = []
         var after: [UInt8]?
         repeat {
-            let page = try await self.metadata.local.scan(
-                ScanRequest(.deadLetters(nil), after: after, limit: 1)
-            )
+            let page = try await self.metadata.local.scan(ScanRequest(.deadLetters(nil), after: after, limit: 1))
             after = page.next
             guard case .deadLetter(let event)? = page.rows.first?.key else { continue }
             found.append(event.subscription)

@@ -36,18 +36,18 @@ package final class DeadLetters: Sendable {
     }
 
     /// One page of dead letters, in the order of their sequencers; `next` is nil after the last.
-    package func list(of subscription: SubscriptionID, after: [UInt8]?, limit: Int)
-        async throws(ClusterError) -> (letters: [DeadLetter], next: [UInt8]?)
-    {
+    package func list(
+        of subscription: SubscriptionID,
+        after: [UInt8]?,
+        limit: Int
+    ) async throws(ClusterError) -> (letters: [DeadLetter], next: [UInt8]?) {
         let listing = self.metadata.listing { [metadata] key throws(ClusterError) in
             try await metadata.read(key).body
         }
         let page = try await listing.entries(.deadLetters(subscription), after: after, limit: limit)
         var letters: [DeadLetter] = []
         for case .row(let key, let body) in page.entries {
-            letters.append(
-                try self.metadata.records.decoding(key) { try DeadLetter(decoding: body) }
-            )
+            letters.append(try self.metadata.records.decoding(key) { try DeadLetter(decoding: body) })
         }
         return (letters, page.next)
     }
@@ -57,15 +57,13 @@ package final class DeadLetters: Sendable {
     /// A letter that the receiver refuses stays, and does not hold up the later ones.
     ///
     /// - Returns: the number of confirmed letters, and the reason for which another one has failed.
-    package func resend(_ letters: [DeadLetter], to subscription: Subscription)
-        async throws(ClusterError) -> (sent: Int, failure: DeliveryFailure?)
-    {
+    package func resend(
+        _ letters: [DeadLetter],
+        to subscription: Subscription
+    ) async throws(ClusterError) -> (sent: Int, failure: DeliveryFailure?) {
         let channel = try await self.webhooks.channel(of: subscription)
         let byKey = Dictionary(grouping: letters, by: \.key).sorted { $0.key < $1.key }.map(\.value)
-        let ofKeys = await self.metadata.environment.background.map(
-            byKey,
-            width: WebhookChannel.requestsMax
-        ) {
+        let ofKeys = await self.metadata.environment.background.map(byKey, width: WebhookChannel.requestsMax) {
             await Self.send($0, to: subscription, through: channel)
         }
         let results = ofKeys.flatMap { $0 ?? [] }
@@ -84,9 +82,7 @@ package final class DeadLetters: Sendable {
         defer { channel.slots.release() }
         var results: [(letter: DeadLetter, failure: DeliveryFailure?)] = []
         for letter in letters where results.last?.failure?.isRefusal != false {
-            results.append(
-                (letter, await channel.send(subscription.message(letter.event, of: letter.key)))
-            )
+            results.append((letter, await channel.send(subscription.message(letter.event, of: letter.key))))
         }
         return results
     }
@@ -99,9 +95,11 @@ package final class DeadLetters: Sendable {
     /// Stores the first of some events, as many as the bound and the disks have room for.
     ///
     /// - Returns: the number of stored events; the caller acknowledges no others.
-    func store(_ events: ArraySlice<ChangeEvent>, of name: KeyBacklog.Name, bound: UInt32)
-        async throws(ClusterError) -> Int
-    {
+    func store(
+        _ events: ArraySlice<ChangeEvent>,
+        of name: KeyBacklog.Name,
+        bound: UInt32
+    ) async throws(ClusterError) -> Int {
         let id = name.subscription
         let possible = events.map { DeadLetter($0, of: name.key) }.prefix {
             (try? self.metadata.checkRoom(in: $0.register(for: id).partition)) != nil
@@ -119,9 +117,9 @@ package final class DeadLetters: Sendable {
         let time = self.metadata.environment.time
         func take() -> Int? {
             self.recentCounts.withLock { counts in
-                guard let known = counts.value(for: id),
-                    time.now.elapsed(since: known.at) < Self.countAge
-                else { return nil }
+                guard let known = counts.value(for: id), time.now.elapsed(since: known.at) < Self.countAge else {
+                    return nil
+                }
                 let taken = max(0, min(wanted, bound - known.letters))
                 counts.insert((known.letters + taken, known.at), for: id)
                 return taken
@@ -135,9 +133,7 @@ package final class DeadLetters: Sendable {
         return take() ?? 0
     }
 
-    private func apply(_ changes: [(key: RegisterKey, change: DeadLetterChange)])
-        async throws(ClusterError)
-    {
+    private func apply(_ changes: [(key: RegisterKey, change: DeadLetterChange)]) async throws(ClusterError) {
         let results = await self.metadata.inBatches(changes) { key, change in
             await outcome { () throws(ClusterError) in
                 _ = try await self.metadata.writer.change(key, change)

@@ -9,10 +9,9 @@ import Synchronization
 
 /// Delivers the events of keys in order, and acknowledges them.
 ///
-/// The node that writes the first waiting event of a key delivers it, and the node that
-/// acknowledges events goes on with those behind them. So each key has one dispatcher unless
-/// something fails. A dispatcher may give up at any time, since ``OutboxSurvey`` finds what is
-/// left. Source: docs/protocol/events.md, rules FEED-3, FEED-5 and FEED-7.
+/// The node that writes the first waiting event of a key delivers it, and the node that acknowledges events goes on
+/// with those behind them. So each key has one dispatcher unless something fails. A dispatcher may give up at any time,
+/// since ``OutboxSurvey`` finds what is left. Source: docs/protocol/events.md, rules FEED-3, FEED-5 and FEED-7.
 final class FeedDispatcher: OutboxObserver {
     /// What a round has done with the oldest event of a key.
     enum Progress {
@@ -25,9 +24,7 @@ final class FeedDispatcher: OutboxObserver {
     private typealias Route = (subscription: Subscription, channel: WebhookChannel)
 
     /// The pauses before the retries of an event, while its receiver does not count as down.
-    private static let retryPauses: [Duration] = [
-        .milliseconds(50), .milliseconds(250), .seconds(1), .seconds(3),
-    ]
+    private static let retryPauses: [Duration] = [.milliseconds(50), .milliseconds(250), .seconds(1), .seconds(3)]
     /// After this many failures in a row events may become dead letters.
     private static let failuresMin = 3
     /// After this many failures in a row only surveys retry (a circuit breaker).
@@ -65,9 +62,7 @@ final class FeedDispatcher: OutboxObserver {
         for backlog in KeyBacklog.all(in: outbox, of: key) {
             if ballots.contains(backlog.events[0].sequencer.ballot) {
                 self.start(backlog)
-            } else if backlog.isCrowded,
-                self.relieving.withLock({ $0.insert(backlog.name).inserted })
-            {
+            } else if backlog.isCrowded, self.relieving.withLock({ $0.insert(backlog.name).inserted }) {
                 self.background.runLong {
                     try? await self.relieve(backlog)
                     _ = self.relieving.withLock { $0.remove(backlog.name) }
@@ -101,9 +96,7 @@ final class FeedDispatcher: OutboxObserver {
     }
 
     /// Reads the chosen record (rule FEED-3); the backlog is nil unless it begins as `known` does.
-    private func read(_ known: KeyBacklog) async throws(ClusterError) -> (
-        state: RegisterState, backlog: KeyBacklog?
-    ) {
+    private func read(_ known: KeyBacklog) async throws(ClusterError) -> (state: RegisterState, backlog: KeyBacklog?) {
         let key = known.name.register
         let state = try await self.metadata.completed(key)
         let outbox = try self.metadata.records.decoding(key) {
@@ -123,9 +116,7 @@ final class FeedDispatcher: OutboxObserver {
             || backlog.blocksWrites && route.channel.isSilent(forAtLeast: self.settings.patience)
         {
             _ = try await self.giveUp(backlog.events[...], of: backlog, on: route)
-        } else if !self.isActive(backlog.name),
-            backlog.isUntouched(for: self.settings.patience, by: self.time)
-        {
+        } else if !self.isActive(backlog.name), backlog.isUntouched(for: self.settings.patience, by: self.time) {
             self.start(backlog)
         }
     }
@@ -139,9 +130,11 @@ final class FeedDispatcher: OutboxObserver {
     }
 
     /// Stores the first events of a backlog as dead letters, and acknowledges those that fit.
-    private func giveUp(_ events: ArraySlice<ChangeEvent>, of backlog: KeyBacklog, on route: Route)
-        async throws(ClusterError) -> Progress
-    {
+    private func giveUp(
+        _ events: ArraySlice<ChangeEvent>,
+        of backlog: KeyBacklog,
+        on route: Route
+    ) async throws(ClusterError) -> Progress {
         let stored = try await self.deadLetters.store(
             events,
             of: backlog.name,
@@ -152,15 +145,12 @@ final class FeedDispatcher: OutboxObserver {
 
     /// Nil if the subscription has ended.
     private func route(of backlog: KeyBacklog) async throws(ClusterError) -> Route? {
-        guard let subscription = try await self.metadata.subscription(backlog.name.subscription)
-        else { return nil }
+        guard let subscription = try await self.metadata.subscription(backlog.name.subscription) else { return nil }
         return (subscription, try await self.deadLetters.webhooks.channel(of: subscription))
     }
 
     /// Delivers the first events of a chosen backlog, or stores them as dead letters.
-    private func round(_ backlog: KeyBacklog, isTakeover: Bool) async throws(ClusterError)
-        -> Progress
-    {
+    private func round(_ backlog: KeyBacklog, isTakeover: Bool) async throws(ClusterError) -> Progress {
         let name = backlog.name
         self.active.withLock { $0[name, default: 0] += 1 }
         defer { self.active.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } } }
@@ -182,12 +172,13 @@ final class FeedDispatcher: OutboxObserver {
     }
 
     /// Tries the oldest event a few times; a survey tries it once unless it would give it up.
-    private func deliver(_ backlog: KeyBacklog, on route: Route, isTakeover: Bool)
-        async throws(ClusterError) -> Progress
-    {
+    private func deliver(
+        _ backlog: KeyBacklog,
+        on route: Route,
+        isTakeover: Bool
+    ) async throws(ClusterError) -> Progress {
         // After the deadline another node would soon deliver the same events.
-        let deadline =
-            isTakeover ? nil : self.time.now.advanced(by: self.settings.takeoverDelay * 0.8)
+        let deadline = isTakeover ? nil : self.time.now.advanced(by: self.settings.takeoverDelay * 0.8)
         var backlog = backlog
         var route = route
         for attempt in 1... {
@@ -198,9 +189,9 @@ final class FeedDispatcher: OutboxObserver {
             if !due.isEmpty, max(attempt, failures) >= Self.failuresMin {
                 return try await self.giveUp(due, of: backlog, on: route)
             }
-            guard attempt <= Self.retryPauses.count, !isTakeover || !due.isEmpty,
-                failures < Self.failuresMax
-            else { break }
+            guard attempt <= Self.retryPauses.count, !isTakeover || !due.isEmpty, failures < Self.failuresMax else {
+                break
+            }
             await self.time.sleep(for: Self.retryPauses[attempt - 1])
             // The subscription may have ended meanwhile, or its webhook may have been corrected.
             guard let renewed = try await self.route(of: backlog) else { break }
@@ -214,20 +205,15 @@ final class FeedDispatcher: OutboxObserver {
     /// Sends events in order, until one fails or it is time to show progress.
     ///
     /// - Returns: the number of confirmed events; nil if the first could not be sent in time.
-    private func send(_ backlog: KeyBacklog, on route: Route, before deadline: MonotonicInstant?)
-        async -> Int?
-    {
+    private func send(_ backlog: KeyBacklog, on route: Route, before deadline: MonotonicInstant?) async -> Int? {
         let (subscription, channel) = route
         await channel.slots.acquire()
         defer { channel.slots.release() }
         let began = self.time.now
         guard !self.isStopped, began <= deadline ?? began else { return nil }
         for index in backlog.events.indices {
-            guard self.time.now.elapsed(since: began) < self.settings.patience / 4 || index == 0
-            else { return index }
-            let failure = await channel.send(
-                subscription.message(self.event(index, of: backlog), of: backlog.name.key)
-            )
+            guard self.time.now.elapsed(since: began) < self.settings.patience / 4 || index == 0 else { return index }
+            let failure = await channel.send(subscription.message(self.event(index, of: backlog), of: backlog.name.key))
             self.monitor.record(failure, of: subscription.id)
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.failedEventAcknowledged) { continue }
@@ -252,9 +238,7 @@ final class FeedDispatcher: OutboxObserver {
     }
 
     /// The first events of a backlog, as far as they become dead letters if deliveries fail.
-    private func eventsToGiveUp(in backlog: KeyBacklog, by webhook: WebhookRecord) -> ArraySlice<
-        ChangeEvent
-    > {
+    private func eventsToGiveUp(in backlog: KeyBacklog, by webhook: WebhookRecord) -> ArraySlice<ChangeEvent> {
         if backlog.isCrowded { return backlog.events[...] }
         let limit = Duration.seconds(webhook.retrySeconds)
         // An old event may have waited for a cluster that was down, and not for its receiver.
@@ -273,9 +257,7 @@ final class FeedDispatcher: OutboxObserver {
         of backlog: KeyBacklog,
         on route: Route?,
         areLetters: Bool = false
-    )
-        async throws(ClusterError) -> Progress
-    {
+    ) async throws(ClusterError) -> Progress {
         guard count > 0 else { return .waiting }
         if backlog.events.count == 1 {
             await self.batchTimer.run(true) { await self.time.sleep(for: Self.batchDelay) }

@@ -69,9 +69,7 @@ package final class FeedMonitor: Sendable {
         self.backlogsByBucket.withLock { $0[bucket] = backlogs }
         self.failuresByID.withLock { all in
             for (id, failures) in all where id.bucket == bucket && !overdue.contains(id) {
-                if failures.consecutive == 0
-                    || !backlogs.contains(where: { $0.subscription.id == id })
-                {
+                if failures.consecutive == 0 || !backlogs.contains(where: { $0.subscription.id == id }) {
                     all[id] = nil
                 }
             }

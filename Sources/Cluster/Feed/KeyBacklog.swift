@@ -27,9 +27,7 @@ struct KeyBacklog: Sendable {
         guard let first = entries.first else { return nil }
         self.name = name
         self.events = entries.map { $0.event }
-        self.isCrowded =
-            outbox.isHalfFull
-            && 2 * entries.count * outbox.subscribers.count >= outbox.entries.count
+        self.isCrowded = outbox.isHalfFull && 2 * entries.count * outbox.subscribers.count >= outbox.entries.count
         self.blocksWrites = outbox.isFull
         self.touched = first.touched
     }
@@ -38,10 +36,7 @@ struct KeyBacklog: Sendable {
     static func all(in outbox: KeyOutbox, of register: RegisterKey) -> [KeyBacklog] {
         guard case .object(let bucket, let key) = register else { return [] }
         return outbox.subscribers.compactMap {
-            KeyBacklog(
-                Name(key: key, subscription: SubscriptionID(of: bucket, subscriber: $0)),
-                in: outbox
-            )
+            KeyBacklog(Name(key: key, subscription: SubscriptionID(of: bucket, subscriber: $0)), in: outbox)
         }
     }
 

@@ -10,8 +10,8 @@ import Synchronization
 
 /// Counts the events in the local outboxes, and takes over those that no dispatcher works on.
 ///
-/// Each bucket is counted in a task of its own, and each subscription is swept in one. So neither
-/// a long backlog nor a dead receiver holds up the others.
+/// Each bucket is counted in a task of its own, and each subscription is swept in one. So neither a long backlog nor a
+/// dead receiver holds up the others.
 final class OutboxSurvey: Worker {
     private static let pageRows = RequestBatcher.requestsMax
     /// The pause before a page, so that all backlogs together take a small share of a core.
@@ -41,9 +41,7 @@ final class OutboxSurvey: Worker {
         var buckets: [BucketID] = []
         var after: [UInt8]?
         repeat {
-            let page = try await self.metadata.local.scan(
-                ScanRequest(.outboxes(nil), after: after, limit: 1)
-            )
+            let page = try await self.metadata.local.scan(ScanRequest(.outboxes(nil), after: after, limit: 1))
             let bucket = page.rows.first?.key.bucket
             if let bucket { buckets.append(bucket) }
             after = bucket.map(RegisterKey.endOfObjects) ?? page.next
@@ -53,10 +51,7 @@ final class OutboxSurvey: Worker {
         for bucket in buckets {
             self.start(.count(bucket)) { try await self.count(bucket, up: up) }
         }
-        return NextStep(
-            after: self.settings.surveyInterval,
-            failure: self.failure.withLock { $0.take() }
-        )
+        return NextStep(after: self.settings.surveyInterval, failure: self.failure.withLock { $0.take() })
     }
 
     /// Runs `body` in the background, unless that work is still running.
@@ -80,9 +75,7 @@ final class OutboxSurvey: Worker {
         try await self.forEachPage(of: bucket) { page in
             for backlog in page {
                 let id = backlog.name.subscription
-                if seen.insert(id).inserted,
-                    let found = try await self.metadata.subscription(id)
-                {
+                if seen.insert(id).inserted, let found = try await self.metadata.subscription(id) {
                     backlogs.append(FeedMonitor.Backlog(subscription: found))
                 }
                 let turn = self.turn(at: backlog, up: up)
@@ -93,9 +86,7 @@ final class OutboxSurvey: Worker {
                         try await self.sweep(id, up: up, ownRows: false)
                     }
                 }
-                guard turn == 0,
-                    let index = backlogs.firstIndex(where: { $0.subscription.id == id })
-                else { continue }
+                guard turn == 0, let index = backlogs.firstIndex(where: { $0.subscription.id == id }) else { continue }
                 let time = backlog.events[0].time
                 backlogs[index].events += backlog.events.count
                 backlogs[index].oldest = min(backlogs[index].oldest ?? time, time)
@@ -114,8 +105,7 @@ final class OutboxSurvey: Worker {
         try await self.forEachPage(of: id.bucket) { page in
             var due = page.filter { backlog in
                 let turn = self.turn(at: backlog, up: up)
-                return backlog.name.subscription == id && (turn == 0) == ownRows
-                    && self.isDue(backlog, turn: turn)
+                return backlog.name.subscription == id && (turn == 0) == ownRows && self.isDue(backlog, turn: turn)
             }[...]
             while !due.isEmpty, !self.dispatcher.isStopped {
                 let results = await self.takeOver(Array(due.prefix(width)))
@@ -146,16 +136,10 @@ final class OutboxSurvey: Worker {
     private func purge(_ bucket: BucketID, up: Set<NodeID>) async throws {
         self.dispatcher.monitor.record([], of: bucket, overdue: [])
         try await self.forEachPage(of: bucket) { page in
-            let keys = Set(
-                page.filter { self.isDue($0, turn: self.turn(at: $0, up: up)) }.map(\.name.register)
-            )
+            let keys = Set(page.filter { self.isDue($0, turn: self.turn(at: $0, up: up)) }.map(\.name.register))
             _ = await self.metadata.inBatches(keys.sorted()) { key in
                 await self.attempt(at: key) {
-                    let purged = try await self.metadata.writer.change(
-                        key,
-                        generation: .max,
-                        PurgeKeyChange()
-                    )
+                    let purged = try await self.metadata.writer.change(key, generation: .max, PurgeKeyChange())
                     try await self.metadata.updateOwnReplica(key, to: purged.state)
                 }
             }
@@ -164,8 +148,7 @@ final class OutboxSurvey: Worker {
     }
 
     /// Nil if the work fails; the next step then reports that.
-    private func attempt<Value>(at key: RegisterKey, work: () async throws -> Value) async -> Value?
-    {
+    private func attempt<Value>(at key: RegisterKey, work: () async throws -> Value) async -> Value? {
         do { return try await work() } catch {
             let failure = self.metadata.records.failure(at: key, error)
             self.failure.withLock { $0 = failure }
@@ -185,8 +168,7 @@ final class OutboxSurvey: Worker {
 
     /// This node's place among the key's replicas that are up.
     private func turn(at backlog: KeyBacklog, up: Set<NodeID>) -> Int {
-        let replicas =
-            self.metadata.layouts.layout?.replicaSet(of: backlog.name.register.partition) ?? []
+        let replicas = self.metadata.layouts.layout?.replicaSet(of: backlog.name.register.partition) ?? []
         return replicas.prefix { $0 != self.metadata.caller.own }.count(where: up.contains)
     }
 
@@ -195,9 +177,7 @@ final class OutboxSurvey: Worker {
     }
 
     /// Visits the backlogs in the local rows of a bucket, until `visit` returns false.
-    private func forEachPage(of bucket: BucketID, visit: ([KeyBacklog]) async throws -> Bool)
-        async throws
-    {
+    private func forEachPage(of bucket: BucketID, visit: ([KeyBacklog]) async throws -> Bool) async throws {
         var after: [UInt8]?
         while !self.dispatcher.isStopped {
             let scan = ScanRequest(.outboxes(bucket), after: after, limit: Self.pageRows)

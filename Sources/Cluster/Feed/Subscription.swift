@@ -16,9 +16,7 @@ package final class Subscription: Sendable {
     package var bucket: BucketName { self.summary.name }
 
     /// The subscriptions of a bucket, in the order of their webhooks.
-    package static func all(of name: BucketName, record: BucketRecord) throws(RecordError)
-        -> [Subscription]
-    {
+    package static func all(of name: BucketName, record: BucketRecord) throws(RecordError) -> [Subscription] {
         guard let rules = try record.settings.notificationRules() else { return [] }
         return rules.subscribers.sortedByName.map {
             Subscription($0, rules: rules, of: name, record: record)
@@ -40,9 +38,7 @@ package final class Subscription: Sendable {
 
     /// Names the first rule that asks for the event, or any if the rules have changed since.
     func message(_ event: ChangeEvent, of key: ObjectKey) -> EventMessage {
-        let rule =
-            self.rules.first { $0.types.includes(event.effect.type) && $0.covers(key) }
-            ?? self.rules.first
+        let rule = self.rules.first { $0.types.includes(event.effect.type) && $0.covers(key) } ?? self.rules.first
         return EventMessage(event, of: key, in: self.summary, for: self.id, rule: rule?.id ?? "")
     }
 }
@@ -51,16 +47,11 @@ extension MetadataClient {
     /// Nil if the subscription has ended for good: a bucket at least as new lacks it (rule FEED-6).
     ///
     /// Unless `isFresh` is set, a cached bucket may show a subscription that has just ended.
-    func subscription(_ id: SubscriptionID, isFresh: Bool = false) async throws(ClusterError)
-        -> Subscription?
-    {
+    func subscription(_ id: SubscriptionID, isFresh: Bool = false) async throws(ClusterError) -> Subscription? {
         let least = max(id.subscriber.generation, self.local.fence(of: id.bucket))
-        guard
-            let record = try await self.subscribingBucket(
-                id.bucket,
-                atLeast: isFresh ? .max : least
-            )
-        else { return nil }
+        guard let record = try await self.subscribingBucket(id.bucket, atLeast: isFresh ? .max : least) else {
+            return nil
+        }
         guard let name = self.buckets.name(of: id.bucket) else { throw ClusterError(.busy) }
         return try self.records.decoding(.bucket(name)) {
             try Subscription.all(of: name, record: record)
@@ -68,9 +59,7 @@ extension MetadataClient {
     }
 
     /// See `bucket(withID:atLeast:)`.
-    func subscribingBucket(_ id: BucketID, atLeast generation: UInt64) async throws(ClusterError)
-        -> BucketRecord?
-    {
+    func subscribingBucket(_ id: BucketID, atLeast generation: UInt64) async throws(ClusterError) -> BucketRecord? {
         #if INJECTED_BUGS
         if self.settings.injects(.staleBucketDiscardsEvents) {
             return try await self.bucket(withID: id, atLeast: 0)

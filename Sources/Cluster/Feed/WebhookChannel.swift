@@ -32,13 +32,7 @@ final class WebhookChannel: Sendable {
     private let logger: Logger
     private let state = Mutex(State())
 
-    init(
-        _ name: String,
-        record: WebhookRecord,
-        sink: (any EventSink)?,
-        time: any TimeSource,
-        logger: Logger
-    ) {
+    init(_ name: String, record: WebhookRecord, sink: (any EventSink)?, time: any TimeSource, logger: Logger) {
         self.name = name
         self.record = record
         self.receiver = sink.map {
@@ -63,9 +57,7 @@ final class WebhookChannel: Sendable {
     /// - Precondition: the caller has one of the ``slots``.
     /// - Returns: nil if the receiver has confirmed the event.
     func send(_ message: EventMessage) async -> DeliveryFailure? {
-        guard let receiver = self.receiver, self.record.allows(message.bucket.name) else {
-            return .notAllowed
-        }
+        guard let receiver = self.receiver, self.record.allows(message.bucket.name) else { return .notAllowed }
         self.state.withLock { state in
             state.requests += 1
             state.silentSince = state.silentSince ?? self.time.now

@@ -69,8 +69,7 @@ package final class WebhookDirectory: Sendable {
 
     private var isValid: Bool {
         self.cache.withLock { cache in
-            cache.read.map { $0 >= cache.changed && self.now.elapsed(since: $0) < Self.ageMax }
-                ?? false
+            cache.read.map { $0 >= cache.changed && self.now.elapsed(since: $0) < Self.ageMax } ?? false
         }
     }
 

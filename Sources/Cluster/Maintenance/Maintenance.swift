@@ -19,8 +19,8 @@ package import StoreModel
 ///     KeyRotation          rewraps content keys with the current cluster keys
 ///     RevisionPruner       removes what only deleted snapshots have kept
 ///
-/// Every part may run on several nodes at once and be repeated. Repair and anti-entropy request
-/// passes of each other (``RepairState``); the other parts share nothing.
+/// Every part may run on several nodes at once and be repeated. Repair and anti-entropy request passes of each other
+/// (``RepairState``); the other parts share nothing.
 package final class Maintenance: Sendable {
     package let garbage: GarbageCollector
     package let orphans: OrphanSearch
@@ -42,12 +42,7 @@ package final class Maintenance: Sendable {
         settings: MaintenanceSettings,
         logger: Logger = .disabled("triolet.maintenance")
     ) {
-        let context = MaintenanceContext(
-            manifests: manifests,
-            local: local,
-            settings: settings,
-            logger: logger
-        )
+        let context = MaintenanceContext(manifests: manifests, local: local, settings: settings, logger: logger)
         let repairState = RepairState()
         self.context = context
         self.uploads = UploadCleaner(context)
@@ -55,11 +50,7 @@ package final class Maintenance: Sendable {
         self.tombstones = TombstoneSettler(context)
         self.orphans = OrphanSearch(context, uploads: self.uploads, compactor: self.compactor)
         self.antiEntropy = AntiEntropy(context, repairState: repairState)
-        self.garbage = GarbageCollector(
-            context,
-            orphans: self.orphans,
-            antiEntropy: self.antiEntropy
-        )
+        self.garbage = GarbageCollector(context, orphans: self.orphans, antiEntropy: self.antiEntropy)
         self.records = RecordCheck(context)
         self.redundancy = RedundancyMonitor(context, repairState: repairState)
         self.repair = ChunkRepair(

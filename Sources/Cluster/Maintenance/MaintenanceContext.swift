@@ -40,9 +40,7 @@ extension MaintenancePart {
 
     /// The manifest in a row; nil if the row is of another kind, deleted or unreadable.
     func manifest(in row: ScannedRow) -> (ManifestID, ManifestRecord)? {
-        guard case .manifest(let manifest) = row.key, case .live(let body) = row.content else {
-            return nil
-        }
+        guard case .manifest(let manifest) = row.key, case .live(let body) = row.content else { return nil }
         return self.local.suspects.decoding(row.key) {
             (manifest, try ManifestRecord(decoding: body))
         }

@@ -18,39 +18,18 @@ struct MaintenanceInstruments: Sendable {
     private let manifestsDeleted = Counter(label: "manifests_deleted_total")
     private let tombstonesErased = Counter(label: "tombstones_erased_total")
     let tombstonesSettled = Counter(label: "tombstones_settled_total")
-    let compactions = Counter(
-        label: "archive_compactions_total",
-        dimensions: [("result", "committed")]
-    )
-    let abandonedCompactions = Counter(
-        label: "archive_compactions_total",
-        dimensions: [("result", "abandoned")]
-    )
+    let compactions = Counter(label: "archive_compactions_total", dimensions: [("result", "committed")])
+    let abandonedCompactions = Counter(label: "archive_compactions_total", dimensions: [("result", "abandoned")])
     let pagesWritten = Counter(label: "archive_pages_written_total")
     private let rowsFetched = Counter(label: "anti_entropy_rows_total")
-    private let completeComparisons = Counter(
-        label: "row_comparisons_total",
-        dimensions: [("result", "complete")]
-    )
-    private let incompleteComparisons = Counter(
-        label: "row_comparisons_total",
-        dimensions: [("result", "incomplete")]
-    )
+    private let completeComparisons = Counter(label: "row_comparisons_total", dimensions: [("result", "complete")])
+    private let incompleteComparisons = Counter(label: "row_comparisons_total", dimensions: [("result", "incomplete")])
     private let rowsRepaired = Counter(label: "rows_repaired_total")
-    private let corruptRead = Counter(
-        label: "chunks_corrupt_total",
-        dimensions: [("found_by", "read")]
-    )
-    private let corruptScrub = Counter(
-        label: "chunks_corrupt_total",
-        dimensions: [("found_by", "scrub")]
-    )
+    private let corruptRead = Counter(label: "chunks_corrupt_total", dimensions: [("found_by", "read")])
+    private let corruptScrub = Counter(label: "chunks_corrupt_total", dimensions: [("found_by", "scrub")])
     private let copiesRepaired = Dictionary(
         uniqueKeysWithValues: RepairQueue.Reason.allCases.map { reason in
-            (
-                reason,
-                Counter(label: "chunks_repaired_total", dimensions: [("found_by", "\(reason)")])
-            )
+            (reason, Counter(label: "chunks_repaired_total", dimensions: [("found_by", "\(reason)")]))
         }
     )
     private let handoffsReturned = Counter(label: "handoffs_returned_total")
@@ -61,18 +40,9 @@ struct MaintenanceInstruments: Sendable {
     private let scrubBytes = Counter(label: "scrub_bytes_total")
     private let scrubChunks = Counter(label: "scrub_chunks_total")
     private let scrubPasses = Counter(label: "scrub_passes_total")
-    private let expiredObjects = Counter(
-        label: "lifecycle_expired_total",
-        dimensions: [("what", "object")]
-    )
-    private let expiredVersions = Counter(
-        label: "lifecycle_expired_total",
-        dimensions: [("what", "version")]
-    )
-    private let expiredUploads = Counter(
-        label: "lifecycle_expired_total",
-        dimensions: [("what", "upload")]
-    )
+    private let expiredObjects = Counter(label: "lifecycle_expired_total", dimensions: [("what", "object")])
+    private let expiredVersions = Counter(label: "lifecycle_expired_total", dimensions: [("what", "version")])
+    private let expiredUploads = Counter(label: "lifecycle_expired_total", dimensions: [("what", "upload")])
     private let expiryFailures = Counter(label: "lifecycle_failures_total")
     private let expiryPasses = Counter(label: "lifecycle_passes_total")
     private let expirySeconds = Gauge(label: "lifecycle_pass_seconds")

@@ -20,19 +20,15 @@ package final class UploadCleaner: MaintenancePart {
 
     /// Removes the parts of a closed upload, and releases what they borrow and the object does not.
     ///
-    /// Idempotent; several nodes may do it at once. A part that is stored later is removed by its
-    /// coordinator, or by ``OrphanSearch`` if that crashes.
+    /// Idempotent; several nodes may do it at once. A part that is stored later is removed by its coordinator, or by
+    /// ``OrphanSearch`` if that crashes.
     ///
     /// - Parameters:
     ///   - upload: Closed in a chosen value, so it stays closed.
     ///   - manifest: The manifest of its parts.
     ///   - key: The register of the object.
     /// - Throws: `busy` or `quorumUnavailable`: it has to be repeated.
-    package func clear(
-        _ upload: UploadID,
-        of manifest: ManifestID,
-        key: RegisterKey
-    ) async throws(ClusterError) {
+    package func clear(_ upload: UploadID, of manifest: ManifestID, key: RegisterKey) async throws(ClusterError) {
         var parts: [PartNumber] = []
         var borrowed: Set<ManifestID> = []
         try await self.metadata.forEachPart(of: upload, key: key, bucket: nil) { number, part in
@@ -60,32 +56,27 @@ package final class UploadCleaner: MaintenancePart {
 
     /// Frees the chunks of earlier uploads of a part, which its chosen record lists as replaced.
     ///
-    /// A completion that has read an earlier record must not seal them afterwards, so the manifest
-    /// is fenced first. Chunks that it was sealed with before stay (trap H6).
+    /// A completion that has read an earlier record must not seal them afterwards, so the manifest is fenced first.
+    /// Chunks that it was sealed with before stay (trap H6).
     ///
     /// - Parameters:
     ///   - part: The chosen record.
     ///   - key: Its register.
-    ///   - isUrgent: Whether to go on if a node does not respond. Its copies then stay until the
-    ///     upload is closed.
+    ///   - isUrgent: Whether to go on if a node does not respond. Its copies then stay until the upload is closed.
     /// - Throws: `quorumUnavailable` or `busy`: it has to be repeated.
-    package func freeReplaced(of part: PartRecord, at key: RegisterKey, isUrgent: Bool = false)
-        async throws(ClusterError)
-    {
+    package func freeReplaced(
+        of part: PartRecord,
+        at key: RegisterKey,
+        isUrgent: Bool = false
+    ) async throws(ClusterError) {
         guard !part.replaced.isEmpty else { return }
         let manifest = try await self.manifests.change(part.manifest, FenceSealChange()).outcome
         let number = part.replaced[0].partNumber
         let own = (manifest?.ownRuns(of: part.manifest) ?? []).filter { $0.partNumber == number }
         let sealed = Set(own.chunksWithParity)
-        let isComplete = await self.deleteCopies(
-            of: part.replaced.chunksWithParity.filter { !sealed.contains($0) }
-        )
+        let isComplete = await self.deleteCopies(of: part.replaced.chunksWithParity.filter { !sealed.contains($0) })
         guard isComplete || isUrgent else { throw ClusterError(.quorumUnavailable, "free \(key)") }
-        try await self.metadata.changeDespiteFence(
-            key,
-            change: ForgetReplacedChange(part.replaced),
-            generation: 0
-        )
+        try await self.metadata.changeDespiteFence(key, change: ForgetReplacedChange(part.replaced), generation: 0)
     }
 
     /// Has all members delete their copies of chunks of parts.
@@ -110,17 +101,10 @@ package final class UploadCleaner: MaintenancePart {
     }
 
     /// Rule R8: the borrower is deleted, or final without these lenders among its borrows.
-    private func release(
-        _ lenders: [ManifestID],
-        borrowedBy manifest: ManifestID
-    ) async throws(ClusterError) {
+    private func release(_ lenders: [ManifestID], borrowedBy manifest: ManifestID) async throws(ClusterError) {
         for lender in lenders {
             // The reference's ceiling is below every ballot: a manifest is created only once.
-            try await self.manifests.release(
-                lender,
-                .manifest(manifest),
-                fence: manifest.creationBallot
-            )
+            try await self.manifests.release(lender, .manifest(manifest), fence: manifest.creationBallot)
         }
     }
 
@@ -151,11 +135,7 @@ package final class UploadCleaner: MaintenancePart {
         )
     }
 
-    private func remove(
-        _ parts: [PartNumber],
-        of upload: UploadID,
-        key: RegisterKey
-    ) async throws(ClusterError) {
+    private func remove(_ parts: [PartNumber], of upload: UploadID, key: RegisterKey) async throws(ClusterError) {
         guard case .object(let bucket, let object) = key else { return }
         let rows = parts.map { RegisterKey.part(bucket, object, upload, $0) }
         let outcomes = await self.metadata.inParallel(rows) { row in
@@ -172,10 +152,7 @@ package final class UploadCleaner: MaintenancePart {
     }
 
     /// - Returns: false if the record of the part cannot be read.
-    private func removePart(
-        _ row: RegisterKey,
-        generation: UInt64
-    ) async throws(RegisterError) -> Bool {
+    private func removePart(_ row: RegisterKey, generation: UInt64) async throws(RegisterError) -> Bool {
         do {
             let terms = WriteTerms(generation: generation)
             _ = try await self.metadata.writer.change(row, RemovePartChange(), terms)

@@ -7,11 +7,11 @@ import Synchronization
 
 /// Keeps the content of long downloads, although their versions are deleted meanwhile.
 ///
-/// Problem: garbage is kept for a minute, and a download may take hours. Idea: a read that is
-/// longer than its read-ahead registers in memory, and a worker adds a temporary reference for
-/// those that last. So a short read sends no further message. Invariant: a node holds at most one
-/// such reference to a manifest, only while one of its readers makes progress, and for no more
-/// bytes than a quota allows: otherwise a user could fill the disks with deleted objects.
+/// Problem: garbage is kept for a minute, and a download may take hours. Idea: a read that is longer than its
+/// read-ahead registers in memory, and a worker adds a temporary reference for those that last. So a short read sends
+/// no further message. Invariant: a node holds at most one such reference to a manifest, only while one of its readers
+/// makes progress, and for no more bytes than a quota allows: otherwise a user could fill the disks with deleted
+/// objects.
 ///
 /// Source: docs/protocol/content.md, "Long reads".
 package final class LongReads: Sendable {
@@ -60,19 +60,11 @@ package final class LongReads: Sendable {
 
     init(time: any TimeSource) { self.time = time }
 
-    fileprivate func register(_ content: SharedContent, bytes: UInt64, at target: ObjectLocation)
-        -> any ReadObserver
-    {
+    fileprivate func register(_ content: SharedContent, bytes: UInt64, at target: ObjectLocation) -> any ReadObserver {
         let now = self.time.now
         let number = self.state.withLock { state in
             state.count += 1
-            state.reads[state.count] = Read(
-                content: content,
-                bytes: bytes,
-                target: target,
-                start: now,
-                progress: now
-            )
+            state.reads[state.count] = Read(content: content, bytes: bytes, target: target, start: now, progress: now)
             return state.count
         }
         return Registration(number, in: self)
@@ -86,8 +78,7 @@ package final class LongReads: Sendable {
             var held: [QuotaSubject: UInt64] = [:]
             for (_, read) in state.reads.sorted(by: { $0.key < $1.key })
             where (age..<max(age, Self.durationMax)).contains(now.elapsed(since: read.start))
-                && now.elapsed(since: read.progress) < Self.stallMax
-                && wanted[read.content.manifest] == nil
+                && now.elapsed(since: read.progress) < Self.stallMax && wanted[read.content.manifest] == nil
             {
                 // The oldest read under a quota always fits, also if the quota was lowered.
                 let limits = manifests.metadata.quotaLedger.byteLimits(at: read.target)
@@ -105,11 +96,9 @@ package final class LongReads: Sendable {
             return (added.map(\.value), released)
         }
         for reference in released { manifests.release(reference) }
-        _ = await manifests.environment.background.map(added, width: Self.parallelReferences) {
-            read in
+        _ = await manifests.environment.background.map(added, width: Self.parallelReferences) { read in
             // After a failure the next call tries again.
-            guard let reference = try? await manifests.protect(read.content, for: read.target)
-            else { return }
+            guard let reference = try? await manifests.protect(read.content, for: read.target) else { return }
             self.state.withLock { $0.references[read.content.manifest] = reference }
         }
     }
@@ -119,9 +108,7 @@ extension ManifestStore {
     /// Registers a long read of a version; it lasts as long as the result is retained.
     ///
     /// - Returns: nil for inline content.
-    package func beginLongRead(of version: Version, at target: ObjectLocation)
-        -> (any ReadObserver)?
-    {
+    package func beginLongRead(of version: Version, at target: ObjectLocation) -> (any ReadObserver)? {
         SharedContent(of: version).map {
             self.longReads.register($0, bytes: version.size, at: target)
         }

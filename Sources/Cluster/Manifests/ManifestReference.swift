@@ -10,12 +10,7 @@ package struct ManifestReference: Sendable {
     /// The ceiling that the reference was added with.
     package let ceiling: Ballot
 
-    package init(
-        manifest: ManifestID,
-        owner: ReferenceOwner,
-        digest: UInt64,
-        ceiling: Ballot
-    ) {
+    package init(manifest: ManifestID, owner: ReferenceOwner, digest: UInt64, ceiling: Ballot) {
         self.manifest = manifest
         self.owner = owner
         self.digest = digest
@@ -25,12 +20,7 @@ package struct ManifestReference: Sendable {
     /// The reference of a version at a register to its content; nil if that is inline.
     package init?(of version: Version, at key: RegisterKey, ceiling: Ballot) {
         guard case .manifest(let manifest, _, let digest, _) = version.content else { return nil }
-        self.init(
-            manifest: manifest,
-            owner: .version(key, version.id),
-            digest: digest,
-            ceiling: ceiling
-        )
+        self.init(manifest: manifest, owner: .version(key, version.id), digest: digest, ceiling: ceiling)
     }
 
     /// The reference of an upload to the manifest of its parts.

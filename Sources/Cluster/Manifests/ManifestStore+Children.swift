@@ -8,9 +8,8 @@ package import StoreModel
 
 /// Children of full manifests.
 ///
-/// A manifest holds a limited number of references. A child has the same segments and accepts
-/// further references; it references its parent as long as it is referenced itself. Source:
-/// docs/protocol/content.md, "Children".
+/// A manifest holds a limited number of references. A child has the same segments and accepts further references; it
+/// references its parent as long as it is referenced itself. Source: docs/protocol/content.md, "Children".
 extension ManifestStore {
     /// Maximum depth of the search for a child manifest that is not full.
     ///
@@ -32,12 +31,7 @@ extension ManifestStore {
             case .added: return reference
             case .gone, .otherSegments: return nil
             case .full(let borrowers):
-                let child = try await self.addReference(
-                    to: content,
-                    below: manifest,
-                    borrowers,
-                    for: request
-                )
+                let child = try await self.addReference(to: content, below: manifest, borrowers, for: request)
                 switch child {
                 case .added(let reference): return reference
                 case .gone: return nil
@@ -58,8 +52,7 @@ extension ManifestStore {
 
     /// References the newest child, or creates one.
     ///
-    /// `borrowers` are the manifests that reference the parent, newest first. A deleted one
-    /// is no child any more.
+    /// `borrowers` are the manifests that reference the parent, newest first. A deleted one is no child any more.
     private func addReference(
         to content: SharedContent,
         below parent: ManifestID,
@@ -86,11 +79,10 @@ extension ManifestStore {
         }
     }
 
-    /// Creates a child with its first reference, and adds the child's reference to the parent at
-    /// the same time.
+    /// Creates a child with its first reference, and adds the child's reference to the parent at the same time.
     ///
-    /// Either step may safely fail or arrive late. No version names a child until both have
-    /// succeeded, and a reference whose child does not exist is removed as an orphan.
+    /// Either step may safely fail or arrive late. No version names a child until both have succeeded, and a reference
+    /// whose child does not exist is removed as an orphan.
     package func createChild(
         of parent: ManifestID,
         _ content: SharedContent,
@@ -141,9 +133,7 @@ extension ManifestStore {
     /// All segments of content, and its parts; nil if it is gone.
     ///
     /// A version omits the parts and a long segment list, which are then read from `parent`.
-    private func lists(of content: SharedContent, at parent: ManifestID) async throws(ClusterError)
-        -> ManifestLists?
-    {
+    private func lists(of content: SharedContent, at parent: ManifestID) async throws(ClusterError) -> ManifestLists? {
         guard content.segments.isEmpty || content.hasParts else {
             return ManifestLists(segments: content.segments, parts: nil)
         }
@@ -163,20 +153,16 @@ extension ManifestStore {
         content: SharedContent,
         request: ReferenceRequest
     ) async {
-        let found = await self.bestEffort("prevent creation", manifest: child) {
-            () throws(ClusterError) in
+        let found = await self.bestEffort("prevent creation", manifest: child) { () throws(ClusterError) in
             try await self.preventCreation(child)
         }
         switch found {
         case nil: return
         case .alive?:
-            // Another part of the upload may have found the child and rely on it (rule R8): the
-            // orphan search releases it once the upload is closed.
+            // Another part of the upload may have found the child and rely on it (rule R8): the orphan search releases
+            // it once the upload is closed.
             if case .manifest = request.reference.owner { return }
-            await self.abandon(
-                request.reference(to: content, at: child),
-                generation: request.generation
-            )
+            await self.abandon(request.reference(to: content, at: child), generation: request.generation)
         case .deleted?, .tombstoned?:
             await self.bestEffort("release parent", manifest: parent) { () throws(ClusterError) in
                 try await self.release(parent, .manifest(child), fence: child.creationBallot)

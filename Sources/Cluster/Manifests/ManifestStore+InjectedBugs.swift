@@ -26,16 +26,13 @@ extension ManifestStore {
 
     /// Breaks rule R8: releases what a manifest borrows before its deletion is chosen.
     private func releaseBorrowsTooEarly(_ manifest: ManifestID) async {
-        guard let record = await self.record(of: manifest), record.references.count == 1 else {
-            return
-        }
+        guard let record = await self.record(of: manifest), record.references.count == 1 else { return }
         for source in record.borrows {
             _ = try? await self.release(source, .manifest(manifest), fence: manifest.creationBallot)
         }
     }
 
-    /// Breaks rule R6: removes the last reference in one change, and deletes the manifest in
-    /// another.
+    /// Breaks rule R6: removes the last reference in one change, and deletes the manifest in another.
     ///
     /// - Returns: false if the reference is not the last.
     private func releaseInTwoSteps(
@@ -53,11 +50,7 @@ extension ManifestStore {
     }
 
     /// Whether a manifest counts as created although a majority has not acknowledged it.
-    func isTakenForCreated(
-        _ manifest: ManifestID,
-        record: ManifestRecord,
-        outcome: CreateOutcome
-    ) async -> Bool {
+    func isTakenForCreated(_ manifest: ManifestID, record: ManifestRecord, outcome: CreateOutcome) async -> Bool {
         switch outcome {
         case .created: return true
         case .unknown where self.settings.injects(.creationOnMinority): return true
@@ -76,19 +69,13 @@ extension ManifestStore {
         let outcome = try? await self.metadata.writer.proposer.create(
             key,
             at: self.metadata.ballots.ballot(above: manifest.creationBallot, for: key),
-            RegisterValue.first(
-                body: record.encoded,
-                operation: self.metadata.writer.newOperation()
-            )
+            RegisterValue.first(body: record.encoded, operation: self.metadata.writer.newOperation())
         )
         return outcome == .created
     }
 
     private func record(of manifest: ManifestID) async -> ManifestRecord? {
-        let state = try? await self.metadata.writer.proposer.read(
-            .manifest(manifest),
-            generation: 0
-        )
+        let state = try? await self.metadata.writer.proposer.read(.manifest(manifest), generation: 0)
         guard let body = state?.body else { return nil }
         return try? ManifestRecord(decoding: body)
     }

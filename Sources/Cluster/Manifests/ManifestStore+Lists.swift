@@ -10,8 +10,8 @@ package import StoreModel
 extension ManifestStore {
     /// Returns the segments of a version with a manifest, and checks that they add up to its size.
     ///
-    /// - Throws: `dataUnavailable` if no replica returns the list, and `internalError` if the list
-    ///   has another length than the version.
+    /// - Throws: `dataUnavailable` if no replica returns the list, and `internalError` if the list has another length
+    ///   than the version.
     package func segments(of version: Version) async throws(ClusterError) -> [SegmentRun] {
         let segments = try await self.segments(of: version.content)
         // The extents of encrypted content say which bytes of its segments it has.
@@ -27,9 +27,7 @@ extension ManifestStore {
     /// The extents of an encrypted version with these segments; empty for a plain one.
     ///
     /// - Throws: as ``segments(of:)``.
-    package func extents(of version: Version, in segments: [SegmentRun]) async throws(ClusterError)
-        -> [Extent]
-    {
+    package func extents(of version: Version, in segments: [SegmentRun]) async throws(ClusterError) -> [Extent] {
         guard let encryption = version.encryption else { return [] }
         let extents =
             if let only = encryption.extent { [only] } else {
@@ -47,9 +45,7 @@ extension ManifestStore {
     ///
     /// - Throws: `dataUnavailable` if no replica returns the list.
     package func parts(of version: Version) async throws(ClusterError) -> PartList? {
-        guard version.isMultipart,
-            case .manifest(let manifest, _, let digest, _) = version.content
-        else { return nil }
+        guard version.isMultipart, case .manifest(let manifest, _, let digest, _) = version.content else { return nil }
         return try await self.lists(of: manifest, digest: digest).parts
     }
 
@@ -64,9 +60,7 @@ extension ManifestStore {
     /// One replica is enough: the digest shows that the list is the right one.
     ///
     /// - Throws: `dataUnavailable` if none returns them.
-    private func lists(of manifest: ManifestID, digest: UInt64) async throws(ClusterError)
-        -> ManifestLists
-    {
+    private func lists(of manifest: ManifestID, digest: UInt64) async throws(ClusterError) -> ManifestLists {
         if let lists = self.segmentLists.lists(of: manifest, digest: digest) { return lists }
         guard let layout = self.metadata.layouts.layout else { throw ClusterError(.notReady) }
         let replicas = layout.replicaSet(of: manifest.partition)
@@ -74,8 +68,7 @@ extension ManifestStore {
         var cause: PeerCallError?
         for node in own + replicas.filter({ $0 != self.metadata.caller.own }) {
             do throws(PeerCallError) {
-                guard let lists = try await self.lists(of: manifest, digest: digest, on: node)
-                else { continue }
+                guard let lists = try await self.lists(of: manifest, digest: digest, on: node) else { continue }
                 self.segmentLists.insert(lists, of: manifest, digest: digest)
                 return lists
             } catch { cause = error }

@@ -16,11 +16,10 @@ extension ManifestStore {
 
     /// Releases a reference; the last one deletes the manifest (rule R6).
     ///
-    /// For `sparesConfirmed` see ``ReleaseChange``. With `leavesChunks`, the chunks of a deleted
-    /// manifest are left to garbage collection, unless the manifest borrows from others.
+    /// For `sparesConfirmed` see ``ReleaseChange``. With `leavesChunks`, the chunks of a deleted manifest are left to
+    /// garbage collection, unless the manifest borrows from others.
     ///
-    /// - Returns: nil if the reference is gone; its ceiling if it stays, because that is not below
-    ///   the fence.
+    /// - Returns: nil if the reference is gone; its ceiling if it stays, because that is not below the fence.
     @discardableResult
     package func release(
         _ manifest: ManifestID,
@@ -40,15 +39,10 @@ extension ManifestStore {
         case .kept(let ceiling): return ceiling
         case .deleted:
             // If it fails, garbage collection finds the deleted manifest in its row.
-            await self.bestEffort("finish deletion", manifest: manifest) {
-                () throws(ClusterError) in
+            await self.bestEffort("finish deletion", manifest: manifest) { () throws(ClusterError) in
                 let borrows = try Self.record(in: changed.state)?.borrows ?? []
                 if leavesChunks, borrows.isEmpty { return }
-                try await self.finishDeletion(
-                    of: manifest,
-                    borrows: borrows,
-                    leavesBorrowed: leavesChunks
-                )
+                try await self.finishDeletion(of: manifest, borrows: borrows, leavesBorrowed: leavesChunks)
             }
             return nil
         }
@@ -62,8 +56,8 @@ extension ManifestStore {
         }
     }
 
-    /// Finishes the deletion of a manifest: releases what it borrows, has every node delete its
-    /// chunks, and then writes its tombstone.
+    /// Finishes the deletion of a manifest: releases what it borrows, has every node delete its chunks, and then writes
+    /// its tombstone.
     ///
     /// With `leavesBorrowed` the chunks of borrowed manifests are left to garbage collection.
     ///
@@ -155,13 +149,9 @@ extension ManifestStore {
         for _ in 0..<Self.releasesMax {
             let kept = await self.bestEffort("release reference", manifest: reference.manifest) {
                 () throws(ClusterError) -> Ballot? in
-                // A release needs evidence (rule R4): a value that is chosen at a ballot above the
-                // ceiling and does not name the manifest.
-                let state = try await self.metadata.recommit(
-                    key,
-                    generation: generation,
-                    above: above
-                )
+                // A release needs evidence (rule R4): a value that is chosen at a ballot above the ceiling and does not
+                // name the manifest.
+                let state = try await self.metadata.recommit(key, generation: generation, above: above)
                 let isNamed = try decoding {
                     try state.value.names(reference.manifest, entry: entry)
                 }
@@ -182,9 +172,7 @@ extension ManifestStore {
     /// Deletes the chunks of a manifest that was never created, and never will be.
     func deleteUncreated(_ manifest: ManifestID) async {
         await self.bestEffort("delete manifest", manifest: manifest) { () throws(ClusterError) in
-            guard case .deleted(let borrows) = try await self.preventCreation(manifest) else {
-                return
-            }
+            guard case .deleted(let borrows) = try await self.preventCreation(manifest) else { return }
             try await self.finishDeletion(of: manifest, borrows: borrows)
         }
     }

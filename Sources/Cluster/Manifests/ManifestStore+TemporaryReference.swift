@@ -15,17 +15,16 @@ package struct TemporaryReference: Sendable {
 }
 
 extension ManifestStore {
-    /// Adds a temporary reference to content that is about to be copied, so that it stays when its
-    /// version is deleted.
+    /// Adds a temporary reference to content that is about to be copied, so that it stays when its version is deleted.
     ///
-    /// The ceiling is a ballot of this node, so orphan searches can tell which node to ask whether
-    /// the copy is still in flight.
+    /// The ceiling is a ballot of this node, so orphan searches can tell which node to ask whether the copy is still in
+    /// flight.
     ///
     /// - Returns: nil if the content is gone; otherwise the caller releases it: ``release(_:)``.
-    package func protect(_ content: SharedContent, for target: ObjectLocation)
-        async throws(ClusterError)
-        -> TemporaryReference?
-    {
+    package func protect(
+        _ content: SharedContent,
+        for target: ObjectLocation
+    ) async throws(ClusterError) -> TemporaryReference? {
         let versionID = self.metadata.newVersion()
         self.begin([.version(versionID)])
         let request = ReferenceRequest(
@@ -36,11 +35,7 @@ extension ManifestStore {
         )
         do throws(ClusterError) {
             if let reference = try await self.addReference(to: content, for: request) {
-                return TemporaryReference(
-                    versionID: versionID,
-                    reference: reference,
-                    key: target.key
-                )
+                return TemporaryReference(versionID: versionID, reference: reference, key: target.key)
             }
         } catch {
             self.end([.version(versionID)])

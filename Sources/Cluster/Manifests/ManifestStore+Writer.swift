@@ -44,22 +44,17 @@ extension ManifestStore {
 
     /// Creates the manifest before its segments are known, so that its chunks have an owner.
     package func open(_ writer: ManifestWriter) async throws(ClusterError) {
-        try await self.create(
-            writer.manifest,
-            as: writer.storageClass,
-            segments: nil,
-            for: writer.reference
-        )
+        try await self.create(writer.manifest, as: writer.storageClass, segments: nil, for: writer.reference)
     }
 
     /// The creation of a manifest, to be sent with its only chunk.
     ///
     /// - Returns: nil unless the replicas of the manifest are those of the chunk.
     package func creation(_ writer: ManifestWriter, segments: [SegmentRun]) -> ManifestCreation? {
-        guard let layout = self.metadata.layouts.layout,
-            !layout.isJoint, let chunk = segments.first?.chunk(0),
-            layout.replicaSet(of: writer.manifest.partition)
-                .allSatisfy(layout.primaryReplicas(of: chunk, as: writer.storageClass).contains)
+        guard let layout = self.metadata.layouts.layout, !layout.isJoint, let chunk = segments.first?.chunk(0),
+            layout.replicaSet(of: writer.manifest.partition).allSatisfy(
+                layout.primaryReplicas(of: chunk, as: writer.storageClass).contains
+            )
         else { return nil }
         let record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
         // If the record is invalid, its separate creation reports that.
@@ -93,11 +88,7 @@ extension ManifestStore {
                 throw ClusterError(.busy, facts: ["seal": "\(outcome)"])
             }
         case .absent:
-            var record = ManifestRecord(
-                writer.storageClass,
-                segments: segments,
-                for: writer.reference
-            )
+            var record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
             record.parts = parts
             try await self.create(writer.manifest, record)
         case .proposed(let creation, let stored):
@@ -108,11 +99,7 @@ extension ManifestStore {
             )
             if isChosen, !stored.hasSkippedPrimary { break }
             // Replicas that have the value accept it again, without a write.
-            let record = ManifestRecord(
-                writer.storageClass,
-                segments: segments,
-                for: writer.reference
-            )
+            let record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
             try await self.create(writer.manifest, record, creation.value)
         }
         return ManifestReference(writer, to: segments)
@@ -121,12 +108,12 @@ extension ManifestStore {
     /// The times that one upload verifies its chunks, at most.
     private static let verificationsMax = 20
 
-    /// Restores the write quorum of chunks if the layout changed or a disk was lost while they were
-    /// being stored, since copies that counted toward the quorum may be gone.
+    /// Restores the write quorum of chunks if the layout changed or a disk was lost while they were being stored, since
+    /// copies that counted toward the quorum may be gone.
     ///
-    /// Call it once the chunks are durable and the record that lists them is chosen: from then on
-    /// migration and repair rounds find them. It sends no message unless the epoch has changed.
-    /// Source: docs/protocol/layout.md, "Migrating content"; docs/protocol/redundancy.md, rule F4.
+    /// Call it once the chunks are durable and the record that lists them is chosen: from then on migration and repair
+    /// rounds find them. It sends no message unless the epoch has changed. Source: docs/protocol/layout.md, "Migrating
+    /// content"; docs/protocol/redundancy.md, rule F4.
     ///
     /// - Parameters:
     ///   - segments: runs of the operation's own manifest.
@@ -157,18 +144,15 @@ extension ManifestStore {
 
     /// Deletes what a failed operation has stored under a manifest that no version will name.
     ///
-    /// The cleanup runs in the background after `stragglers` returns, because only the orphan
-    /// search would find chunks that arrive later. If the manifest exists, its reference is
-    /// released; otherwise its creation is prevented first (rule R7).
-    package func discard(
-        _ writer: ManifestWriter,
-        after stragglers: @escaping @Sendable () async -> Void = {}
-    ) {
+    /// The cleanup runs in the background after `stragglers` returns, because only the orphan search would find chunks
+    /// that arrive later. If the manifest exists, its reference is released; otherwise its creation is prevented first
+    /// (rule R7).
+    package func discard(_ writer: ManifestWriter, after stragglers: @escaping @Sendable () async -> Void = {}) {
         self.environment.background.run {
             await stragglers()
             let manifest = writer.manifest
-            let found = await self.bestEffort("prevent creation", manifest: manifest) {
-                () throws(ClusterError) in try await self.preventCreation(manifest)
+            let found = await self.bestEffort("prevent creation", manifest: manifest) { () throws(ClusterError) in
+                try await self.preventCreation(manifest)
             }
             if case .alive? = found {
                 await self.abandon(ManifestReference(writer, to: []), target: writer.target)

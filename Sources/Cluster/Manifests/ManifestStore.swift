@@ -35,11 +35,7 @@ package final class ManifestStore: Sendable {
     ) {
         self.metadata = metadata
         self.chunks = chunks
-        self.archive = VersionArchive(
-            metadata: metadata,
-            chunks: chunks,
-            cacheBytes: settings.pageCacheBytes
-        )
+        self.archive = VersionArchive(metadata: metadata, chunks: chunks, cacheBytes: settings.pageCacheBytes)
         self.inFlightOperations = inFlightOperations
         self.environment = metadata.environment
         self.settings = settings
@@ -73,20 +69,16 @@ package final class ManifestStore: Sendable {
 extension ManifestStore {
     /// Creates a manifest with its first reference.
     ///
-    /// Only an accept at the creation ballot can create a manifest. If its outcome is unknown,
-    /// ``preventCreation(_:)`` either completes a creation that a minority has accepted, or
-    /// prevents it.
+    /// Only an accept at the creation ballot can create a manifest. If its outcome is unknown, ``preventCreation(_:)``
+    /// either completes a creation that a minority has accepted, or prevents it.
     ///
     /// - Throws: `quorumUnavailable` or `busy`: the manifest cannot be used.
-    package func create(_ manifest: ManifestID, _ record: ManifestRecord) async throws(ClusterError)
-    {
+    package func create(_ manifest: ManifestID, _ record: ManifestRecord) async throws(ClusterError) {
         try await self.create(manifest, record, self.firstValue(record, of: manifest))
     }
 
     /// The register value that creates a manifest; a creation ballot is used with one value only.
-    func firstValue(_ record: ManifestRecord, of manifest: ManifestID) throws(ClusterError)
-        -> RegisterValue
-    {
+    func firstValue(_ record: ManifestRecord, of manifest: ManifestID) throws(ClusterError) -> RegisterValue {
         precondition(record.references.count == 1, "A manifest is created for one owner.")
         let body = record.encoded
         guard body.count <= Limit.registerValueBytes else { throw ClusterError(.tooFragmented) }
@@ -95,9 +87,7 @@ extension ManifestStore {
     }
 
     /// Like ``create(_:_:)``; `value` is the record's first value, and may have been sent before.
-    func create(_ manifest: ManifestID, _ record: ManifestRecord, _ value: RegisterValue)
-        async throws(ClusterError)
-    {
+    func create(_ manifest: ManifestID, _ record: ManifestRecord, _ value: RegisterValue) async throws(ClusterError) {
         var layoutsMax = ChunkReplicas.layoutsMax
         #if INJECTED_BUGS
         if self.settings.injects(.creationNotRepeated) { layoutsMax = 1 }
@@ -131,16 +121,11 @@ extension ManifestStore {
         segments: [SegmentRun]?,
         for reference: Reference
     ) async throws(ClusterError) {
-        try await self.create(
-            manifest,
-            ManifestRecord(storageClass, segments: segments, for: reference)
-        )
+        try await self.create(manifest, ManifestRecord(storageClass, segments: segments, for: reference))
     }
 
     /// Prevents the creation of a manifest that does not exist; leaves an existing one unchanged.
-    package func preventCreation(_ manifest: ManifestID) async throws(ClusterError)
-        -> PreventCreationChange.Outcome
-    {
+    package func preventCreation(_ manifest: ManifestID) async throws(ClusterError) -> PreventCreationChange.Outcome {
         try await self.change(manifest, PreventCreationChange()).outcome
     }
 }
@@ -162,9 +147,9 @@ extension ManifestRecord {
 
 extension ManifestStore {
     /// Adds a reference, or raises its ceiling.
-    package func addReference(_ reference: ManifestReference) async throws(ClusterError)
-        -> ManifestRecord.ReferenceOutcome
-    {
+    package func addReference(
+        _ reference: ManifestReference
+    ) async throws(ClusterError) -> ManifestRecord.ReferenceOutcome {
         let change = AddReferenceChange(
             Reference(owner: reference.owner, ceiling: reference.ceiling),
             .segments(digest: reference.digest),
@@ -174,8 +159,8 @@ extension ManifestStore {
         return try await self.change(reference.manifest, change).outcome
     }
 
-    /// The precondition of a change that names the manifest: raises the reference's ceiling before
-    /// an accept above it is sent (rule R2).
+    /// The precondition of a change that names the manifest: raises the reference's ceiling before an accept above it
+    /// is sent (rule R2).
     package func referenceGuard(_ reference: ManifestReference) -> ReferenceGuard {
         ReferenceGuard(ceiling: reference.ceiling) { ballot in
             #if INJECTED_BUGS
@@ -219,15 +204,14 @@ extension ManifestStore {
     }
 
     /// Marks references as confirmed, after their owners were found in a chosen record.
-    package func confirm(_ manifest: ManifestID, owners: [ReferenceOwner])
-        async throws(ClusterError)
-    {
+    package func confirm(_ manifest: ManifestID, owners: [ReferenceOwner]) async throws(ClusterError) {
         _ = try await self.change(manifest, ConfirmChange(owners))
     }
 
-    package func change<Change: RegisterChange>(_ manifest: ManifestID, _ change: Change)
-        async throws(ClusterError) -> Changed<Change.Outcome>
-    {
+    package func change<Change: RegisterChange>(
+        _ manifest: ManifestID,
+        _ change: Change
+    ) async throws(ClusterError) -> Changed<Change.Outcome> {
         try await self.metadata.writer.change(.manifest(manifest), change)
     }
 }

@@ -23,9 +23,7 @@ final class SegmentListCache: Sendable {
     /// Maximum total of cached runs and parts: about 8 MiB, at 26 to 90 bytes each.
     private static let entriesMax = 8 << 20 / 40
 
-    private let cache = Mutex(
-        BoundedCache<Name, ManifestLists>(countMax: listsMax, costMax: entriesMax)
-    )
+    private let cache = Mutex(BoundedCache<Name, ManifestLists>(countMax: listsMax, costMax: entriesMax))
 
     func lists(of manifest: ManifestID, digest: UInt64) -> ManifestLists? {
         self.cache.withLock { $0.value(for: Name(manifest: manifest, digest: digest)) }

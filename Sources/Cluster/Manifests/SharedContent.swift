@@ -10,12 +10,7 @@ package struct SharedContent: Sendable {
     /// Whether the manifest may list parts, which a child of it has to list, too.
     package var hasParts = false
 
-    package init(
-        manifest: ManifestID,
-        storageClass: StorageClass,
-        segments: [SegmentRun],
-        digest: UInt64
-    ) {
+    package init(manifest: ManifestID, storageClass: StorageClass, segments: [SegmentRun], digest: UInt64) {
         self.manifest = manifest
         self.storageClass = storageClass
         self.segments = segments
@@ -26,15 +21,8 @@ package struct SharedContent: Sendable {
     ///
     /// `segments` replace those of the version, which omits a long list.
     package init?(of version: Version, segments: [SegmentRun]? = nil) {
-        guard case .manifest(let manifest, let listed, let digest, _) = version.content else {
-            return nil
-        }
-        self.init(
-            manifest: manifest,
-            storageClass: version.storageClass,
-            segments: segments ?? listed,
-            digest: digest
-        )
+        guard case .manifest(let manifest, let listed, let digest, _) = version.content else { return nil }
+        self.init(manifest: manifest, storageClass: version.storageClass, segments: segments ?? listed, digest: digest)
         self.hasParts = version.isMultipart
     }
 }

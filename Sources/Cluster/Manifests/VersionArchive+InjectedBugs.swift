@@ -18,13 +18,9 @@ extension VersionArchive {
             let root = try? ObjectRecord(old).archive
         else { return nil }
         let stale = ChangeByOldPages(base: ChangeWithPages(change, pages), old: root)
-        guard
-            case .executed(let outcome) = try await self.metadata.change(
-                target,
-                stale,
-                WriteTerms()
-            )
-        else { return nil }
+        guard case .executed(let outcome) = try await self.metadata.change(target, stale, WriteTerms()) else {
+            return nil
+        }
         return outcome
     }
 }
@@ -34,9 +30,7 @@ private struct ChangeByOldPages<Base: RegisterChange>: RegisterChange {
     let base: Base
     let old: ArchiveRoot
 
-    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<
-        Base.Outcome
-    > {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Base.Outcome> {
         var (value, record) = (value, try ObjectRecord(value))
         guard let root = record.archive, root.last >= self.old.last else {
             return try self.base.apply(to: value, ballot: ballot)

@@ -8,11 +8,10 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// Reads and changes the versions of a key, archived ones included: fetches the pages that a search
-/// or a change needs.
+/// Reads and changes the versions of a key, archived ones included: fetches the pages that a search or a change needs.
 ///
-/// Pages never change, so a result is that of the instant at which the record was read, and cached
-/// pages need no invalidation. Source: docs/protocol/archive.md.
+/// Pages never change, so a result is that of the instant at which the record was read, and cached pages need no
+/// invalidation. Source: docs/protocol/archive.md.
 package final class VersionArchive: Sendable {
     /// Maximum attempts of one operation; it retries if a compaction replaces the pages it needs.
     private static let attemptsMax = 10
@@ -83,20 +82,11 @@ package final class VersionArchive: Sendable {
                     return pages
                 }
             } catch {
-                _ = try await self.record(
-                    target,
-                    replacing: try decoding { try ObjectRecord(value) },
-                    after: error
-                )
+                _ = try await self.record(target, replacing: try decoding { try ObjectRecord(value) }, after: error)
             }
             await self.metadata.environment.failpoint(.changeWithPages)
             #if INJECTED_BUGS
-            if let outcome = try await self.editByOldPages(
-                change,
-                target: target,
-                old: value,
-                pages: pages
-            ) {
+            if let outcome = try await self.editByOldPages(change, target: target, old: value, pages: pages) {
                 return outcome
             }
             #endif
@@ -105,19 +95,17 @@ package final class VersionArchive: Sendable {
     }
 
     /// Repeats `search` until it has all the pages that it needs.
-    package func withPages<Value>(of key: RegisterKey, _ search: (inout PageSet) -> Value)
-        async throws(ClusterError) -> Value
-    {
+    package func withPages<Value>(
+        of key: RegisterKey,
+        _ search: (inout PageSet) -> Value
+    ) async throws(ClusterError) -> Value {
         var pages = PageSet()
         for _ in 0..<Self.searchesMax {
             let value = search(&pages)
             if pages.missing.isEmpty { return value }
             await self.metadata.environment.failpoint(.readPages)
             let missing = pages.missing
-            let read = await self.metadata.environment.background.map(
-                missing,
-                width: Self.parallelReads
-            ) { reference in
+            let read = await self.metadata.environment.background.map(missing, width: Self.parallelReads) { reference in
                 await outcome { () throws(ClusterError) in try await self.page(reference, of: key) }
             }
             for (page, reference) in zip(try read.values(), missing) {
@@ -142,9 +130,7 @@ package final class VersionArchive: Sendable {
         throw error
     }
 
-    private func page(_ reference: PageReference, of key: RegisterKey) async throws(ClusterError)
-        -> ArchivePage
-    {
+    private func page(_ reference: PageReference, of key: RegisterKey) async throws(ClusterError) -> ArchivePage {
         var page = self.cache.withLock { $0.value(for: reference.id) }
         if page == nil {
             let bytes = try await self.chunks.readPage(reference.segment)

@@ -9,10 +9,9 @@ import Synchronization
 
 /// Measures the clock skew of the local node against the other members.
 ///
-/// Correctness does not depend on clocks, but signatures do: a node whose clock is 15 minutes off
-/// refuses every client. Each member's clock is read over one round trip, and then extrapolated by
-/// the local monotonic clock, so that a member which is down still counts. The same probes
-/// measure the ``RoundTripTimes``.
+/// Correctness does not depend on clocks, but signatures do: a node whose clock is 15 minutes off refuses every client.
+/// Each member's clock is read over one round trip, and then extrapolated by the local monotonic clock, so that a
+/// member which is down still counts. The same probes measure the ``RoundTripTimes``.
 /// Source: Cristian, "Probabilistic clock synchronization", 1989.
 package final class ClockMonitor: Sendable {
     package static let interval = Duration.seconds(5)
@@ -65,8 +64,9 @@ package final class ClockMonitor: Sendable {
                 others.contains(node) && now.elapsed(since: reading.at) <= Self.readingAgeMax
             }
             func offsets(areUp: Bool) -> [Double] {
-                replies.filter { ($0.reply != nil) == areUp }.compactMap { state.readings[$0.node] }
-                    .map { own - ($0.seconds + now.elapsed(since: $0.at) / .seconds(1)) }
+                replies.filter { ($0.reply != nil) == areUp }.compactMap { state.readings[$0.node] }.map {
+                    own - ($0.seconds + now.elapsed(since: $0.at) / .seconds(1))
+                }
             }
             let last = state.skew
             let skew = ClockSkew(up: offsets(areUp: true), down: offsets(areUp: false), after: last)
@@ -85,11 +85,7 @@ package final class ClockMonitor: Sendable {
         // The local process may have been paused.
         let roundTrip = self.time.now.elapsed(since: sent)
         guard let microseconds, roundTrip <= Self.timeout else { return nil }
-        return Reading(
-            seconds: Double(microseconds) / 1e6,
-            at: sent.advanced(by: roundTrip / 2),
-            roundTrip: roundTrip
-        )
+        return Reading(seconds: Double(microseconds) / 1e6, at: sent.advanced(by: roundTrip / 2), roundTrip: roundTrip)
     }
 
     private func log(_ skew: ClockSkew) {

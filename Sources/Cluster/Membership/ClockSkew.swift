@@ -1,7 +1,7 @@
 /// How far the local wall clock is from the median of all members' clocks.
 ///
-/// So a minority of wrong clocks affects only its own nodes. A skew is excessive only while a node
-/// near the median is up: clocks alone do not make a whole cluster unready.
+/// So a minority of wrong clocks affects only its own nodes. A skew is excessive only while a node near the median is
+/// up: clocks alone do not make a whole cluster unready.
 package struct ClockSkew: Hashable, Sendable {
     package enum Level: Comparable, Sendable {
         case synchronized
@@ -25,8 +25,8 @@ package struct ClockSkew: Hashable, Sendable {
 
     package var wholeSeconds: Int64 { Int64(self.seconds.rounded()) }
 
-    /// `up` and `down`: seconds by which the local clock is ahead of those of other members, which
-    /// have just responded or not.
+    /// `up` and `down`: seconds by which the local clock is ahead of those of other members, which have just responded
+    /// or not.
     ///
     /// The level of `last` ends only a tenth below its bound, so that it does not flap.
     package init(up: [Double], down: [Double] = [], after last: ClockSkew? = nil) {

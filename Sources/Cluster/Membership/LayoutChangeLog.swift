@@ -7,12 +7,10 @@ import Synchronization
 
 /// Log of layout changes: start and end on every member, progress on those that execute them.
 ///
-/// Few lines, however long a change takes: the pause between two lines about its progress doubles
-/// from 10 s to 10 minutes.
+/// Few lines, however long a change takes: the pause between two lines about its progress doubles from 10 s to 10
+/// minutes.
 package final class LayoutChangeLog: Sendable {
-    private static let progressPauses = (
-        first: Duration.seconds(10), longest: Duration.seconds(600)
-    )
+    private static let progressPauses = (first: Duration.seconds(10), longest: Duration.seconds(600))
     /// How long a change is blocked before the log warns of it.
     private static let obstacleDelay = Duration.seconds(60)
     /// Pause between two such warnings.
@@ -150,9 +148,9 @@ package final class LayoutChangeLog: Sendable {
             change.progress?.obstacle = .init(down: down, missingChunks: missing, record: record)
             let since = change.blockedSince ?? now
             change.blockedSince = since
-            guard now.elapsed(since: since) >= Self.obstacleDelay,
-                change.nextWarning.map({ now >= $0 }) ?? true
-            else { return false }
+            guard now.elapsed(since: since) >= Self.obstacleDelay, change.nextWarning.map({ now >= $0 }) ?? true else {
+                return false
+            }
             change.nextWarning = now.advanced(by: Self.warningPause)
             return true
         }
@@ -186,8 +184,7 @@ extension Layout {
         let old = self.record.old.map { Set($0.ring.joined() + $0.system) }
         let nodes = self.record.nodes.indices.map { index in
             (
-                id: self.record.nodes[index].id,
-                isNew: self.record.nodes[index].capacityBytes > 0,
+                id: self.record.nodes[index].id, isNew: self.record.nodes[index].capacityBytes > 0,
                 isOld: old?.contains(UInt16(index)) ?? true
             )
         }

@@ -22,18 +22,14 @@ extension Membership {
 
         func step() async throws -> NextStep {
             await self.membership.raiseFormat()
-            guard self.membership.local.clusterFormat < self.membership.settings.newestFormat else {
-                return .never
-            }
+            guard self.membership.local.clusterFormat < self.membership.settings.newestFormat else { return .never }
             throw ClusterError(.notReady, "a member is down, or runs an older release")
         }
     }
 
     /// Refuses a change after which a member may be unable to read the records of the cluster.
     func checkFormatsOfNewMembers(_ change: MembershipChange) async throws(ClusterError) {
-        guard let layout = self.metadata.layouts.layout, !change.isDone(in: layout.record) else {
-            return
-        }
+        guard let layout = self.metadata.layouts.layout, !change.isDone(in: layout.record) else { return }
         if case .enable = change { try await self.checkFormatsOfMembers(of: layout) }
         for node in change.members(after: layout.record) where !layout.members.contains(node.id) {
             guard let formats = await self.formats(of: node.id) else {
@@ -58,9 +54,7 @@ extension Membership {
 
     /// Adopts the format that all members read, or that one of them knows all to read.
     package func raiseFormat() async {
-        guard self.local.clusterFormat < self.settings.newestFormat,
-            let layout = self.metadata.layouts.layout
-        else {
+        guard self.local.clusterFormat < self.settings.newestFormat, let layout = self.metadata.layouts.layout else {
             return
         }
         let replies = await gather(
@@ -72,8 +66,7 @@ extension Membership {
         let read = replies.map { $0.reply?.newest ?? .first }.min() ?? .first
         let known = replies.compactMap { $0.reply?.cluster }.max() ?? .first
         let format = min(max(read, known), self.settings.newestFormat)
-        guard format > self.local.clusterFormat, self.metadata.layouts.epoch == layout.epoch
-        else { return }
+        guard format > self.local.clusterFormat, self.metadata.layouts.epoch == layout.epoch else { return }
         _ = await self.logger.attempt("raise the cluster format") {
             try await self.local.raiseClusterFormat(to: format)
             self.logger.info(
@@ -83,13 +76,9 @@ extension Membership {
         }
     }
 
-    private func formats(of node: NodeID) async -> (newest: ClusterFormat, cluster: ClusterFormat)?
-    {
+    private func formats(of node: NodeID) async -> (newest: ClusterFormat, cluster: ClusterFormat)? {
         await self.logger.attempt("request the format of \(node.short)") {
-            try await self.metadata.caller.formats(
-                of: node,
-                within: self.metadata.settings.registerTimeout
-            )
+            try await self.metadata.caller.formats(of: node, within: self.metadata.settings.registerTimeout)
         }
     }
 }

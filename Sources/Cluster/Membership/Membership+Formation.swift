@@ -13,9 +13,9 @@ package import StoreModel
 extension Membership {
     /// Returns once this node has a layout, which need not include it: see ``isMember``.
     ///
-    /// A node that has a layout on its disk keeps it. Otherwise it takes that of any node which has
-    /// one. If all configured nodes respond and none has a layout, they choose the first one in the
-    /// layout's register, of which all of them are replicas.
+    /// A node that has a layout on its disk keeps it. Otherwise it takes that of any node which has one. If all
+    /// configured nodes respond and none has a layout, they choose the first one in the layout's register, of which all
+    /// of them are replicas.
     ///
     /// - Parameters:
     ///   - seeds: Addresses of all configured nodes but this one.
@@ -63,10 +63,7 @@ extension Membership {
     }
 
     /// Has the founders choose the first layout: this one, or the one that they have chosen.
-    private func chooseFirst(
-        _ layout: LayoutRecord,
-        founders: [NodeID]
-    ) async throws(RegisterError) -> LayoutRecord {
+    private func chooseFirst(_ layout: LayoutRecord, founders: [NodeID]) async throws(RegisterError) -> LayoutRecord {
         guard let index = founders.firstIndex(of: self.local.id) else { throw .noLayout }
         self.metadata.ballots.become(node: UInt16(index))
         var replicas = self.metadata.proposer.replicas
@@ -84,9 +81,7 @@ extension Membership {
     /// Waits until enough other members have recorded the incarnation of the local node.
     ///
     /// Before that the incarnation may be an earlier one, and ballots with it would not be unique.
-    private func waitUntilConfirmed(_ seeds: [String], connector: any SeedConnector)
-        async throws(ClusterError)
-    {
+    private func waitUntilConfirmed(_ seeds: [String], connector: any SeedConnector) async throws(ClusterError) {
         var searched = self.environment.time.now
         while !Task.isCancelled {
             if self.environment.time.now.elapsed(since: searched) >= Self.layoutSearchPause {
@@ -112,25 +107,21 @@ extension Membership {
     /// Pause between two searches of a node whose restart is not acknowledged.
     private static let layoutSearchPause = Duration.seconds(5)
 
-    /// Asks members and seeds for their layouts: the nodes that this one waits for may have been
-    /// replaced while it was down.
+    /// Asks members and seeds for their layouts: the nodes that this one waits for may have been replaced while it was
+    /// down.
     private func adoptNewerLayout(_ seeds: [String], connector: any SeedConnector) async {
         let members = await self.metadata.describeMembers()
-        let layouts = (members + (await self.describeSeeds(seeds, connector: connector)))
-            .compactMap(\.layout)
+        let layouts = (members + (await self.describeSeeds(seeds, connector: connector))).compactMap(\.layout)
         // A seed may belong to another cluster by now.
         let own = layouts.filter { $0.nodes.contains { $0.id == self.local.id } }
-        guard let newest = own.max(by: { $0.epoch < $1.epoch }),
-            newest.epoch > self.metadata.layouts.epoch
-        else { return }
+        guard let newest = own.max(by: { $0.epoch < $1.epoch }), newest.epoch > self.metadata.layouts.epoch else {
+            return
+        }
         await self.adopt(newest)
     }
 
     /// The seeds that respond; as soon as one of them has a layout, the others are not waited for.
-    private func describeSeeds(
-        _ seeds: [String],
-        connector: any SeedConnector
-    ) async -> [NodeDescription] {
+    private func describeSeeds(_ seeds: [String], connector: any SeedConnector) async -> [NodeDescription] {
         let replies = await gather(
             from: seeds,
             background: self.environment.background,
@@ -144,10 +135,7 @@ extension Membership {
     func describe(_ address: String, connector: any SeedConnector) async -> NodeDescription? {
         await self.logger.attempt("connect to \(address)") {
             let node = try await connector.connect(to: address)
-            return try await self.metadata.caller.describe(
-                node,
-                within: self.metadata.settings.registerTimeout
-            )
+            return try await self.metadata.caller.describe(node, within: self.metadata.settings.registerTimeout)
         }
     }
 }

@@ -11,8 +11,8 @@ package import StoreModel
 
 /// Layout changes: from a stable layout through a joint one to the next stable one.
 ///
-/// Every step is idempotent and may run on any node, so that another one can resume a change whose
-/// coordinator has crashed. Source: docs/protocol/layout.md, "Changing the layout".
+/// Every step is idempotent and may run on any node, so that another one can resume a change whose coordinator has
+/// crashed. Source: docs/protocol/layout.md, "Changing the layout".
 extension Membership {
     /// Steps of one change, including those that only learn what others have decided.
     private static let stepsMax = 20
@@ -20,22 +20,18 @@ extension Membership {
     /// Pause before a failed step is retried.
     static let layoutPause = Duration.milliseconds(500)
 
-    /// Attempts to complete a joint layout before the change is left to layout change recovery:
-    /// 20 minutes or more.
+    /// Attempts to complete a joint layout before the change is left to layout change recovery: 20 minutes or more.
     private static let attemptsMax = 2_400
 
     /// Changes the members of the cluster, and migrates the partitions that the change moves.
     ///
-    /// Idempotent: a repeated call resumes the change. If none comes, layout change recovery
-    /// completes it.
+    /// Idempotent: a repeated call resumes the change. If none comes, layout change recovery completes it.
     ///
     /// - Returns: the stable layout that completes the change.
-    /// - Throws: `busy` if another change is in progress: nothing has changed. `quorumUnavailable`
-    ///   or `outcomeUnknown` if a step failed: the change may be in progress. `internalError` if
-    ///   there is no such layout: nothing has changed.
-    package func changeLayout(
-        _ change: MembershipChange
-    ) async throws(ClusterError) -> LayoutRecord {
+    /// - Throws: `busy` if another change is in progress: nothing has changed. `quorumUnavailable` or `outcomeUnknown`
+    ///   if a step failed: the change may be in progress. `internalError` if there is no such layout: nothing has
+    ///   changed.
+    package func changeLayout(_ change: MembershipChange) async throws(ClusterError) -> LayoutRecord {
         var isChosen = false
         for _ in 0..<Self.stepsMax {
             guard let layout = self.metadata.layouts.layout else {
@@ -82,8 +78,8 @@ extension Membership {
 
     /// Pushes a stable layout until a majority of each replica set acts by it.
     ///
-    /// This node may be the one that leaves, and the only one that knows the new layout. The others
-    /// could learn it only from a majority of the old replicas, of which this node is one.
+    /// This node may be the one that leaves, and the only one that knows the new layout. The others could learn it only
+    /// from a majority of the old replicas, of which this node is one.
     ///
     /// - Returns: false if a newer layout has replaced it.
     private func replicate(_ layout: Layout, operation: String) async throws(ClusterError) -> Bool {
@@ -124,10 +120,7 @@ extension Membership {
     /// Has the system replicas of one layout choose the layout that follows it.
     ///
     /// - Returns: the chosen one: the given layout, or another that was chosen before.
-    func choose(
-        _ next: LayoutRecord,
-        after layout: Layout
-    ) async throws(ClusterError) -> LayoutRecord {
+    func choose(_ next: LayoutRecord, after layout: Layout) async throws(ClusterError) -> LayoutRecord {
         precondition(next.epoch == layout.epoch + 1, "Layouts follow one another.")
         do throws(RegisterError) {
             let changed = try await self.proposer(by: layout).change(
@@ -170,19 +163,15 @@ extension Membership {
     }
 
     func migration(to joint: Layout) -> PartitionMigration {
-        PartitionMigration(
-            joint,
-            metadata: self.metadata,
-            logger: self.logger,
-            log: self.log
-        ) { await self.recommit($0) }
+        PartitionMigration(joint, metadata: self.metadata, logger: self.logger, log: self.log) {
+            await self.recommit($0)
+        }
     }
 
     /// Commits a register's value at a new ballot, by the quorums of the joint layout.
     ///
-    /// Migrates a row that cannot be copied. The deletion of a bucket decides about values that
-    /// only a minority has; an interrupted deletion is cancelled, since the layout change would
-    /// wait for it without limit.
+    /// Migrates a row that cannot be copied. The deletion of a bucket decides about values that only a minority has; an
+    /// interrupted deletion is cancelled, since the layout change would wait for it without limit.
     private func recommit(_ key: RegisterKey) async -> Bool {
         do {
             _ = try await self.metadata.completing(key) { generation throws(RegisterError) in
@@ -194,10 +183,7 @@ extension Membership {
             }
             return true
         } catch {
-            self.logger.debug(
-                "row not migrated, retrying",
-                metadata: ["register": "\(key)", "error": "\(error)"]
-            )
+            self.logger.debug("row not migrated, retrying", metadata: ["register": "\(key)", "error": "\(error)"])
             if let bucket = key.bucket, error.code == .busy {
                 await self.cancelDeletion(of: bucket)
             }
@@ -207,8 +193,8 @@ extension Membership {
 
     private func cancelDeletion(of bucket: BucketID) async {
         _ = await self.logger.attempt("cancel the deletion of bucket \(bucket)") {
-            for (name, record) in try await self.metadata.listing().readableBuckets().buckets
-            where record.id == bucket {
+            for (name, record) in try await self.metadata.listing().readableBuckets().buckets where record.id == bucket
+            {
                 _ = try await self.metadata.writableBucket(name)
             }
         }
@@ -227,8 +213,7 @@ extension Layout {
     /// Partitions whose replicas change.
     package var changedPartitions: [PartitionID] {
         PartitionID.all.filter { partition in
-            self.oldReplicaSet(of: partition).map(Set.init)
-                != Set(self.newReplicaSet(of: partition))
+            self.oldReplicaSet(of: partition).map(Set.init) != Set(self.newReplicaSet(of: partition))
         }
     }
 }

@@ -12,14 +12,10 @@ extension Membership {
     /// Pause between two checks of a change that runs in the background.
     private static let changePause = Duration.milliseconds(50)
 
-    /// Nodes that respond at the given addresses and are no members: new directories, and nodes
-    /// that have been removed.
+    /// Nodes that respond at the given addresses and are no members: new directories, and nodes that have been removed.
     ///
     /// - Returns: each once, in order of id.
-    package func nonMembers(
-        at addresses: [String],
-        connector: any SeedConnector
-    ) async -> [LayoutNode] {
+    package func nonMembers(at addresses: [String], connector: any SeedConnector) async -> [LayoutNode] {
         let replies = await gather(
             from: Array(Set(addresses)).sorted(),
             background: self.environment.background,
@@ -60,9 +56,9 @@ extension Membership {
             }
         }
         let start = self.environment.time.now
-        while outcome.value == nil, !Task.isCancelled,
-            self.environment.time.now.elapsed(since: start) < timeout
-        { await self.environment.time.sleep(for: Self.changePause) }
+        while outcome.value == nil, !Task.isCancelled, self.environment.time.now.elapsed(since: start) < timeout {
+            await self.environment.time.sleep(for: Self.changePause)
+        }
         return try outcome.value?.get()
     }
 }

@@ -42,26 +42,20 @@ extension Membership {
 
     /// Resumes an interrupted change, and fetches what the local node has missed of the last one.
     ///
-    /// The first node of the system set resumes a change at once, each further one after another
-    /// `layoutRecoveryTurn`. Two nodes may execute the same change.
+    /// The first node of the system set resumes a change at once, each further one after another `layoutRecoveryTurn`.
+    /// Two nodes may execute the same change.
     private func recoverLayout(_ state: inout RecoveryState) async {
         guard let layout = self.metadata.layouts.layout else { return }
         self.log.record(layout)
         let now = self.environment.time.now
         if layout.epoch != state.epoch {
-            state = RecoveryState(
-                epoch: layout.epoch,
-                since: now,
-                completeEpoch: state.completeEpoch
-            )
+            state = RecoveryState(epoch: layout.epoch, since: now, completeEpoch: state.completeEpoch)
         }
         let turn = layout.replicaSet(of: .system).firstIndex(of: self.local.id)
         if let turn, now.elapsed(since: state.since) >= self.settings.layoutRecoveryTurn * turn {
             await self.resumeChange(of: layout, &state)
         }
-        if !layout.isJoint, layout.epoch > max(state.completeEpoch, 1),
-            await self.fetchMissed(by: layout)
-        {
+        if !layout.isJoint, layout.epoch > max(state.completeEpoch, 1), await self.fetchMissed(by: layout) {
             state.completeEpoch = layout.epoch
         }
     }
@@ -76,8 +70,7 @@ extension Membership {
             _ = await self.attemptCompletion(of: layout, migration)
             return
         }
-        // The next layout may have been chosen, and its coordinator have crashed before it pushed
-        // it.
+        // The next layout may have been chosen, and its coordinator have crashed before it pushed it.
         let chosen = await self.logger.attempt("read the next layout") {
             try await self.proposer(by: layout).read(
                 .layout,
@@ -86,8 +79,7 @@ extension Membership {
             )
         }
         // Without a readable next layout the present one stays, and recovery runs again.
-        guard let body = chosen?.body, let next = try? LayoutRecord(decoding: body),
-            next.epoch == layout.epoch + 1
+        guard let body = chosen?.body, let next = try? LayoutRecord(decoding: body), next.epoch == layout.epoch + 1
         else { return }
         await self.adopt(next)
     }
@@ -100,8 +92,7 @@ extension Membership {
     private func fetchMissed(by layout: Layout) async -> Bool {
         var isComplete = true
         for partition in PartitionID.all {
-            guard let entry = layout.entryEpoch(of: self.local.id, in: partition), entry > 1
-            else { continue }
+            guard let entry = layout.entryEpoch(of: self.local.id, in: partition), entry > 1 else { continue }
             if await !self.completeFloors(of: partition, layout) { isComplete = false }
         }
         guard isComplete else { return false }

@@ -65,9 +65,8 @@ package final class Membership: Sendable {
 
     /// Whether the present layout includes this node.
     ///
-    /// It does not if the node's directory is new, or not the one that the cluster knows. Then the
-    /// node is no replica, and its coordinator answers nothing but `notReady`, since it has no
-    /// number that makes its ballots unique.
+    /// It does not if the node's directory is new, or not the one that the cluster knows. Then the node is no replica,
+    /// and its coordinator answers nothing but `notReady`, since it has no number that makes its ballots unique.
     package var isMember: Bool {
         self.metadata.layouts.layout?.index(of: self.local.id) != nil
     }

@@ -2,8 +2,7 @@ package import Runtime
 package import StoreModel
 import Synchronization
 
-/// Generates ballots that are unique in the cluster: each has the node's number and incarnation,
-/// and a sequence number.
+/// Generates ballots that are unique in the cluster: each has the node's number and incarnation, and a sequence number.
 package final class BallotGenerator: Sendable {
     private struct State {
         var node: UInt16 = 0
@@ -12,8 +11,7 @@ package final class BallotGenerator: Sendable {
         var round: UInt64 = 0
         /// The highest round drawn for recent manifests, whose rounds do not follow the clock.
         ///
-        /// When one is evicted, 32,768 others have drawn ballots since, with other sequence
-        /// numbers.
+        /// When one is evicted, 32,768 others have drawn ballots since, with other sequence numbers.
         var manifests = BoundedCache<ManifestID, UInt64>(countMax: 32_768)
         var time: UInt64 = 0
     }
@@ -56,10 +54,7 @@ package final class BallotGenerator: Sendable {
         return self.state.withLock { state in
             state.sequence &+= 1
             state.round = max(wall, state.round + 1)
-            return ManifestID(
-                partition: partition,
-                creationBallot: self.ballot(state.round, state: state)
-            )
+            return ManifestID(partition: partition, creationBallot: self.ballot(state.round, state: state))
         }
     }
 
@@ -73,11 +68,6 @@ package final class BallotGenerator: Sendable {
     }
 
     private func ballot(_ round: UInt64, state: borrowing State) -> Ballot {
-        Ballot(
-            round: round,
-            node: state.node,
-            incarnation: self.incarnation,
-            sequence: state.sequence
-        )
+        Ballot(round: round, node: state.node, incarnation: self.incarnation, sequence: state.sequence)
     }
 }

@@ -5,10 +5,10 @@ import Synchronization
 
 /// Buckets as this coordinator has read them last.
 ///
-/// A cached bucket is never evidence. An operation may rely on it in three cases: a concurrent read
-/// of the bucket's register confirms it; a fence would have refused the operation; or an object was
-/// found, since a deleted bucket has none. Without a read of the bucket it is at most
-/// ``MetadataSettings/bucketCacheAge`` old, and so are the bucket's settings.
+/// A cached bucket is never evidence. An operation may rely on it in three cases: a concurrent read of the bucket's
+/// register confirms it; a fence would have refused the operation; or an object was found, since a deleted bucket has
+/// none. Without a read of the bucket it is at most ``MetadataSettings/bucketCacheAge`` old, and so are the bucket's
+/// settings.
 package final class BucketCache: Sendable {
     private struct Entry {
         let record: BucketRecord
@@ -18,9 +18,7 @@ package final class BucketCache: Sendable {
         let since: MonotonicInstant
     }
 
-    private let entries = Mutex(
-        BoundedCache<BucketName, Entry>(countMax: 10_000, costMax: 128 << 20)
-    )
+    private let entries = Mutex(BoundedCache<BucketName, Entry>(countMax: 10_000, costMax: 128 << 20))
 
     private let names = Mutex(BoundedCache<BucketID, BucketName>(countMax: 10_000))
 
@@ -42,19 +40,14 @@ package final class BucketCache: Sendable {
 
     /// The bucket if it was active and read at `oldest` or later.
     func activeBucket(_ name: BucketName, since oldest: MonotonicInstant) -> BucketRecord? {
-        guard let entry = self.entries.withLock({ $0.value(for: name) }),
-            entry.record.state == .active, entry.since >= oldest
+        guard let entry = self.entries.withLock({ $0.value(for: name) }), entry.record.state == .active,
+            entry.since >= oldest
         else { return nil }
         return entry.record
     }
 
     /// Records the result of a read that began at `since`; nil if the bucket does not exist.
-    package func remember(
-        _ name: BucketName,
-        record: BucketRecord?,
-        body: [UInt8]? = nil,
-        since: MonotonicInstant
-    ) {
+    package func remember(_ name: BucketName, record: BucketRecord?, body: [UInt8]? = nil, since: MonotonicInstant) {
         if let record { self.names.withLock { $0.insert(name, for: record.id) } }
         self.entries.withLock { entries in
             if let record {

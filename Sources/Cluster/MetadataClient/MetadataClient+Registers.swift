@@ -14,11 +14,7 @@ extension MetadataClient {
         _ keys: [RegisterKey],
         _ body: @escaping @Sendable (RegisterKey) async -> Outcome
     ) async -> [(key: RegisterKey, outcome: Outcome)] {
-        let outcomes = await self.environment.background.map(
-            keys,
-            width: self.settings.parallelRepairs,
-            body
-        )
+        let outcomes = await self.environment.background.map(keys, width: self.settings.parallelRepairs, body)
         return zip(keys, outcomes).compactMap { key, outcome in outcome.map { (key, $0) } }
     }
 
@@ -32,8 +28,7 @@ extension MetadataClient {
         _ body: @escaping @Sendable (Item) async -> Outcome
     ) async -> [(key: Item, outcome: Outcome)] {
         let outcomes = await RequestBatcher.batching {
-            await self.environment.background.map(items, width: RequestBatcher.requestsMax) {
-                item in
+            await self.environment.background.map(items, width: RequestBatcher.requestsMax) { item in
                 let place = BatchPlace(among: self.batchedItems)
                 await place.take()
                 defer { place.giveUp() }
@@ -48,9 +43,9 @@ extension MetadataClient {
     /// Otherwise one job could keep all places from deletions, repair and the other jobs.
     ///
     /// - Precondition: the caller runs in the `body` of ``inBatches(_:_:)``.
-    package func outsideBatch<Value, Failure: Error>(_ work: () async throws(Failure) -> Value)
-        async throws(Failure) -> Value
-    {
+    package func outsideBatch<Value, Failure: Error>(
+        _ work: () async throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
         BatchPlace.current?.giveUp()
         let result: Result<Value, Failure>
         do throws(Failure) { result = .success(try await work()) } catch {
@@ -93,9 +88,8 @@ extension MetadataClient {
 
     /// Has the local replica accept what is chosen, if its row lists work that is done already.
     ///
-    /// Otherwise each pass would read the row again, and enough such rows would fill whole passes.
-    /// A chosen accept may be repeated, behind any fence. If the local row is newer, only a
-    /// recommit decides whether its value is chosen.
+    /// Otherwise each pass would read the row again, and enough such rows would fill whole passes. A chosen accept may
+    /// be repeated, behind any fence. If the local row is newer, only a recommit decides whether its value is chosen.
     package func updateOwnReplica(_ key: RegisterKey, to state: RegisterState) async throws {
         guard let value = state.value,
             case .conflict(let newest) = try await self.local.register(
@@ -113,8 +107,7 @@ extension MetadataClient {
         }
     }
 
-    /// Changes an object's register even if the bucket is being deleted, or is deleted: for cleanup
-    /// after an operation.
+    /// Changes an object's register even if the bucket is being deleted, or is deleted: for cleanup after an operation.
     ///
     /// `generation` is the last known one of the bucket.
     @discardableResult
@@ -127,12 +120,7 @@ extension MetadataClient {
         var generation = generation
         for _ in 0..<Self.fencesMax {
             do throws(ClusterError) {
-                return try await self.writer.change(
-                    key,
-                    generation: generation,
-                    change,
-                    reference: reference
-                ).outcome
+                return try await self.writer.change(key, generation: generation, change, reference: reference).outcome
             } catch {
                 guard case .fenced(let least)? = error.cause as? RegisterError else { throw error }
                 generation = try await self.generation(of: key, atLeast: least)
@@ -143,18 +131,13 @@ extension MetadataClient {
 
     /// The generation that allows writes to rows of a bucket whose deletion has begun.
     ///
-    /// After the deletion any generation does. A late write that only a minority has is purged
-    /// first: otherwise it would be completed and never be collected.
-    func generation(of key: RegisterKey, atLeast least: UInt64) async throws(ClusterError) -> UInt64
-    {
+    /// After the deletion any generation does. A late write that only a minority has is purged first: otherwise it
+    /// would be completed and never be collected.
+    func generation(of key: RegisterKey, atLeast least: UInt64) async throws(ClusterError) -> UInt64 {
         guard let id = key.bucket else { return least }
         guard let record = try await self.bucket(withID: id, atLeast: least) else {
             if case .object = key {
-                _ = try await self.writer.change(
-                    key,
-                    generation: .max,
-                    PurgeKeyChange(writesAlways: true)
-                )
+                _ = try await self.writer.change(key, generation: .max, PurgeKeyChange(writesAlways: true))
             } else if case .upload = key {
                 _ = try await self.writer.change(
                     key,

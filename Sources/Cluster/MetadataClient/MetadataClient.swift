@@ -8,8 +8,8 @@ package import StoreModel
 
 /// Quorum client of the cluster's registers: reads and changes objects, buckets and parts.
 ///
-/// The way of a change: `Objects/MetadataClient+Changes.swift`. Holds no durable state. A class,
-/// since copying its parts into each task would retain them one by one.
+/// The way of a change: `Objects/MetadataClient+Changes.swift`. Holds no durable state. A class, since copying its
+/// parts into each task would retain them one by one.
 package final class MetadataClient: Sendable {
     package let settings: MetadataSettings
     package let caller: PeerCaller
@@ -103,9 +103,7 @@ package final class MetadataClient: Sendable {
     /// Reads one register: linearizable, see ``RegisterProposer/read(_:generation:deadline:)``.
     ///
     /// `generation` is the last known one of its bucket; after a fence the present one is used.
-    package func read(_ key: RegisterKey, generation: UInt64 = 0) async throws(ClusterError)
-        -> RegisterState
-    {
+    package func read(_ key: RegisterKey, generation: UInt64 = 0) async throws(ClusterError) -> RegisterState {
         try await self.completing(key, from: generation) { generation throws(RegisterError) in
             try await self.readRegister(key, generation: generation)
         }
@@ -113,9 +111,11 @@ package final class MetadataClient: Sendable {
 
     /// Commits the value of a register again, above a ballot; `generation` is as for a read.
     @discardableResult
-    package func recommit(_ key: RegisterKey, generation: UInt64, above ballot: Ballot)
-        async throws(ClusterError) -> RegisterState
-    {
+    package func recommit(
+        _ key: RegisterKey,
+        generation: UInt64,
+        above ballot: Ballot
+    ) async throws(ClusterError) -> RegisterState {
         try await self.completing(key, from: generation) { generation throws(RegisterError) in
             try await self.proposer.recommit(
                 key,
@@ -127,24 +127,16 @@ package final class MetadataClient: Sendable {
     }
 
     /// Reads one register like ``read(_:generation:)``, but throws `RegisterError`.
-    func readRegister(
-        _ key: RegisterKey,
-        generation: UInt64
-    ) async throws(RegisterError) -> RegisterState {
+    func readRegister(_ key: RegisterKey, generation: UInt64) async throws(RegisterError) -> RegisterState {
         let started = self.environment.time.now
         defer {
             let duration = self.environment.time.now.elapsed(since: started)
             self.instruments.finished("read", key, in: duration)
         }
-        return try await self.proposer.read(
-            key,
-            generation: generation,
-            deadline: self.settings.changeDeadline
-        )
+        return try await self.proposer.read(key, generation: generation, deadline: self.settings.changeDeadline)
     }
 
-    /// Executes `body`, which may complete a minority's value, under the generation that the
-    /// bucket has now.
+    /// Executes `body`, which may complete a minority's value, under the generation that the bucket has now.
     ///
     /// `body` gets `first` first, and the bucket's generation after a fence has refused that.
     package func completing<Value: Sendable>(

@@ -6,8 +6,8 @@ import StoreModel
 
 /// Metrics and log of the metadata client.
 ///
-/// Metrics: docs/reference/metrics.md. All log lines have level `debug`. A class, since each round
-/// keeps a copy of the client's parts.
+/// Metrics: docs/reference/metrics.md. All log lines have level `debug`. A class, since each round keeps a copy of the
+/// client's parts.
 package final class MetadataInstruments: Sendable {
     /// Operations on registers that take longer are logged.
     private static let slowOperation = Duration.seconds(1)
@@ -51,9 +51,7 @@ package final class MetadataInstruments: Sendable {
         guard duration >= Self.slowOperation else { return }
         self.logger.debug(
             "slow register operation",
-            metadata: [
-                "operation": "\(operation)", "key": "\(key)", "duration": "\(duration)",
-            ]
+            metadata: ["operation": "\(operation)", "key": "\(key)", "duration": "\(duration)"]
         )
     }
 
@@ -73,10 +71,7 @@ package final class MetadataInstruments: Sendable {
     }
 
     func forwarded(_ key: RegisterKey, to node: NodeID, result: ForwardingResult) {
-        Counter(
-            label: "meta_changes_forwarded_total",
-            dimensions: [("result", result.rawValue)]
-        ).increment()
+        Counter(label: "meta_changes_forwarded_total", dimensions: [("result", result.rawValue)]).increment()
         self.writes.count { $0.forwarded += 1 }
         self.logger.debug(
             "change of a contended key forwarded",

@@ -11,21 +11,20 @@ package struct MetadataSettings: Sendable {
     package var registerTimeout: Duration = .seconds(2)
     /// Least hedge delay of reads: a read requests a majority first, and the others after this.
     ///
-    /// It is several times the duration of a reply under load. A read also waits for at least two
-    /// of the round trips that were measured to that majority.
+    /// It is several times the duration of a reply under load. A read also waits for at least two of the round trips
+    /// that were measured to that majority.
     package var readHedgeDelay: Duration = .milliseconds(15)
     /// A contended change fails after this: 503 SlowDown.
     package var changeDeadline: Duration = .seconds(10)
-    /// Longest time for a page of a listing that has no entry yet, because all keys so far are
-    /// deleted.
+    /// Longest time for a page of a listing that has no entry yet, because all keys so far are deleted.
     ///
     /// Then the page ends empty, with the start of the next one. Clients wait for 30 s or more.
     package var emptyPageTimeout: Duration = .seconds(20)
-    /// Age up to which a cached bucket serves reads of objects, puts of short content and copies by
-    /// reference without a read of the bucket; zero reads the bucket each time.
+    /// Age up to which a cached bucket serves reads of objects, puts of short content and copies by reference without a
+    /// read of the bucket; zero reads the bucket each time.
     package var bucketCacheAge: Duration = .seconds(1)
-    /// Attempts that a change loses to other coordinators before it is forwarded to the register's
-    /// affinity node; 0 forwards every change.
+    /// Attempts that a change loses to other coordinators before it is forwarded to the register's affinity node; 0
+    /// forwards every change.
     ///
     /// A slow attempt counts as six.
     package var forwardAfter = 6
@@ -35,8 +34,8 @@ package struct MetadataSettings: Sendable {
     package var detachedListBytes = Limit.detachedListBytes
     /// Age at which the row of a tombstone is erased.
     ///
-    /// For half as long, and at most 60 s, a missing row proves that an operation had no effect. An
-    /// age below twice ``changeDeadline`` is safe, but makes more outcomes unknown.
+    /// For half as long, and at most 60 s, a missing row proves that an operation had no effect. An age below twice
+    /// ``changeDeadline`` is safe, but makes more outcomes unknown.
     package var tombstoneAge: Duration = .seconds(600)
     /// The cluster keys at the start of the node; none by default.
     package var clusterKeys = ClusterKeys()

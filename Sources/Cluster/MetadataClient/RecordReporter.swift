@@ -17,9 +17,7 @@ package struct RecordReporter: Sendable {
     /// Returns the result of `decode`, which reads the record of a register.
     ///
     /// - Throws: `internalError` with an ``UndecodableRecord``; the register is a suspect then.
-    package func decoding<Record>(_ key: RegisterKey, _ decode: () throws -> Record)
-        throws(ClusterError) -> Record
-    {
+    package func decoding<Record>(_ key: RegisterKey, _ decode: () throws -> Record) throws(ClusterError) -> Record {
         do { return try decode() } catch {
             self.metadata.local.suspects.insert(key)
             throw ClusterError(
@@ -38,8 +36,8 @@ package struct RecordReporter: Sendable {
 
     /// Names a register for operators: `object "photos/cat.jpg"`.
     ///
-    /// A bucket that is not cached appears by its id. Control characters are escaped, since a
-    /// client has chosen the key and a terminal shows it.
+    /// A bucket that is not cached appears by its id. Control characters are escaped, since a client has chosen the key
+    /// and a terminal shows it.
     package func name(of key: RegisterKey) -> String {
         func path(_ bucket: BucketID, _ key: ObjectKey) -> String {
             let escaped = key.description.unicodeScalars.map {
@@ -59,8 +57,7 @@ package struct RecordReporter: Sendable {
 
     /// The failure of a background job at one register.
     package func failure(at key: RegisterKey, _ error: any Error) -> WorkFailure {
-        let reason =
-            (error as? ClusterError)?.undecodable?.key == key ? Self.undecodableText : "\(error)"
+        let reason = (error as? ClusterError)?.undecodable?.key == key ? Self.undecodableText : "\(error)"
         return WorkFailure(at: self.name(of: key), reason: reason)
     }
 }

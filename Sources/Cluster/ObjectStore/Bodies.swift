@@ -4,8 +4,8 @@ package import StoreModel
 
 /// The bytes of a request body, in order.
 ///
-/// The source verifies the body's length and hashes: if they are wrong, ``next()`` throws in place
-/// of returning nil, and nothing is committed. One reader, one call at a time.
+/// The source verifies the body's length and hashes: if they are wrong, ``next()`` throws in place of returning nil,
+/// and nothing is committed. One reader, one call at a time.
 package protocol BodySource: Sendable {
     /// The id of the user whose client sends the bytes; nil if they come from the cluster.
     var sender: String? { get }
@@ -47,7 +47,7 @@ extension ObjectHandle {
 package protocol BodyReader: Sendable {
     /// The next bytes, never empty, at most ``Limit/chunkBytes``; nil at the end.
     ///
-    /// - Throws: `dataUnavailable` if no intact copy can be read, and `versionGone` if the version
-    ///   was deleted or overwritten meanwhile and its content is deleted.
+    /// - Throws: `dataUnavailable` if no intact copy can be read, and `versionGone` if the version was deleted or
+    ///   overwritten meanwhile and its content is deleted.
     func next() async throws(ClusterError) -> ByteBuffer?
 }

@@ -2,8 +2,8 @@ package import StoreModel
 
 /// The bucket on which an operation may act: its name, and the id for which it was authorized.
 ///
-/// A name does not identify a bucket, since any user can create it again after a deletion. So an
-/// operation throws `bucketNotFound` if the name belongs to a bucket with another id by now.
+/// A name does not identify a bucket, since any user can create it again after a deletion. So an operation throws
+/// `bucketNotFound` if the name belongs to a bucket with another id by now.
 ///
 /// Source: docs/protocol/authorization.md, rule AUTH-1.
 package struct BucketReference: Hashable, Sendable, CustomStringConvertible, BucketSelector {
@@ -41,8 +41,8 @@ package struct BucketReference: Hashable, Sendable, CustomStringConvertible, Buc
 
 /// A value that selects the bucket of an operation.
 ///
-/// A plain `BucketName` conforms only in the module `MetadataClient`, on which the gateway does not
-/// depend. So code of the gateway that passes a name alone does not compile.
+/// A plain `BucketName` conforms only in the module `MetadataClient`, on which the gateway does not depend. So code of
+/// the gateway that passes a name alone does not compile.
 package protocol BucketSelector: Sendable {
     var reference: BucketReference { get }
 }

@@ -1,7 +1,7 @@
 /// Client token: the name that a client gives to all tries of one request.
 ///
-/// A retry of a write that has taken effect changes nothing, and gets the answer of that try.
-/// Bounds: docs/reference/retries.md.
+/// A retry of a write that has taken effect changes nothing, and gets the answer of that try. Bounds:
+/// docs/reference/retries.md.
 package struct ClientToken: Hashable, Sendable {
     /// Chosen by the client, usually a UUID.
     package let text: String
@@ -11,8 +11,7 @@ package struct ClientToken: Hashable, Sendable {
     package let accessKey: String
     /// The conditions that the store sees as closures only, in any unambiguous form.
     package let conditions: [String]
-    /// Whether a rename with the same token and other parameters is an error, instead of another
-    /// request.
+    /// Whether a rename with the same token and other parameters is an error, instead of another request.
     package let forbidsReuse: Bool
     /// Whether the client says that this is its first try, which is always executed.
     package var isFirstTry: Bool

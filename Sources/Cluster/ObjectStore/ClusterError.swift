@@ -15,11 +15,9 @@ package struct FoundMarker: Hashable, Sendable {
 ///
 /// The only error type that crosses the coordinator's border.
 package struct ClusterError: Error, Sendable, CustomStringConvertible {
-    /// What the caller can do about it; each has one row in the gateway's table
-    /// (docs/reference/errors.md).
+    /// What the caller can do about it; each has one row in the gateway's table (docs/reference/errors.md).
     ///
-    /// The operation had no visible effect, except possibly after ``outcomeUnknown`` and
-    /// ``internalError``.
+    /// The operation had no visible effect, except possibly after ``outcomeUnknown`` and ``internalError``.
     package enum Code: String, Hashable, Sendable, CaseIterable {
         case bucketNotFound
         case bucketAlreadyOwned
@@ -139,12 +137,7 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
     /// For `dataUnavailable`: whether a disk that hangs or is being scanned may have the content.
     package var isTemporary = false
 
-    package init(
-        _ code: Code,
-        _ detail: String = "",
-        facts: [String: String] = [:],
-        cause: (any Error)? = nil
-    ) {
+    package init(_ code: Code, _ detail: String = "", facts: [String: String] = [:], cause: (any Error)? = nil) {
         self.code = code
         self.detail = detail
         self.facts = facts
@@ -188,8 +181,8 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
 
     /// This error as reported by an operation that fails after its change was chosen.
     ///
-    /// `outcomeUnknown` replaces codes that say that nothing was written. `uploadNotFound` and
-    /// `bucketNotFound` stay, because what was written is deleted with the upload or the bucket.
+    /// `outcomeUnknown` replaces codes that say that nothing was written. `uploadNotFound` and `bucketNotFound` stay,
+    /// because what was written is deleted with the upload or the bucket.
     package var afterWrite: ClusterError {
         switch self.code {
         case .uploadNotFound, .bucketNotFound, .outcomeUnknown, .internalError: self
@@ -284,8 +277,7 @@ extension Sequence {
     ///
     /// - Throws: the first error.
     @discardableResult
-    package func values<Value>() throws(ClusterError) -> [Value]
-    where Element == Result<Value, ClusterError>? {
+    package func values<Value>() throws(ClusterError) -> [Value] where Element == Result<Value, ClusterError>? {
         try self.map { result throws(ClusterError) in
             guard let result else { throw ClusterError(.cancelled) }
             return try result.get()

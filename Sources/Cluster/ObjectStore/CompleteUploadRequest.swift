@@ -26,19 +26,16 @@ package struct CompleteUploadRequest: Sendable {
     package var accessCheck: AccessCheck = { _, _ in }
     /// The size that the object must have, in bytes; nil if the client did not send one.
     package var size: UInt64?
-    /// Computes the object's checksums from the listed parts, in order; its errors fail the
-    /// completion.
-    package var checksums:
-        @Sendable (UploadSummary, [PartSummary]) throws(ClusterError) -> [Checksum]
+    /// Computes the object's checksums from the listed parts, in order; its errors fail the completion.
+    package var checksums: @Sendable (UploadSummary, [PartSummary]) throws(ClusterError) -> [Checksum]
 
     package init(
         upload: UploadName,
         parts: [PartClaim],
         condition: WriteCondition = .none,
         size: UInt64? = nil,
-        checksums:
-            @escaping @Sendable (UploadSummary, [PartSummary]) throws(ClusterError) -> [Checksum] =
-            { _, _ in [] }
+        checksums: @escaping @Sendable (UploadSummary, [PartSummary]) throws(ClusterError) -> [Checksum] = { _, _ in []
+        }
     ) {
         self.upload = upload
         self.parts = parts

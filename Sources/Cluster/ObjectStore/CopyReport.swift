@@ -60,13 +60,7 @@ package struct CopyReport: Hashable, Sendable {
     /// Why it failed.
     package var failure: ClusterError.Code?
 
-    package init(
-        _ id: CopyID,
-        of source: ObjectName,
-        to target: ObjectName,
-        part: PartNumber?,
-        started: UInt64
-    ) {
+    package init(_ id: CopyID, of source: ObjectName, to target: ObjectName, part: PartNumber?, started: UInt64) {
         self.id = id
         self.source = source
         self.target = target

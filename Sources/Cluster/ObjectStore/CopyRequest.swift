@@ -81,12 +81,7 @@ package struct CopyResult: Sendable {
     /// Content bytes sent between nodes for the copy, as stored.
     package let bytesMoved: UInt64
 
-    package init(
-        summary: ObjectSummary,
-        mode: CopyRequest.Mode,
-        chunksPulled: Int,
-        bytesMoved: UInt64
-    ) {
+    package init(summary: ObjectSummary, mode: CopyRequest.Mode, chunksPulled: Int, bytesMoved: UInt64) {
         self.summary = summary
         self.mode = mode
         self.chunksPulled = chunksPulled

@@ -4,8 +4,7 @@ package struct DeleteRequest: Hashable, Sendable {
     package let name: ObjectName
     /// Deletes this version or delete marker permanently.
     ///
-    /// Nil deletes the object: permanently, or in a bucket that keeps versions by adding a delete
-    /// marker.
+    /// Nil deletes the object: permanently, or in a bucket that keeps versions by adding a delete marker.
     package var version: VersionName?
     /// Evaluated on the named version, or on the current one.
     package var condition: WriteCondition
@@ -17,12 +16,7 @@ package struct DeleteRequest: Hashable, Sendable {
     /// Whether the sender wants to, and may, delete a version under a GOVERNANCE retention.
     package var bypassesGovernance = false
 
-    package init(
-        name: ObjectName,
-        version: VersionName? = nil,
-        condition: WriteCondition = .none,
-        owner: String = ""
-    ) {
+    package init(name: ObjectName, version: VersionName? = nil, condition: WriteCondition = .none, owner: String = "") {
         self.name = name
         self.version = version
         self.condition = condition

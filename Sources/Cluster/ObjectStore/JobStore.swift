@@ -8,16 +8,13 @@ package protocol JobStore: Sendable {
     ///
     /// With `earlier` it counts as started when that job did, and so spares all writes since then.
     ///
-    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after
-    ///   `outcomeUnknown` it may run.
+    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after `outcomeUnknown` it may run.
     func start(
         _ definition: JobDefinition,
         in source: some BucketSelector,
         for sender: JobSender,
         following earlier: JobRecord?
-    )
-        async throws(ClusterError)
-        -> Result<JobRecord, JobRefusal>
+    ) async throws(ClusterError) -> Result<JobRecord, JobRefusal>
 
     /// The active jobs and the last ended ones, oldest first.
     func jobs() async throws(ClusterError) -> [JobRecord]
@@ -50,8 +47,11 @@ package protocol JobAuthority: Sendable {
     ///
     /// - Returns: the rights, or `accessKeyDeleted`, or `accessDenied` if the sender may not list.
     /// - Throws: if the access keys cannot be read.
-    func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
-        async throws(ClusterError) -> Result<any JobRights, JobProblem>
+    func rights(
+        of job: JobRecord,
+        source: BucketSummary,
+        target: BucketSummary
+    ) async throws(ClusterError) -> Result<any JobRights, JobProblem>
 
     /// Whether the key or session that has started a job is still accepted.
     func accepts(_ sender: JobSender) async throws(ClusterError) -> Bool
@@ -92,16 +92,17 @@ package struct AllRights: JobRights, JobAuthority {
 
     package func takePause() -> Duration { .zero }
 
-    package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
-        any JobRights, JobProblem
-    > { .success(self) }
+    package func rights(
+        of job: JobRecord,
+        source: BucketSummary,
+        target: BucketSummary
+    ) -> Result<any JobRights, JobProblem> { .success(self) }
 
     package func accepts(_ sender: JobSender) -> Bool { true }
 
     package func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList { list }
 
-    package func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool
-    { true }
+    package func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool { true }
 
     package func mayCompare(with object: ObjectSummary, at target: ObjectKey) -> Bool { true }
 

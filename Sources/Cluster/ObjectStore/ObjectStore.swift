@@ -3,9 +3,9 @@ package import StoreModel
 
 /// The operations of the object store, independent of a client protocol.
 ///
-/// All operations on one key are linearizable. Errors: ``ClusterError``; all operations throw
-/// `quorumUnavailable`, `busy` and `notReady`, those on a bucket `bucketNotFound`, and those that
-/// write `outcomeUnknown` and `notAuthorized`.
+/// All operations on one key are linearizable. Errors: ``ClusterError``; all operations throw `quorumUnavailable`,
+/// `busy` and `notReady`, those on a bucket `bucketNotFound`, and those that write `outcomeUnknown` and
+/// `notAuthorized`.
 package protocol ObjectStore: Sendable {
     // MARK: - Buckets
 
@@ -13,10 +13,7 @@ package protocol ObjectStore: Sendable {
     func buckets() async throws(ClusterError) -> [BucketSummary]
 
     /// - Throws: `bucketAlreadyOwned` if the bucket exists.
-    func createBucket(
-        _ bucket: some BucketSelector,
-        settings: BucketSettings
-    ) async throws(ClusterError)
+    func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError)
 
     /// Changes a setting of a bucket; it applies to every operation that starts after this returns.
     func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError)
@@ -52,19 +49,13 @@ package protocol ObjectStore: Sendable {
     // MARK: - Objects
 
     /// Stores an object; it is not visible before this returns.
-    func put(
-        _ request: PutRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> ObjectSummary
+    func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary
 
     /// Opens a version of an object for reading; the current one if `version` is nil.
     ///
-    /// - Throws: `objectNotFound`; for a named version `versionNotFound` or `versionIsMarker`. The
-    ///   error has the delete marker that was found.
-    func open(
-        _ name: ObjectName,
-        version: VersionName?
-    ) async throws(ClusterError) -> any ObjectHandle
+    /// - Throws: `objectNotFound`; for a named version `versionNotFound` or `versionIsMarker`. The error has the delete
+    ///   marker that was found.
+    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle
 
     /// Deletes an object, or one version of it.
     ///
@@ -83,8 +74,8 @@ package protocol ObjectStore: Sendable {
     ///
     /// `expected` is the version for which the request was authorized.
     ///
-    /// - Throws: `objectNotFound` if there is none, or only a delete marker; `busy` if another
-    ///   version than `expected` is found; `lockNotEnabled`, `locked` or `timeUnconfirmed`.
+    /// - Throws: `objectNotFound` if there is none, or only a delete marker; `busy` if another version than `expected`
+    ///   is found; `lockNotEnabled`, `locked` or `timeUnconfirmed`.
     func edit(
         _ name: ObjectName,
         _ version: VersionName?,
@@ -102,9 +93,7 @@ package protocol ObjectStore: Sendable {
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage
 
     /// Versions and delete markers of a bucket, in the order of keys, and newest first for one key.
-    func listVersions(
-        _ request: ListVersionsRequest
-    ) async throws(ClusterError) -> VersionPage
+    func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage
 
     // MARK: - Multipart uploads
 
@@ -116,17 +105,14 @@ package protocol ObjectStore: Sendable {
 
     /// Stores a part; replaces one with the same number.
     ///
-    /// - Throws: `uploadNotFound` if the upload is not open, or was closed meanwhile;
-    ///   `entityTooLarge` above ``Limit/partBytesMax``; and as ``put(_:body:)``.
-    func putPart(
-        _ request: PutPartRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> PartSummary
+    /// - Throws: `uploadNotFound` if the upload is not open, or was closed meanwhile; `entityTooLarge` above
+    ///   ``Limit/partBytesMax``; and as ``put(_:body:)``.
+    func putPart(_ request: PutPartRequest, body: any BodySource) async throws(ClusterError) -> PartSummary
 
     /// Creates a part from an object, or from a range of it.
     ///
-    /// Its bytes are those of the source version that was current during the request, whatever
-    /// happens to the source afterwards.
+    /// Its bytes are those of the source version that was current during the request, whatever happens to the source
+    /// afterwards.
     ///
     /// - Throws: as ``putPart(_:body:)``, and for the source as ``copy(_:)``.
     func copyPart(_ request: CopyPartRequest) async throws(ClusterError) -> CopyPartResult
@@ -135,14 +121,10 @@ package protocol ObjectStore: Sendable {
     ///
     /// Idempotent: as long as the object exists, the same list of parts returns the same result.
     ///
-    /// - Throws: `uploadNotFound`; `preconditionFailed` and `objectNotFound` for the condition;
-    ///   `uploadConflict` if an interrupted completion has sealed another list of parts: repeat
-    ///   that one, or abort; and the errors of ``CompleteUploadRequest/checksums``. The upload
-    ///   stays
-    ///   open then.
-    func completeUpload(
-        _ request: CompleteUploadRequest
-    ) async throws(ClusterError) -> CompleteUploadOutcome
+    /// - Throws: `uploadNotFound`; `preconditionFailed` and `objectNotFound` for the condition; `uploadConflict` if an
+    ///   interrupted completion has sealed another list of parts: repeat that one, or abort; and the errors of
+    ///   ``CompleteUploadRequest/checksums``. The upload stays open then.
+    func completeUpload(_ request: CompleteUploadRequest) async throws(ClusterError) -> CompleteUploadOutcome
 
     /// Closes an upload and deletes its parts.
     ///
@@ -152,10 +134,7 @@ package protocol ObjectStore: Sendable {
     /// Opens a part for reading: of an open upload, or of the object that it was completed to.
     ///
     /// - Throws: `uploadNotFound` if the upload was aborted, or its object is deleted.
-    func openPart(
-        _ number: PartNumber,
-        of upload: UploadName
-    ) async throws(ClusterError) -> FoundPart
+    func openPart(_ number: PartNumber, of upload: UploadName) async throws(ClusterError) -> FoundPart
 
     /// Parts in the order of their numbers.
     ///
@@ -179,10 +158,7 @@ extension ObjectStore {
 
     /// Deletes an object as the root user.
     @discardableResult
-    package func delete(
-        _ name: ObjectName,
-        condition: WriteCondition
-    ) async throws(ClusterError) -> DeleteResult {
+    package func delete(_ name: ObjectName, condition: WriteCondition) async throws(ClusterError) -> DeleteResult {
         try await self.delete(DeleteRequest(name: name, condition: condition))
     }
 }

@@ -25,8 +25,7 @@ package struct PutPartRequest: Sendable {
 /// A stored part.
 package struct PartSummary: Hashable, Sendable {
     package let number: PartNumber
-    /// Without quotes: the MD5 of the part's bytes; 32 other digits if it was copied and no node
-    /// has read them all.
+    /// Without quotes: the MD5 of the part's bytes; 32 other digits if it was copied and no node has read them all.
     package let etag: String
     package let size: UInt64
     package let modified: HybridTime
@@ -117,11 +116,7 @@ package struct ListPartsRequest: Hashable, Sendable {
     /// 1 to ``Limit/listEntries``.
     package var limit: Int
 
-    package init(
-        upload: UploadName,
-        after: PartNumber? = nil,
-        limit: Int = Limit.listEntries
-    ) {
+    package init(upload: UploadName, after: PartNumber? = nil, limit: Int = Limit.listEntries) {
         self.upload = upload
         self.after = after
         self.limit = limit

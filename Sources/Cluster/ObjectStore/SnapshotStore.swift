@@ -12,9 +12,7 @@ package protocol SnapshotStore: Sendable {
     /// The snapshot that a name of the form `BUCKET--LABEL` stands for.
     ///
     /// - Returns: nil if there is none, or if a bucket has that name.
-    func snapshot(behind name: BucketName) async throws(ClusterError) -> (
-        bucket: BucketName, snapshot: Snapshot
-    )?
+    func snapshot(behind name: BucketName) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)?
 
     /// Executes a step of a round at a target.
     ///
@@ -24,8 +22,7 @@ package protocol SnapshotStore: Sendable {
     /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
     ///
     /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
-    func delete(_ label: String, of bucket: some BucketSelector, asAdministrator: Bool)
-        async throws(ClusterError)
+    func delete(_ label: String, of bucket: some BucketSelector, asAdministrator: Bool) async throws(ClusterError)
 
     /// Creates a bucket, and starts the job that fills it from a snapshot.
     ///
@@ -38,8 +35,7 @@ package protocol SnapshotStore: Sendable {
         at label: String?,
         as target: BucketName,
         for sender: JobSender
-    )
-        async throws(ClusterError) -> JobRecord
+    ) async throws(ClusterError) -> JobRecord
 }
 
 package struct SnapshotRequest: Sendable {
@@ -55,11 +51,7 @@ package struct SnapshotRequest: Sendable {
     /// Makes the snapshot a recovery point; the bucket has to be in that point's epoch.
     package var point: RecoveryPoint?
 
-    package init(
-        of bucket: some BucketSelector,
-        name: SnapshotName? = nil,
-        isProtected: Bool = false
-    ) {
+    package init(of bucket: some BucketSelector, name: SnapshotName? = nil, isProtected: Bool = false) {
         self.bucket = bucket.reference
         self.name = name
         self.isProtected = isProtected

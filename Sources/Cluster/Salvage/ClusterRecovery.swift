@@ -11,15 +11,14 @@ import Wire
 
 /// Disaster recovery: writes what is left of a cluster into a new one.
 ///
-/// Versions keep their ids, times and ETags, and copies by reference share their content again. All
-/// is written by the rules of puts and copies, so the new cluster is consistent whatever the
-/// directories contradict. Idempotent: a repeated run continues an interrupted one.
+/// Versions keep their ids, times and ETags, and copies by reference share their content again. All is written by the
+/// rules of puts and copies, so the new cluster is consistent whatever the directories contradict. Idempotent: a
+/// repeated run continues an interrupted one.
 package final class ClusterRecovery: SalvageTarget {
     /// Attempts of a step that fails because nodes are slow or down, a second apart.
     private static let attemptsMax = 60
     private static let transient: [ClusterError.Code] = [
-        .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions, .olderRelease,
-        .keyUnavailable,
+        .busy, .quorumUnavailable, .outcomeUnknown, .notReady, .tooManyVersions, .olderRelease, .keyUnavailable,
     ]
 
     /// Settings that act on a bucket, and so wait until it is complete.
@@ -40,8 +39,7 @@ package final class ClusterRecovery: SalvageTarget {
     /// The first restored version of each shared content; beyond the bound content is stored again.
     private let shared = Mutex(BoundedCache<ContentName, AsyncPromise<Version?>>(countMax: 500_000))
 
-    /// What old chunks have become, for versions that share only some chunks; bounded like
-    /// ``shared``, at about 1 TiB.
+    /// What old chunks have become, for versions that share only some chunks; bounded like ``shared``, at about 1 TiB.
     private let copies = Mutex(BoundedCache<ChunkName, RestoredChunks.Copy>(countMax: 1 << 20))
     /// Such versions are restored one at a time, so that each finds the chunks of the others.
     private let sharingChunks = AsyncMutex()
@@ -55,8 +53,8 @@ package final class ClusterRecovery: SalvageTarget {
         self.coordinator = coordinator
     }
 
-    /// Restores buckets, their settings, keys and quotas, then versions, and last the lifecycle
-    /// rules, which must not act on incomplete keys.
+    /// Restores buckets, their settings, keys and quotas, then versions, and last the lifecycle rules, which must not
+    /// act on incomplete keys.
     ///
     /// A version that the cluster refuses is reported as a loss.
     ///
@@ -108,8 +106,7 @@ package final class ClusterRecovery: SalvageTarget {
         for (name, webhook) in webhooks.sortedByName {
             webhooks[name] = try await self.coordinator.protected(webhook)
         }
-        try await self.coordinator.changeAccessKeys {
-            [keys, identities, remotes, webhooks] record in
+        try await self.coordinator.changeAccessKeys { [keys, identities, remotes, webhooks] record in
             record.webhooks.merge(webhooks) { present, _ in present }
             record.remotes.merge(remotes) { present, _ in present }
             let present = Set(record.keys.map(\.id))
@@ -130,9 +127,7 @@ package final class ClusterRecovery: SalvageTarget {
         for code in (old?.codes ?? []).map(\.code) where nodes >= code.nodesMin {
             let isDefault = old?.defaultCode == code || self.coordinator.layout?.defaultCode == code
             _ = try await self.retrying {
-                try await self.coordinator.membership.changeLayout(
-                    .enable(code, isDefault: isDefault)
-                )
+                try await self.coordinator.membership.changeLayout(.enable(code, isDefault: isDefault))
             }
         }
     }
@@ -154,8 +149,7 @@ package final class ClusterRecovery: SalvageTarget {
     }
 
     /// Tries the keys that found no room again, one at a time and the smallest first.
-    private func storePostponed(from salvage: Salvage, report: ([SalvageLoss]) -> Void) async throws
-    {
+    private func storePostponed(from salvage: Salvage, report: ([SalvageLoss]) -> Void) async throws {
         let keys = self.postponed.withLock { $0.take() ?? [] }
         // The chunks of the failed attempts are deleted in the background.
         var secondsLeft = Self.attemptsMax
@@ -204,17 +198,10 @@ package final class ClusterRecovery: SalvageTarget {
             }
             for version in rest {
                 do {
-                    newest = try await self.restore(
-                        version,
-                        of: key.name,
-                        after: newest?.id,
-                        salvage
-                    )
+                    newest = try await self.restore(version, of: key.name, after: newest?.id, salvage)
                 } catch let error as ClusterError where error.cause is MissingContent {
                     note(.content(version.version.name))
-                } catch let error as ClusterError
-                    where !Self.transient.contains(error.code) && !Task.isCancelled
-                {
+                } catch let error as ClusterError where !Self.transient.contains(error.code) && !Task.isCancelled {
                     // Later versions would keep a repeated run from adding this one.
                     if error.code == .storageFull, self.postpone(key) { return losses.removeAll() }
                     return note(.refused(version.version.name, "\(error)"))
@@ -244,24 +231,14 @@ package final class ClusterRecovery: SalvageTarget {
         var stored: Version?
         defer { if isOwn { first?.fulfil(stored) } }
         if !isOwn, let other = await first?.value {
-            stored = try await self.coordinator.restore(
-                old.version,
-                of: name,
-                after: previous,
-                .shared(other)
-            )
+            stored = try await self.coordinator.restore(old.version, of: name, after: previous, .shared(other))
         }
         if stored == nil, old.sharesChunks {
             let chunks = self.chunks(of: old, in: salvage) { name in
                 self.copies.withLock { $0.value(for: name) }
             }
             stored = try await self.sharingChunks.run {
-                let stored = try await self.coordinator.restore(
-                    old.version,
-                    of: name,
-                    after: previous,
-                    .chunks(chunks)
-                )
+                let stored = try await self.coordinator.restore(old.version, of: name, after: previous, .chunks(chunks))
                 if let stored { try await self.rememberChunks(of: stored, as: old) }
                 return stored
             }
@@ -273,12 +250,7 @@ package final class ClusterRecovery: SalvageTarget {
                 } else if old.version.encryption == nil { .body(salvage.body(of: old)) } else {
                     .chunks(self.chunks(of: old, in: salvage) { _ in nil })
                 }
-            stored = try await self.coordinator.restore(
-                old.version,
-                of: name,
-                after: previous,
-                content
-            )
+            stored = try await self.coordinator.restore(old.version, of: name, after: previous, content)
         }
         guard let stored else { throw ClusterError(.busy, "the key has changed") }
         return stored
@@ -300,8 +272,7 @@ package final class ClusterRecovery: SalvageTarget {
 
     /// The version whose content this one can share, and whether it is this one; nil if none can.
     private func firstVersion(like old: SalvagedVersion) -> (AsyncPromise<Version?>?, isOwn: Bool) {
-        guard old.isShared, let first = old.segments.first,
-            case .manifest(_, _, let digest, _) = old.version.content
+        guard old.isShared, let first = old.segments.first, case .manifest(_, _, let digest, _) = old.version.content
         else { return (nil, false) }
         let name = ContentName(
             first: first,
@@ -334,9 +305,7 @@ package final class ClusterRecovery: SalvageTarget {
         for _ in 1..<Self.attemptsMax {
             do {
                 return try await step()
-            } catch let error as ClusterError
-                where Self.transient.contains(error.code) && !Task.isCancelled
-            {
+            } catch let error as ClusterError where Self.transient.contains(error.code) && !Task.isCancelled {
                 await self.coordinator.metadata.environment.time.sleep(for: .seconds(1))
             }
         }

@@ -85,11 +85,7 @@ extension Salvage {
             if let whole = await self.whole(version) {
                 found.versions.append(whole)
             } else if version.id == versions.last?.id,
-                let older = await self.older(
-                    than: version,
-                    after: found.versions.last?.version,
-                    in: values
-                )
+                let older = await self.older(than: version, after: found.versions.last?.version, in: values)
             {
                 found.versions.append(older)
                 found.losses.append(SalvageLoss(name, .replacedByOlder(older.version.modified)))
@@ -100,8 +96,8 @@ extension Salvage {
         return found
     }
 
-    /// Turns the versions whose cluster key is missing into losses, and unless `keepsCustomerKeys`
-    /// those under a customer's key.
+    /// Turns the versions whose cluster key is missing into losses, and unless `keepsCustomerKeys` those under a
+    /// customer's key.
     func dropUndecryptable(of key: inout SalvagedKey, keepsCustomerKeys: Bool) {
         var losses: [SalvageLoss] = []
         key.versions.removeAll { [name = key.name] found in
@@ -117,12 +113,9 @@ extension Salvage {
     /// The record after a pending rename to its key, if the source no longer has the version.
     private func endingRename(of record: ObjectRecord, in bucket: BucketID) async -> ObjectRecord {
         guard let incoming = record.incoming else { return record }
-        let source = await self.values(of: .object(bucket, incoming.source)).first?.record(
-            ObjectRecord.self
-        )
+        let source = await self.values(of: .object(bucket, incoming.source)).first?.record(ObjectRecord.self)
         let isUndone = source.map { source in
-            source.fence > incoming.fence
-                || source.versions.contains { $0.id == incoming.sourceVersion }
+            source.fence > incoming.fence || source.versions.contains { $0.id == incoming.sourceVersion }
                 || self.snapshots[bucket].flatMap(source.version(at:))?.id == incoming.sourceVersion
         }
         return isUndone == true ? record : record.arrived
@@ -139,8 +132,7 @@ extension Salvage {
             guard !root.masks.covers(reference.sequences) else { continue }
             let content = await self.read(reference.segment.chunk(0)) { try? $0.content() }
             // Heights decrease, so that the search ends.
-            guard let content,
-                let page = try? ArchivePage(decoding: Array(content.readableBytesView)),
+            guard let content, let page = try? ArchivePage(decoding: Array(content.readableBytesView)),
                 page.height == reference.height
             else {
                 lost += Int(reference.versions)
@@ -171,8 +163,7 @@ extension Salvage {
             extents = parts?.extents ?? []
         }
         let isWhole =
-            version.encryption == nil
-            ? segments.bytes == version.size : extents.fit(segments, size: version.size)
+            version.encryption == nil ? segments.bytes == version.size : extents.fit(segments, size: version.size)
         guard isWhole, await self.hasChunks(of: segments) else { return nil }
         let isShared = records.contains { $0.references.count > 1 || !$0.borrows.isEmpty }
         let isLent = records.contains { $0.references.contains { $0.owner.entry == nil } }
@@ -193,9 +184,7 @@ extension Salvage {
     /// The newest whole version that a directory or a snapshot has between two others.
     ///
     /// Coded content that was written during a backup has too few chunks in the copies.
-    private func older(than lost: Version, after kept: Version?, in values: [RegisterValue]) async
-        -> SalvagedVersion?
-    {
+    private func older(than lost: Version, after kept: Version?, in values: [RegisterValue]) async -> SalvagedVersion? {
         let records = values.compactMap { $0.record(ObjectRecord.self) }
         let versions = records.flatMap {
             [$0.current].compactMap(\.self) + $0.revisions.map(\.version)

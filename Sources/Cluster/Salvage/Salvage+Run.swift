@@ -45,19 +45,14 @@ extension Salvage {
     /// Keys that are written at the same time.
     private static let parallelKeys = 32
 
-    /// Writes all keys to a target; `report` gets the totals and the new losses after each few
-    /// keys.
+    /// Writes all keys to a target; `report` gets the totals and the new losses after each few keys.
     @discardableResult
     package func run(
         into target: any SalvageTarget,
         background: any Background,
         report: (SalvageSummary, [SalvageLoss]) -> Void = { _, _ in }
     ) async throws -> SalvageSummary {
-        var rows = MergedRegisters(
-            self.sources,
-            from: RegisterKey.objectRows.start,
-            to: RegisterKey.objectRows.end
-        )
+        var rows = MergedRegisters(self.sources, from: RegisterKey.objectRows.start, to: RegisterKey.objectRows.end)
         var summary = SalvageSummary()
         summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys > 0
         var isAtEnd = false
@@ -74,9 +69,7 @@ extension Salvage {
             let results = await background.map(keys, width: Self.parallelKeys) {
                 key -> Result<[SalvageLoss], any Error> in
                 do {
-                    return .success(
-                        key.versions.isEmpty ? [] : try await target.store(key, from: self)
-                    )
+                    return .success(key.versions.isEmpty ? [] : try await target.store(key, from: self))
                 } catch { return .failure(error) }
             }
             var losses: [SalvageLoss] = []

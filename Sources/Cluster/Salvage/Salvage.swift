@@ -27,10 +27,9 @@ package struct SalvageSource: Sendable {
 
 /// Reads what is left of a cluster from any of its data directories, without a quorum.
 ///
-/// Problem: after the loss of most nodes no register has a quorum, although the remaining
-/// directories hold most of the data. They may be of different times, incomplete or damaged. Idea:
-/// a register has the value with the highest ballot in any directory, as a Paxos proposer would
-/// choose it, and a chunk comes from any directory with an intact copy.
+/// Problem: after the loss of most nodes no register has a quorum, although the remaining directories hold most of the
+/// data. They may be of different times, incomplete or damaged. Idea: a register has the value with the highest ballot
+/// in any directory, as a Paxos proposer would choose it, and a chunk comes from any directory with an intact copy.
 ///
 /// Invariant: no directory is changed; they are opened only for reading.
 ///
@@ -68,10 +67,7 @@ package struct Salvage: Sendable {
             self.buckets.append((name, record))
             self.names[record.id] = name
         }
-        let keys: AccessKeysRecord? = self.decode(
-            await self.values(of: .accessKeys),
-            of: "the access keys"
-        )
+        let keys: AccessKeysRecord? = self.decode(await self.values(of: .accessKeys), of: "the access keys")
         let quotas: QuotasRecord? = self.decode(await self.values(of: .quotas), of: "the quotas")
         self.quotas = quotas?.quotas ?? []
         self.accessKeys.keys = keys?.keys.compactMap { $0.decrypted(with: clusterKeys) } ?? []
@@ -82,10 +78,8 @@ package struct Salvage: Sendable {
             issuer.encryptedSecret = nil
             self.accessKeys.identities.issuers[name] = issuer
         }
-        self.accessKeys.webhooks =
-            keys?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
-        self.accessKeys.remotes =
-            keys?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
+        self.accessKeys.webhooks = keys?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
+        self.accessKeys.remotes = keys?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
         let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)
         self.missingKeys = used?.active.filter { clusterKeys.version($0.id) == nil } ?? []
     }
@@ -102,9 +96,7 @@ package struct Salvage: Sendable {
     }
 
     /// The record of the newest value; nil if there is none, or it is noted as ``undecodable``.
-    private mutating func decode<Record: BinaryRecord>(_ values: [RegisterValue], of name: String)
-        -> Record?
-    {
+    private mutating func decode<Record: BinaryRecord>(_ values: [RegisterValue], of name: String) -> Record? {
         let record = values.first?.record(Record.self)
         if record == nil, values.first?.body != nil { self.undecodable.append(name) }
         return record
@@ -163,8 +155,7 @@ package struct Salvage: Sendable {
             for name in (0..<run.count).lazy.map(run.chunk) where !self.has(name) {
                 guard let stripe = name.coded?.stripe else { return false }
                 var rebuild = self.rebuild(stripe)
-                guard let table = await rebuild.table(),
-                    stripe.chunks.count(where: self.has) >= table.headers.count
+                guard let table = await rebuild.table(), stripe.chunks.count(where: self.has) >= table.headers.count
                 else { return false }
             }
         }
@@ -185,9 +176,7 @@ package struct Salvage: Sendable {
         return await rebuild.chunks(at: [place], dataChunks: nil)?[place].flatMap(decode)
     }
 
-    private func readCopy<Value>(_ name: ChunkName, _ decode: (StoredChunk) -> Value?) async
-        -> Value?
-    {
+    private func readCopy<Value>(_ name: ChunkName, _ decode: (StoredChunk) -> Value?) async -> Value? {
         for source in self.sources {
             if let value = await source.volumes.chunk(name).flatMap(decode) { return value }
         }
@@ -195,10 +184,9 @@ package struct Salvage: Sendable {
     }
 
     private func rebuild(_ stripe: Stripe) -> StripeRebuild {
-        StripeRebuild(
-            stripe,
-            sources: stripe.chunks.indices.filter { self.has(stripe.chunk(at: $0)) }
-        ) { place, blocks in
+        StripeRebuild(stripe, sources: stripe.chunks.indices.filter { self.has(stripe.chunk(at: $0)) }) {
+            place,
+            blocks in
             await self.readCopy(stripe.chunk(at: place)) {
                 try? $0.slice(ofBlocks: blocks ?? $0.table.indices)
             }

@@ -4,8 +4,8 @@ package import StoreModel
 
 /// Which acknowledged writes a set of directories is certain to have.
 ///
-/// A write is acknowledged by a majority of its partition's replicas. It is certain to be there if
-/// each majority includes a directory that was copied after it.
+/// A write is acknowledged by a majority of its partition's replicas. It is certain to be there if each majority
+/// includes a directory that was copied after it.
 package struct SalvageCoverage: Hashable, Sendable {
     /// Partitions of the ring of which every majority has a directory.
     package private(set) var complete = 0
@@ -32,8 +32,7 @@ package struct SalvageCoverage: Hashable, Sendable {
             let found = set.count { node in
                 let entry = layout.entryEpoch(of: node, in: partition) ?? 1
                 return sources.contains {
-                    $0.rows?.node == node
-                        && $0.rows?.layout?.epoch ?? 0 >= (entry > 1 ? entry + 1 : 1)
+                    $0.rows?.node == node && $0.rows?.layout?.epoch ?? 0 >= (entry > 1 ? entry + 1 : 1)
                 }
             }
             return (found, set.count)

@@ -3,8 +3,8 @@ package import StoreModel
 
 /// A change of access keys and identities: any edit, followed by the rules of the whole record.
 ///
-/// The rules are checked on the chosen value. So two nodes cannot create the same key, and one
-/// cannot attach a policy that another deletes. Source: docs/protocol/identities.md.
+/// The rules are checked on the chosen value. So two nodes cannot create the same key, and one cannot attach a policy
+/// that another deletes. Source: docs/protocol/identities.md.
 package struct AccessKeysChange: RegisterChange {
     /// Changes the record, whose secrets may be encrypted; it may run several times.
     package typealias Edit = @Sendable (inout AccessKeysRecord) throws -> Void
@@ -58,11 +58,7 @@ package struct AccessKeysChange: RegisterChange {
         let bytesMax = max(Limit.identityBytes, value?.body?.count ?? 0) + (isDisabling ? 256 : 0)
         guard body.count <= bytesMax else { return .keep(.failure(Refusal.tooLarge)) }
         assert((try? AccessKeysRecord(decoding: body)) == new, "The written record can be decoded.")
-        return .write(
-            body: new == AccessKeysRecord() ? nil : body,
-            hasGarbage: false,
-            .success(old)
-        )
+        return .write(body: new == AccessKeysRecord() ? nil : body, hasGarbage: false, .success(old))
     }
 
     /// Sets the times of new keys, and the epochs that end sessions (rule ID-3).
@@ -76,8 +72,7 @@ package struct AccessKeysChange: RegisterChange {
         for (name, user) in new.identities.users {
             let before = old.identities.users[name] ?? UserRecord(user.user)
             let last = max(before.epoch, user.epoch)
-            new.identities.users[name]?.epoch =
-                user.isDisabled == before.isDisabled ? last : epoch(after: last)
+            new.identities.users[name]?.epoch = user.isDisabled == before.isDisabled ? last : epoch(after: last)
         }
         for (name, role) in new.identities.roles {
             let before = old.identities.roles[name]
@@ -99,9 +94,7 @@ extension AccessKeysRecord {
         guard self.keys.count <= Limit.accessKeys else { throw .tooManyKeys }
         // Users of the users file may share an account, and each must be able to get a record.
         let ofKeys = self.keys.map(\.user).filter { $0 != .root }
-        for (field, users) in [
-            (\KeyUser.id, self.users), (\.name, self.users), (\.account, ofKeys),
-        ] {
+        for (field, users) in [(\KeyUser.id, self.users), (\.name, self.users), (\.account, ofKeys)] {
             var seen: [String: KeyUser] = [:]
             for user in users {
                 if let other = seen.updateValue(user, forKey: user[keyPath: field]), other != user {
@@ -161,9 +154,7 @@ package struct ReencryptAccessKeysChange: RegisterChange {
         self.webhooks = webhooks
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Void>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         guard let body = value?.body else { return .keep(()) }
         var record = try AccessKeysRecord(decoding: body)
         record.keys = record.keys.map { self.keys[$0] ?? $0 }

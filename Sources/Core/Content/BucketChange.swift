@@ -7,8 +7,7 @@ package import StoreModel
 ///                           ▲                            │
 ///                           └──────── active(g+2) ◀──abortDelete
 ///
-/// Settings change while it is active; a setting that affects writes also starts the next
-/// generation.
+/// Settings change while it is active; a setting that affects writes also starts the next generation.
 ///
 /// Source: docs/protocol/registers.md, "Deleting a bucket".
 package enum BucketChange: RegisterChange {
@@ -40,10 +39,7 @@ package enum BucketChange: RegisterChange {
         case unchanged(BucketRecord?)
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         let current: BucketRecord?
         if let body = value?.body {
             let record = try BucketRecord(decoding: body)
@@ -58,8 +54,7 @@ package enum BucketChange: RegisterChange {
             record.settings.startReplication(in: record.generation)
             return try Self.write(record, after: current, outcome: .created)
         case (.beginDelete(let id, let generation), var record?)
-        where record.id == id && record.state == .active && record.generation == generation
-            && record.snapshots.isEmpty:
+        where record.id == id && record.state == .active && record.generation == generation && record.snapshots.isEmpty:
             record.state = .deleting
             record.generation += 1
             return try Self.write(record, after: current, outcome: .deleting(record))
@@ -71,8 +66,7 @@ package enum BucketChange: RegisterChange {
         case (.finishDelete(let id, let generation), let record?)
         where record.id == id && record.state == .deleting && record.generation == generation:
             return .write(body: nil, hasGarbage: false, .deleted)
-        case (.set(let id, let setting), var record?)
-        where record.state == .active && record.id == id:
+        case (.set(let id, let setting), var record?) where record.state == .active && record.id == id:
             let before = record.settings
             record.settings.set(setting)
             try record.settings.assignSubscribers(after: before, in: record.generation + 1)
@@ -112,14 +106,8 @@ package enum BucketChange: RegisterChange {
                 let after = record.settings
                 let before = old.settings
                 assert(record.state == old.state, "A new state starts a new generation.")
-                assert(
-                    after.versioning == before.versioning,
-                    "A versioning change starts a new generation."
-                )
-                assert(
-                    after[.lifecycle] == before[.lifecycle],
-                    "A change of lifecycle rules starts a new generation."
-                )
+                assert(after.versioning == before.versioning, "A versioning change starts a new generation.")
+                assert(after[.lifecycle] == before[.lifecycle], "A change of lifecycle rules starts a new generation.")
             }
         } else {
             assert([.active, .filling].contains(record.state), "A new bucket takes writes.")

@@ -3,8 +3,7 @@ package import StoreModel
 
 /// The effect of a deletion on a key.
 package enum Deletion: Hashable, Sendable {
-    /// Removes the null version, or a null delete marker: the only version in a bucket that was
-    /// never versioned.
+    /// Removes the null version, or a null delete marker: the only version in a bucket that was never versioned.
     case null
     /// Removes this version or delete marker.
     case version(VersionID)
@@ -14,8 +13,8 @@ package enum Deletion: Hashable, Sendable {
 
 /// Deletes a version of a key, or hides all behind a delete marker, if the condition holds.
 ///
-/// The condition applies to the version that is removed, or to the current one that is hidden.
-/// Source: docs/protocol/versions.md.
+/// The condition applies to the version that is removed, or to the current one that is hidden. Source:
+/// docs/protocol/versions.md.
 package struct DeleteChange: RegisterChange, PagedChange {
     package enum Outcome: Hashable, Sendable {
         case deleted
@@ -23,8 +22,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
         case markerDeleted
         /// A delete marker was added.
         case hidden(isNull: Bool)
-        /// There was nothing to delete, or the key is hidden already and has no room for another
-        /// marker.
+        /// There was nothing to delete, or the key is hidden already and has no room for another marker.
         case absent
         /// An earlier try of the request has taken effect; nothing changes.
         case repeated(RecentRequest)
@@ -39,30 +37,24 @@ package struct DeleteChange: RegisterChange, PagedChange {
     package let attempt: RequestTry?
     package var authority = LockAuthority.none
 
-    package init(
-        _ deletion: Deletion = .null,
-        condition: WriteCondition,
-        now: HybridTime,
-        attempt: RequestTry? = nil
-    ) {
+    package init(_ deletion: Deletion = .null, condition: WriteCondition, now: HybridTime, attempt: RequestTry? = nil) {
         self.deletion = deletion
         self.condition = condition
         self.now = now
         self.attempt = attempt
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         try ChangeWithPages(self, PageSet()).apply(to: value, ballot: ballot).map {
             if case .executed(let outcome) = $0 { outcome } else { .needsPages }
         }
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet)
-        throws(RecordError) -> ChangeDecision<Outcome>
-    {
+    package func apply(
+        to value: RegisterValue?,
+        ballot: Ballot,
+        pages: inout PageSet
+    ) throws(RecordError) -> ChangeDecision<Outcome> {
         if let first = try value.firstTry(of: self.attempt, at: self.now) {
             return .keep(.repeated(first))
         }
@@ -74,16 +66,14 @@ package struct DeleteChange: RegisterChange, PagedChange {
             case .unchanged(let outcome): .keep(outcome)
             case .above(let ceiling): .retry(above: ceiling)
             case .changed(let outcome):
-                // A marker may use the space reserved for tags and grants, so that every key can be
-                // deleted.
+                // A marker may use the space reserved for tags and grants, so that every key can be deleted.
                 record.decision(
                     outcome,
                     orIfTooLong: isHidden ? .absent : .refused(.tooManyVersions),
                     bytesMax: Limit.registerValueBytes
                 )
             }
-        return decision.checked(after: value, at: ballot)
-            .recording(request, after: value, at: self.now)
+        return decision.checked(after: value, at: ballot).recording(request, after: value, at: self.now)
     }
 
     /// What the key remembers if the deletion changes this record.
@@ -140,11 +130,7 @@ package struct DeleteChange: RegisterChange, PagedChange {
         return .changed(version.isMarker ? .markerDeleted : .deleted)
     }
 
-    private func hide(
-        _ record: inout ObjectRecord,
-        behind marker: Version,
-        ballot: Ballot
-    ) -> Effect {
+    private func hide(_ record: inout ObjectRecord, behind marker: Version, ballot: Ballot) -> Effect {
         assert(marker.isMarker, "Only a delete marker hides versions.")
         if let refusal = self.condition.refusal(on: record.newest) {
             return .unchanged(.refused(refusal))

@@ -3,11 +3,10 @@ package import StoreModel
 
 /// Deletes several versions of a key in one change, with the effect of single deletions in order.
 ///
-/// A record with many versions is large: this reads, sends and writes it once. The change is not
-/// forwarded to other nodes.
+/// A record with many versions is large: this reads, sends and writes it once. The change is not forwarded to other
+/// nodes.
 package struct DeleteVersionsChange: PagedChange {
-    /// Maximum number of versions deleted by one change: the garbage list keeps room for other
-    /// changes.
+    /// Maximum number of versions deleted by one change: the garbage list keeps room for other changes.
     package static let countMax = 200
 
     /// 1 to ``countMax`` deletions, none of which adds a delete marker.

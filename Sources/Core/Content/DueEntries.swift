@@ -37,33 +37,21 @@ extension LifecycleRules {
     /// The entries of a key that are due.
     ///
     /// A current version becomes noncurrent when it is hidden, and only then ages as one.
-    package func dueEntries(
-        in record: ObjectRecord,
-        of key: ObjectKey,
-        at clock: LifecycleClock
-    ) -> DueEntries {
+    package func dueEntries(in record: ObjectRecord, of key: ObjectKey, at clock: LifecycleClock) -> DueEntries {
         let due = self.evaluate(record, of: key, at: clock)
         assert(
             due == self.evaluate(record.lifecycleFields, of: key, at: clock),
             "The reduced record of a scan gives the same result."
         )
-        assert(
-            due.versions.count + (due.current == nil ? 0 : 1) <= record.versions.count,
-            "A version is due once."
-        )
+        assert(due.versions.count + (due.current == nil ? 0 : 1) <= record.versions.count, "A version is due once.")
         return due
     }
 
-    private func evaluate(
-        _ record: ObjectRecord,
-        of key: ObjectKey,
-        at clock: LifecycleClock
-    ) -> DueEntries {
+    private func evaluate(_ record: ObjectRecord, of key: ObjectKey, at clock: LifecycleClock) -> DueEntries {
         var due = DueEntries()
         let rules = self.rules.filter { $0.isEnabled && $0.filter.matches(key) }
         guard !rules.isEmpty else { return due }
-        if let current = record.current, rules.contains(where: { $0.expires(current, key, clock) })
-        {
+        if let current = record.current, rules.contains(where: { $0.expires(current, key, clock) }) {
             due.current = current.id
         }
         guard record.archive == nil else {
@@ -106,17 +94,10 @@ extension LifecycleRules {
         at clock: LifecycleClock,
         _ pages: inout PageSet
     ) -> (due: [Version], next: UInt64?) {
-        let rules = self.rules.filter { $0.isEnabled && $0.filter.matches(key) }.compactMap(
-            \.noncurrent
-        )
+        let rules = self.rules.filter { $0.isEnabled && $0.filter.matches(key) }.compactMap(\.noncurrent)
         // With this many newer ones they are evaluated as among all versions of the key.
         let newer = min(Limit.versions, Int(rules.compactMap(\.kept).max() ?? 0)) + 1
-        let window = pages.versions(
-            of: record,
-            in: start..<UInt64.max,
-            .oldestFirst,
-            limit: limit + newer
-        )
+        let window = pages.versions(of: record, in: start..<UInt64.max, .oldestFirst, limit: limit + newer)
         // A delete marker expires only if no version is older.
         guard pages.missing.isEmpty, start == 0 || window.count > 1 else { return ([], nil) }
         let part = ObjectRecord(versions: window.reversed(), garbage: [], modified: record.modified)
@@ -130,20 +111,12 @@ extension LifecycleRules {
 }
 
 extension LifecycleRule {
-    fileprivate func expires(
-        _ current: Version,
-        _ key: ObjectKey,
-        _ clock: LifecycleClock
-    ) -> Bool {
+    fileprivate func expires(_ current: Version, _ key: ObjectKey, _ clock: LifecycleClock) -> Bool {
         self.expiry(of: current, key, clock.day).map { $0 <= clock.now } ?? false
     }
 
     /// Whether a delete marker without other versions of its key expires.
-    fileprivate func expiresMarker(
-        _ marker: Version,
-        _ key: ObjectKey,
-        _ clock: LifecycleClock
-    ) -> Bool {
+    fileprivate func expiresMarker(_ marker: Version, _ key: ObjectKey, _ clock: LifecycleClock) -> Bool {
         assert(self.isEnabled, "Only enabled rules are evaluated.")
         assert(marker.isMarker, "Other versions have their own rules.")
         if case .markers(let isRemoved) = self.expiration {
@@ -172,8 +145,7 @@ extension LifecycleRule {
         guard let noncurrent = self.noncurrent, self.filter.matches(key, version),
             version.lock.refusalOfDeletion(by: clock.authority) == nil
         else { return false }
-        return newer >= Int(noncurrent.kept ?? 0)
-            && clock.hasPassed(noncurrent.days, since: replaced)
+        return newer >= Int(noncurrent.kept ?? 0) && clock.hasPassed(noncurrent.days, since: replaced)
     }
 
 }

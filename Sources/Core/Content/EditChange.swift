@@ -27,11 +27,7 @@ package struct EditChange: PagedChange {
     package let expected: VersionID?
     package var authority = LockAuthority.none
 
-    package init(
-        _ name: VersionName?,
-        _ edit: VersionEdit,
-        ifStill expected: VersionID? = nil
-    ) {
+    package init(_ name: VersionName?, _ edit: VersionEdit, ifStill expected: VersionID? = nil) {
         self.name = name
         self.edit = edit
         self.expected = expected
@@ -63,10 +59,7 @@ package struct EditChange: PagedChange {
         guard after != before else { return .keep(.edited(after)) }
         guard record.update(after) else { return .keep(.full) }
         let most = Limit.registerValueBytes - Self.reservedBytes
-        return record.decision(
-            Outcome.edited(after),
-            orIfTooLong: .full,
-            bytesMax: max(most, value?.body?.count ?? 0)
-        ).checked(after: value, at: ballot)
+        return record.decision(Outcome.edited(after), orIfTooLong: .full, bytesMax: max(most, value?.body?.count ?? 0))
+            .checked(after: value, at: ballot)
     }
 }

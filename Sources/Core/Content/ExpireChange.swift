@@ -1,11 +1,10 @@
 package import Register
 package import StoreModel
 
-/// Lifecycle expiration: removes the versions of a key that are due by its bucket's
-/// rules.
+/// Lifecycle expiration: removes the versions of a key that are due by its bucket's rules.
 ///
-/// The rules are evaluated on the record that the change finds, not on an earlier read: newer
-/// writes have their own age. Idempotent. Source: docs/protocol/content.md, "Lifecycle rules".
+/// The rules are evaluated on the record that the change finds, not on an earlier read: newer writes have their own
+/// age. Idempotent. Source: docs/protocol/content.md, "Lifecycle rules".
 package struct ExpireChange: PagedChange {
     /// Maximum number of versions removed by one change: the garbage list keeps room for clients.
     package static let entriesMax = 200
@@ -41,12 +40,7 @@ package struct ExpireChange: PagedChange {
     /// Whether the bucket gets recovery points, so that only its source ends an object (POINT-1).
     package var sparesCurrent = false
 
-    package init(
-        _ key: ObjectKey,
-        by rules: LifecycleRules,
-        at clock: LifecycleClock,
-        behind marker: Version?
-    ) {
+    package init(_ key: ObjectKey, by rules: LifecycleRules, at clock: LifecycleClock, behind marker: Version?) {
         precondition(marker.map(\.isMarker) ?? true, "Only a delete marker hides versions.")
         self.key = key
         self.rules = rules
@@ -62,20 +56,13 @@ package struct ExpireChange: PagedChange {
         let record = try ObjectRecord(value)
         var due = self.rules.dueEntries(in: record, of: self.key, at: self.clock)
         if self.sparesCurrent { due.current = nil }
-        let decision = self.remove(due, from: record, ballot: ballot, pages: &pages)
-            .checked(after: value, at: ballot)
+        let decision = self.remove(due, from: record, ballot: ballot, pages: &pages).checked(after: value, at: ballot)
         // A record of the largest size has no room for a marker; the other entries can be removed.
-        guard case .keep(let outcome) = decision, outcome.refusal == .tooManyVersions,
-            due.current != nil
-        else { return decision }
+        guard case .keep(let outcome) = decision, outcome.refusal == .tooManyVersions, due.current != nil else {
+            return decision
+        }
         due.current = nil
-        return self.remove(
-            due,
-            from: record,
-            ballot: ballot,
-            pages: &pages,
-            after: .tooManyVersions
-        ).checked(
+        return self.remove(due, from: record, ballot: ballot, pages: &pages, after: .tooManyVersions).checked(
             after: value,
             at: ballot
         )
@@ -91,17 +78,15 @@ package struct ExpireChange: PagedChange {
         var removal = Removal(record: record, ballot: ballot)
         removal.outcome.refusal = refusal
         for id in due.versions {
-            guard let version = record.versions.first(where: { $0.id == id }),
-                !self.spares(version, of: record)
-            else { continue }
+            guard let version = record.versions.first(where: { $0.id == id }), !self.spares(version, of: record) else {
+                continue
+            }
             removal.remove(\.versions, as: ObjectEffect(.expiry, version: version.name)) {
                 $0.drop(version, at: $1, by: self.clock.authority)
             }
         }
         if due.needsPages { self.removeArchived(&removal, pages: &pages) }
-        if let id = due.current, let current = record.current, current.id == id,
-            !self.spares(current, of: record)
-        {
+        if let id = due.current, let current = record.current, current.id == id, !self.spares(current, of: record) {
             let effect = ObjectEffect(
                 self.marker == nil ? .expiry : .expiryMarker,
                 version: (self.marker ?? current).name
@@ -124,11 +109,7 @@ package struct ExpireChange: PagedChange {
         removal.record.advance(to: self.clock.now)
         var tooLong = Outcome()
         tooLong.refusal = .tooManyVersions
-        return removal.record.decision(
-            removal.outcome,
-            orIfTooLong: tooLong,
-            bytesMax: Limit.registerValueBytes
-        )
+        return removal.record.decision(removal.outcome, orIfTooLong: tooLong, bytesMax: Limit.registerValueBytes)
     }
 
     private func spares(_ version: Version, of record: ObjectRecord) -> Bool {
@@ -184,10 +165,7 @@ private struct Removal {
             self.entries += 1
             self.outcome.effects.append(effect)
             self.outcome[keyPath: counter] += 1
-            assert(
-                self.outcome.objects + self.outcome.versions == self.entries,
-                "Each entry is counted once."
-            )
+            assert(self.outcome.objects + self.outcome.versions == self.entries, "Each entry is counted once.")
         case .above(let ceiling): self.ceiling = max(self.ceiling ?? ceiling, ceiling)
         case .refused(let refusal): self.outcome.refusal = refusal
         }

@@ -12,10 +12,7 @@ package struct FirstLayoutChange: RegisterChange {
     }
 
     /// The outcome is the layout in force after the change.
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<LayoutRecord> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<LayoutRecord> {
         if let body = value?.body { return .keep(try LayoutRecord(decoding: body)) }
         let encoded = self.layout.encoded
         try RegisterKey.layout.checkRecord(encoded)

@@ -24,9 +24,7 @@ extension WriteCondition: BinaryRecord {
         }
     }
 
-    private static func expected(
-        from reader: inout ByteReader
-    ) throws(RecordError) -> ExpectedVersion {
+    private static func expected(from reader: inout ByteReader) throws(RecordError) -> ExpectedVersion {
         let isRequired = try reader.readBool()
         let etag = try reader.readOptional { reader throws(RecordError) in
             try reader.readString(limit: Self.etagBytes)
@@ -37,12 +35,7 @@ extension WriteCondition: BinaryRecord {
         let seconds = try reader.readOptional { reader throws(RecordError) -> UInt64 in
             try reader.read()
         }
-        return ExpectedVersion(
-            etag: etag,
-            isRequired: isRequired,
-            size: size,
-            modifiedSeconds: seconds
-        )
+        return ExpectedVersion(etag: etag, isRequired: isRequired, size: size, modifiedSeconds: seconds)
     }
 
     package func encode(into writer: inout ByteWriter) {

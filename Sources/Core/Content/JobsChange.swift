@@ -29,9 +29,7 @@ package enum JobsChange: RegisterChange {
     /// Size of the ended jobs from which some are forgotten, in bytes: nodes read the list often.
     static let bytesMax = 256 << 10
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var jobs = try JobsRecord(body: value?.body).jobs
         let index = jobs.firstIndex { $0.id == self.id }
         var job: JobRecord
@@ -48,8 +46,7 @@ package enum JobsChange: RegisterChange {
             }
             job = new
             Self.forgetEnded(&jobs)
-        case (.claim(_, let revision, let node), let old?)
-        where old.state.isActive && old.revision == revision:
+        case (.claim(_, let revision, let node), let old?) where old.state.isActive && old.revision == revision:
             job = old
             job.runner = node
             job.revision = old.revision &+ 1
@@ -82,9 +79,7 @@ package enum JobsChange: RegisterChange {
         case .administrator: reserved = 0
         case .root: reserved = Limit.administratorJobs
         case .user:
-            guard active.count(where: { $0.sender.party == party }) < Limit.userJobs else {
-                return .userLimit
-            }
+            guard active.count(where: { $0.sender.party == party }) < Limit.userJobs else { return .userLimit }
             reserved = Limit.userJobs
         }
         return active.count < Limit.activeJobs - reserved ? nil : .clusterLimit
@@ -92,9 +87,9 @@ package enum JobsChange: RegisterChange {
 
     /// Makes room for one more job.
     ///
-    /// The user with the most ended jobs loses the one that has ended first, so that no user pushes
-    /// the reports of the others out. The last run of an import goes last if it has failed, since
-    /// the status of the cluster and its alerts follow from that.
+    /// The user with the most ended jobs loses the one that has ended first, so that no user pushes the reports of the
+    /// others out. The last run of an import goes last if it has failed, since the status of the cluster and its alerts
+    /// follow from that.
     private static func forgetEnded(_ jobs: inout [JobRecord]) {
         var bytes = jobs.reduce(0) { $0 + ($1.state.isActive ? 0 : $1.encoded.count) }
         while jobs.count >= Limit.jobs || bytes > Self.bytesMax {
@@ -107,8 +102,7 @@ package enum JobsChange: RegisterChange {
             let harmless = candidates.first { index in
                 let job = jobs[index]
                 let hasFailed = job.state == .failed || job.progress.failed.keys > 0
-                return !hasFailed || job.run?.phase == .closing
-                    || jobs.importing(job.targetBucket)?.id != job.id
+                return !hasFailed || job.run?.phase == .closing || jobs.importing(job.targetBucket)?.id != job.id
             }
             guard let index = harmless ?? candidates.first else { return }
             bytes -= jobs.remove(at: index).encoded.count

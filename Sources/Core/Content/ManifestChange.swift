@@ -22,10 +22,7 @@ package struct AddReferenceChange: RegisterChange {
     package var openAt: UInt64?
 
     package init(_ reference: Reference, _ want: Want, versionsMax: Int = Limit.versionReferences) {
-        assert(
-            (1...Limit.versionReferences).contains(versionsMax),
-            "Places are reserved for child manifests."
-        )
+        assert((1...Limit.versionReferences).contains(versionsMax), "Places are reserved for child manifests.")
         self.reference = reference
         self.want = want
         self.versionsMax = versionsMax
@@ -50,23 +47,19 @@ package struct AddReferenceChange: RegisterChange {
             }
         guard outcome == .added, record != before else { return .keep(outcome) }
         assert(record.follows(before))
-        assert(
-            record.references.contains { $0.owner == self.reference.owner },
-            "The owner has a reference."
-        )
+        assert(record.references.contains { $0.owner == self.reference.owner }, "The owner has a reference.")
         return .write(body: record.encoded, hasGarbage: false, outcome)
     }
 }
 
 /// Fences the completions of an upload that have read its parts: they cannot seal its manifest.
 ///
-/// The outcome is the record, in which only the change number is new; nil without a manifest.
-/// Source: docs/protocol/content.md, "Replaced parts".
+/// The outcome is the record, in which only the change number is new; nil without a manifest. Source:
+/// docs/protocol/content.md, "Replaced parts".
 package struct FenceSealChange: RegisterChange {
     package init() {}
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<ManifestRecord?>
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<ManifestRecord?>
     {
         guard let body = value?.body else { return .keep(nil) }
         let record = try ManifestRecord(decoding: body)
@@ -82,8 +75,8 @@ package struct ReleaseChange: RegisterChange {
     /// See ``ManifestRecord/release(_:fence:)``.
     package let fence: Ballot
 
-    /// Whether a confirmed reference stays: its owner may have moved to an archive page since the
-    /// caller read the manifest (rule V14).
+    /// Whether a confirmed reference stays: its owner may have moved to an archive page since the caller read the
+    /// manifest (rule V14).
     private let sparesConfirmed: Bool
 
     package init(_ owner: ReferenceOwner, fence: Ballot, sparesConfirmed: Bool = false) {
@@ -98,8 +91,7 @@ package struct ReleaseChange: RegisterChange {
     ) throws(RecordError) -> ChangeDecision<ManifestRecord.ReleaseOutcome> {
         guard let body = value?.body else { return .keep(.gone) }
         var record = try ManifestRecord(decoding: body)
-        if self.sparesConfirmed,
-            let reference = record.references.first(where: { $0.owner == self.owner }),
+        if self.sparesConfirmed, let reference = record.references.first(where: { $0.owner == self.owner }),
             reference.confirmed
         {
             return .keep(.kept(ceiling: reference.ceiling))
@@ -116,8 +108,8 @@ package struct ReleaseChange: RegisterChange {
 
 /// Prevents the creation of a manifest that does not exist; leaves an existing one unchanged.
 ///
-/// Absence does not prove that chunks may be deleted: an accept that creates the manifest may be in
-/// flight. Source: docs/protocol/content.md, "Preventing a creation".
+/// Absence does not prove that chunks may be deleted: an accept that creates the manifest may be in flight. Source:
+/// docs/protocol/content.md, "Preventing a creation".
 package struct PreventCreationChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         /// Deleted: its chunks may be deleted, and its references to borrowed manifests released.
@@ -129,17 +121,10 @@ package struct PreventCreationChange: RegisterChange {
 
     package init() {}
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         // A tombstone without history is left by a read before the creation.
         guard let value, value.changeNumber > 0 else {
-            return .write(
-                body: ManifestRecord.neverCreated.encoded,
-                hasGarbage: true,
-                .deleted(borrows: [])
-            )
+            return .write(body: ManifestRecord.neverCreated.encoded, hasGarbage: true, .deleted(borrows: []))
         }
         guard let body = value.body else { return .keep(.tombstoned) }
         let record = try ManifestRecord(decoding: body)
@@ -147,8 +132,8 @@ package struct PreventCreationChange: RegisterChange {
     }
 }
 
-/// Replaces a deleted manifest by a tombstone after every node has deleted its chunks, and its
-/// references to other manifests are released.
+/// Replaces a deleted manifest by a tombstone after every node has deleted its chunks, and its references to other
+/// manifests are released.
 ///
 /// The outcome is whether the register has a tombstone.
 package struct WriteTombstoneChange: RegisterChange {
@@ -157,15 +142,10 @@ package struct WriteTombstoneChange: RegisterChange {
 
     package init(released: [ManifestID] = []) { self.released = released }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         guard let body = value?.body else { return .keep(true) }
         let record = try ManifestRecord(decoding: body)
-        guard record.state == .deleted, Set(record.borrows).isSubset(of: self.released) else {
-            return .keep(false)
-        }
+        guard record.state == .deleted, Set(record.borrows).isSubset(of: self.released) else { return .keep(false) }
         return .write(body: nil, hasGarbage: false, true)
     }
 }
@@ -178,10 +158,7 @@ package struct ConfirmChange: RegisterChange {
 
     package init(_ owners: [ReferenceOwner]) { self.owners = owners }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         guard let body = value?.body else { return .keep(false) }
         var record = try ManifestRecord(decoding: body)
         guard record.confirm(self.owners) else { return .keep(false) }

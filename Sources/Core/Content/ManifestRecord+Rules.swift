@@ -33,8 +33,8 @@ extension ManifestRecord {
 
     /// Adds a reference, or raises the ceiling of its owner's existing one.
     ///
-    /// An open manifest has no segments that a version could name, so only the references it was
-    /// created with can be raised.
+    /// An open manifest has no segments that a version could name, so only the references it was created with can be
+    /// raised.
     ///
     /// - Parameters:
     ///   - reference: The owner, and the ceiling of its ballots.
@@ -76,22 +76,19 @@ extension ManifestRecord {
 
     /// Whether a reference fits.
     ///
-    /// Children have ``Limit/references`` minus ``Limit/versionReferences`` places of their own:
-    /// without a child a full manifest could not be copied by reference any more.
+    /// Children have ``Limit/references`` minus ``Limit/versionReferences`` places of their own: without a child a full
+    /// manifest could not be copied by reference any more.
     private func hasRoom(for reference: Reference, _ versionsMax: Int) -> Bool {
         let bytes = self.references.reduce(reference.owner.encoded.count) {
             $0 + $1.owner.encoded.count
         }
-        guard self.references.count < Limit.references, bytes <= Limit.referenceBytes else {
-            return false
-        }
+        guard self.references.count < Limit.references, bytes <= Limit.referenceBytes else { return false }
         guard reference.isObject else { return true }
         return self.references.count(where: \.isObject) < min(versionsMax, Limit.versionReferences)
             && bytes <= Limit.referenceBytes - Limit.childReferenceBytes
     }
 
-    /// Records that the owners of references were found alive, so that the orphan search skips
-    /// them.
+    /// Records that the owners of references were found alive, so that the orphan search skips them.
     ///
     /// - Returns: false if nothing was recorded.
     package mutating func confirm(_ owners: [ReferenceOwner]) -> Bool {
@@ -106,28 +103,23 @@ extension ManifestRecord {
     }
 
     private mutating func insert(_ reference: Reference) {
-        let place =
-            self.references.firstIndex { reference.owner < $0.owner } ?? self.references.endIndex
-        assert(
-            place == 0 || self.references[place - 1].owner < reference.owner,
-            "An owner has one reference."
-        )
+        let place = self.references.firstIndex { reference.owner < $0.owner } ?? self.references.endIndex
+        assert(place == 0 || self.references[place - 1].owner < reference.owner, "An owner has one reference.")
         self.references.insert(reference, at: place)
         self.checkInvariants()
     }
 
-    /// Seals an open manifest: sets its segments and adds the reference of its version; other
-    /// references stay.
+    /// Seals an open manifest: sets its segments and adds the reference of its version; other references stay.
     ///
-    /// Sealing again with the same segments and parts only adds a reference; with others it is
-    /// refused: the first seal wins. Parts can differ if segments do not: empty parts have none,
-    /// and parts that reference the same chunks have the same.
+    /// Sealing again with the same segments and parts only adds a reference; with others it is refused: the first seal
+    /// wins. Parts can differ if segments do not: empty parts have none, and parts that reference the same chunks have
+    /// the same.
     ///
     /// - Parameters:
     ///   - segments: The segments of the content.
     ///   - parts: The parts that consist of these segments.
-    ///   - borrows: Manifests that own borrowed segments, sorted, without duplicates. They have
-    ///     references from this manifest already.
+    ///   - borrows: Manifests that own borrowed segments, sorted, without duplicates. They have references from this
+    ///     manifest already.
     ///   - reference: The reference of the future version.
     /// - Returns: the outcome.
     package mutating func seal(
@@ -156,8 +148,7 @@ extension ManifestRecord {
         }
     }
 
-    /// Removes a reference whose ceiling lies below the fence; without references the manifest is
-    /// deleted.
+    /// Removes a reference whose ceiling lies below the fence; without references the manifest is deleted.
     ///
     /// - Parameters:
     ///   - owner: The owner of the reference.
@@ -165,9 +156,7 @@ extension ManifestRecord {
     /// - Returns: the outcome.
     package mutating func release(_ owner: ReferenceOwner, fence: Ballot) -> ReleaseOutcome {
         guard self.state != .deleted else { return .gone }
-        guard let place = self.references.firstIndex(where: { $0.owner == owner }) else {
-            return .absent
-        }
+        guard let place = self.references.firstIndex(where: { $0.owner == owner }) else { return .absent }
         guard self.references[place].ceiling < fence else {
             return .kept(ceiling: self.references[place].ceiling)
         }
@@ -179,11 +168,10 @@ extension ManifestRecord {
 
     /// Whether the manifest is sealed, and no open upload could complete it again.
     ///
-    /// Only then are unlisted chunks unused, and references to manifests it does not borrow from
-    /// (rules R7 and R8, trap H5).
+    /// Only then are unlisted chunks unused, and references to manifests it does not borrow from (rules R7 and R8, trap
+    /// H5).
     package var isFinal: Bool {
-        self.state == .sealed
-            && !self.references.contains { if case .upload = $0.owner { true } else { false } }
+        self.state == .sealed && !self.references.contains { if case .upload = $0.owner { true } else { false } }
     }
 
     package func checkInvariants() {
@@ -192,10 +180,7 @@ extension ManifestRecord {
             "A manifest is deleted exactly if it has no references."
         )
         precondition(self.references.count <= Limit.references, "References are bounded.")
-        precondition(
-            self.state != .open || self.list.isEmpty && self.parts == nil,
-            "An open manifest is empty."
-        )
+        precondition(self.state != .open || self.list.isEmpty && self.parts == nil, "An open manifest is empty.")
         assert(self.borrows.count <= Limit.borrows, "Borrowed manifests are bounded.")
     }
 

@@ -3,9 +3,9 @@ package import StoreModel
 
 /// Creates the layout that follows the current one, unless another already does.
 ///
-/// It is proposed only to the replicas of the layout that it follows: each layout is decided once,
-/// by the system replica set of the one before, so the layouts form a single chain. Earlier layouts
-/// in the register do not matter. Source: docs/protocol/layout.md, "Changing the layout".
+/// It is proposed only to the replicas of the layout that it follows: each layout is decided once, by the system
+/// replica set of the one before, so the layouts form a single chain. Earlier layouts in the register do not matter.
+/// Source: docs/protocol/layout.md, "Changing the layout".
 package struct NextLayoutChange: RegisterChange {
     package let layout: LayoutRecord
 
@@ -15,10 +15,7 @@ package struct NextLayoutChange: RegisterChange {
     }
 
     /// The outcome is the layout that follows.
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<LayoutRecord> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<LayoutRecord> {
         if let body = value?.body {
             let record = try LayoutRecord(decoding: body)
             if record.epoch >= self.layout.epoch { return .keep(record) }

@@ -3,9 +3,8 @@ package import StoreModel
 
 /// Adds a version as the newest one of a key, if the condition holds.
 ///
-/// A null version replaces the existing null version, and no other; so an unversioned bucket has
-/// one version for each key, and a suspended one keeps its old versions. Source:
-/// docs/protocol/versions.md.
+/// A null version replaces the existing null version, and no other; so an unversioned bucket has one version for each
+/// key, and a suspended one keeps its old versions. Source: docs/protocol/versions.md.
 package struct PutChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case stored(Version)
@@ -55,10 +54,7 @@ package struct PutChange: RegisterChange {
         self.request = request
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         let now = self.version.modified
         let etag = self.request?.kind == .put ? self.version.etag : nil
         let began = min(now, self.request?.began ?? now)
@@ -66,9 +62,7 @@ package struct PutChange: RegisterChange {
             return .keep(.repeated(first))
         }
         var record = try ObjectRecord(value)
-        if let refusal = self.condition.refusal(in: record)
-            ?? self.condition.refusal(on: record.newest)
-        {
+        if let refusal = self.condition.refusal(in: record) ?? self.condition.refusal(on: record.newest) {
             return .keep(.refused(refusal))
         }
         let added = record.withValidTime(self.version)
@@ -81,10 +75,10 @@ package struct PutChange: RegisterChange {
         let request = self.request.map {
             RecentRequest($0.attempt.key, $0.effect, version, at: version.modified)
         }
-        return record.decision(
-            Outcome.stored(version),
-            orIfTooLong: .refused(.tooManyVersions)
-        ).checked(after: value, at: ballot).recording(request, after: value, at: now)
+        return record.decision(Outcome.stored(version), orIfTooLong: .refused(.tooManyVersions)).checked(
+            after: value,
+            at: ballot
+        ).recording(request, after: value, at: now)
     }
 }
 
@@ -94,10 +88,7 @@ package struct RemoveGarbageChange: RegisterChange {
 
     package init(_ released: [Garbage]) { self.released = released }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Void> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         var record = try ObjectRecord(value)
         let before = record.garbage.count
         let released = Set(self.released)
@@ -124,8 +115,8 @@ extension ObjectRecord {
 
     /// A new version without its kept time if the newest one shows a later time (rule JOB-5).
     ///
-    /// A cache would take an earlier time for proof that the key is unchanged. Replicas that follow
-    /// each other show the times that their source shows.
+    /// A cache would take an earlier time for proof that the key is unchanged. Replicas that follow each other show the
+    /// times that their source shows.
     func withValidTime(_ version: Version) -> Version {
         guard let kept = version.keptTime, let newest = self.newest, kept < newest.lastModified,
             version.replica == nil || newest.replica == nil
@@ -154,14 +145,11 @@ extension ObjectRecord {
         return self.versions.count < most ? .dropped : .refused(.tooManyVersions)
     }
 
-    /// Removes a version; its reference goes to the garbage list with the ballot of the change as
-    /// fence.
+    /// Removes a version; its reference goes to the garbage list with the ballot of the change as fence.
     ///
-    /// The fence must lie above the ceiling of the reference, or the release would not remove it.
-    /// Other versions do not matter. Every destruction of a version passes here, and so its lock.
-    mutating func drop(_ version: Version, at ballot: Ballot, by authority: LockAuthority = .none)
-        -> Dropping
-    {
+    /// The fence must lie above the ceiling of the reference, or the release would not remove it. Other versions do not
+    /// matter. Every destruction of a version passes here, and so its lock.
+    mutating func drop(_ version: Version, at ballot: Ballot, by authority: LockAuthority = .none) -> Dropping {
         if let refusal = version.lock.refusalOfDeletion(by: authority) { return .refused(refusal) }
         let dropping = self.addGarbage(of: version, at: ballot)
         guard case .dropped = dropping else { return dropping }
@@ -182,9 +170,7 @@ extension ObjectRecord {
         if case .manifest(let manifest, _, _, let ceiling) = version.content {
             guard self.garbage.count < Limit.garbage else { return .refused(.garbageFull) }
             guard ballot > ceiling else { return .above(ceiling) }
-            self.garbage.append(
-                Garbage(entry: .version(version.id), manifest: manifest, fence: ballot)
-            )
+            self.garbage.append(Garbage(entry: .version(version.id), manifest: manifest, fence: ballot))
         }
         return .dropped
     }
@@ -194,10 +180,7 @@ extension ObjectRecord {
     /// - Precondition: there is room for it.
     /// - Returns: the version with its time and its ceiling.
     mutating func add(_ version: Version, at ballot: Ballot) -> Version {
-        precondition(
-            !version.isNull || self[.null] == nil,
-            "The old null version was dropped."
-        )
+        precondition(!version.isNull || self[.null] == nil, "The old null version was dropped.")
         assert(self.versions.count < Limit.versions, "The caller has made room.")
         var version = version
         self.advance(to: version.modified)
@@ -207,8 +190,8 @@ extension ObjectRecord {
         return version
     }
 
-    /// The ceiling of the null version, or of its pending replacement: if the next write drops a
-    /// version, it drops one of them and needs a ballot above.
+    /// The ceiling of the null version, or of its pending replacement: if the next write drops a version, it drops one
+    /// of them and needs a ballot above.
     private var likelyCeiling: Ballot {
         [self[.null], self.incoming?.version].reduce(.zero) { highest, version in
             guard case .manifest(_, _, _, let ceiling)? = version?.content else { return highest }
@@ -228,8 +211,8 @@ extension ObjectRecord {
         self.decision(self.body, outcome: outcome)
     }
 
-    /// The decision to write a record that has grown; if it would exceed `bytesMax`, nothing is
-    /// written and the outcome is `refusal`.
+    /// The decision to write a record that has grown; if it would exceed `bytesMax`, nothing is written and the outcome
+    /// is `refusal`.
     func decision<Outcome>(
         _ outcome: Outcome,
         orIfTooLong refusal: Outcome,
@@ -240,10 +223,7 @@ extension ObjectRecord {
         return self.decision(body, outcome: outcome)
     }
 
-    private func decision<Outcome>(
-        _ body: [UInt8]?,
-        outcome: Outcome
-    ) -> ChangeDecision<Outcome> {
+    private func decision<Outcome>(_ body: [UInt8]?, outcome: Outcome) -> ChangeDecision<Outcome> {
         .write(
             body: body,
             hasGarbage: !self.garbage.isEmpty || self.pending != nil,
@@ -255,9 +235,8 @@ extension ObjectRecord {
     /// The encoded record; nil for a tombstone.
     var body: [UInt8]? {
         let isEmpty =
-            self.versions.isEmpty && self.garbage.isEmpty
-            && self.pending == nil && self.archive == nil && self.revisions.isEmpty
-            && self.origin == nil && self.outbox.isEmpty && self.replication == nil
+            self.versions.isEmpty && self.garbage.isEmpty && self.pending == nil && self.archive == nil
+            && self.revisions.isEmpty && self.origin == nil && self.outbox.isEmpty && self.replication == nil
         return isEmpty ? nil : self.encoded
     }
 }
@@ -268,9 +247,7 @@ extension ObjectRecord {
     /// Source: docs/protocol/content.md, "Owners".
     package func names(_ manifest: ManifestID, in id: VersionID) -> Bool {
         self.holders.contains { version in
-            guard version.id == id, case .manifest(manifest, _, _, _) = version.content else {
-                return false
-            }
+            guard version.id == id, case .manifest(manifest, _, _, _) = version.content else { return false }
             return true
         }
     }
@@ -280,7 +257,6 @@ extension RegisterValue? {
     /// Whether the record of an object or of an upload names the manifest under this entry.
     package func names(_ manifest: ManifestID, entry: Entry) throws(RecordError) -> Bool {
         if case .version(let id) = entry { return try ObjectRecord(self).names(manifest, in: id) }
-        return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest }
-            ?? false
+        return try UploadRecord(self).map { !$0.isClosed && $0.upload.manifest == manifest } ?? false
     }
 }

@@ -24,13 +24,13 @@ package struct WriteContext: Sendable {
 
 /// The only wrapper of a change of an object: it adds the steps that all changes have in common.
 ///
-/// Problem: renames, snapshots and events concern every put, edit and deletion, and a change that
-/// forgets one of them loses a version. Idea: a change knows only its own rule, and ``apply`` lists
-/// what happens before and after it, in the same proposal. Invariant: a wrapped change never takes
-/// effect while a rename is pending at its key, and never drops a version that a snapshot shows.
+/// Problem: renames, snapshots and events concern every put, edit and deletion, and a change that forgets one of them
+/// loses a version. Idea: a change knows only its own rule, and ``apply`` lists what happens before and after it, in
+/// the same proposal. Invariant: a wrapped change never takes effect while a rename is pending at its key, and never
+/// drops a version that a snapshot shows.
 ///
-/// Garbage collection and the steps that finish a rename are not wrapped, since they must run while
-/// it is pending. Source: docs/protocol/renaming.md and snapshots.md.
+/// Garbage collection and the steps that finish a rename are not wrapped, since they must run while it is pending.
+/// Source: docs/protocol/renaming.md and snapshots.md.
 package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
     package enum Outcome: Sendable {
         case executed(Base.Outcome)
@@ -51,10 +51,7 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
         self.context = context
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         // 1. Wait for a rename: the caller finishes it, and proposes the change again.
         if let pending = try ObjectRecord.pending(in: value?.body) {
             return .keep(.pending(pending))
@@ -65,9 +62,7 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
 
         // 3. Keep the replaced version as a revision if a snapshot shows it.
         if self.context.concernsSnapshots(value) {
-            guard let revised = try self.context.revise(decision, after: value, at: ballot) else {
-                return .keep(.full)
-            }
+            guard let revised = try self.context.revise(decision, after: value, at: ballot) else { return .keep(.full) }
             decision = revised
         }
         // 4. Record that a client has changed the key, if an import could undo that.

@@ -8,21 +8,18 @@ extension ChangeDecision {
         return self
     }
 
-    /// Checks the invariants of each change of an object record: returns true or ends the process,
-    /// so that release builds skip it inside an `assert`.
+    /// Checks the invariants of each change of an object record: returns true or ends the process, so that release
+    /// builds skip it inside an `assert`.
     ///
-    /// Stored records and forwarded changes may be damaged, so the invariants compare the record
-    /// with the one before: no change makes it worse.
+    /// Stored records and forwarded changes may be damaged, so the invariants compare the record with the one before:
+    /// no change makes it worse.
     func keepsObjectRules(after value: RegisterValue?, at ballot: Ballot) -> Bool {
-        guard case .write(let body, let hasGarbage, _, _, _) = self,
-            let old = try? ObjectRecord(value)
-        else { return true }
+        guard case .write(let body, let hasGarbage, _, _, _) = self, let old = try? ObjectRecord(value) else {
+            return true
+        }
         guard let body else {
             assert(!hasGarbage, "A tombstone has no garbage.")
-            assert(
-                old.names.isEmpty,
-                "A key with unreleased references has no tombstone."
-            )
+            assert(old.names.isEmpty, "A key with unreleased references has no tombstone.")
             return true
         }
         guard let record = try? ObjectRecord(decoding: body) else {
@@ -53,9 +50,7 @@ extension ObjectRecord {
     fileprivate var names: [Name: Ballot] {
         var names: [Name: Ballot] = [:]
         for version in self.holders {
-            guard case .manifest(let manifest, _, _, let ceiling) = version.content else {
-                continue
-            }
+            guard case .manifest(let manifest, _, _, let ceiling) = version.content else { continue }
             names[Name(entry: .version(version.id), manifest: manifest)] = ceiling
         }
         return names
@@ -69,10 +64,7 @@ extension ObjectRecord {
     /// Checks fields that only grow, and the pending rename.
     fileprivate func checkHistory(after old: ObjectRecord) {
         assert(self.modified >= old.modified, "The time of a key never decreases.")
-        assert(
-            self.fence == old.fence || self.fence == old.fence &+ 1,
-            "The fence of a rename never decreases."
-        )
+        assert(self.fence == old.fence || self.fence == old.fence &+ 1, "The fence of a rename never decreases.")
         assert(
             self.pending == nil || old.pending == nil || self.pending == old.pending,
             "A rename finishes before another begins."
@@ -87,14 +79,10 @@ extension ObjectRecord {
         }
         var older = old.versions[...]
         for version in self.versions.dropFirst(isNew ? 1 : 0) {
-            let mayHaveReturned =
-                old.archive.map { version.sequence <= $0.highestArchived } ?? false
+            let mayHaveReturned = old.archive.map { version.sequence <= $0.highestArchived } ?? false
             if mayHaveReturned { continue }
             let place = older.firstIndex { $0.id == version.id }
-            assert(
-                place != nil,
-                "At most one version is new, as the first; the others keep their order."
-            )
+            assert(place != nil, "At most one version is new, as the first; the others keep their order.")
             // A `ReplaceContentChange` lists the old stored bytes as garbage.
             let isRenewed = self.garbage.last.map {
                 $0.entry == .version(version.id) && !old.garbage.contains($0)
@@ -102,8 +90,7 @@ extension ObjectRecord {
             assert(
                 place.map {
                     isRenewed == true
-                        ? older[$0].comparable == version.comparable
-                        : older[$0].isSameContent(as: version)
+                        ? older[$0].comparable == version.comparable : older[$0].isSameContent(as: version)
                 } ?? true,
                 "Only tags, grants, lock and key of a version can change."
             )
@@ -123,14 +110,9 @@ extension ObjectRecord {
         let before = old.names
         let after = self.names
         for (name, ceiling) in before where after[name] == nil {
+            assert(ballot > ceiling, "The fence lies above the ceiling, so that the reference can be released.")
             assert(
-                ballot > ceiling,
-                "The fence lies above the ceiling, so that the reference can be released."
-            )
-            assert(
-                garbage.contains(
-                    Garbage(entry: name.entry, manifest: name.manifest, fence: ballot)
-                ),
+                garbage.contains(Garbage(entry: name.entry, manifest: name.manifest, fence: ballot)),
                 "A dropped reference is in the garbage list."
             )
         }

@@ -3,9 +3,9 @@ package import StoreModel
 
 /// Stores a part of an upload; it replaces the one with its number.
 ///
-/// If the part's bytes are stored already, the old chunks stay: clients repeat uploads whose
-/// responses are slow. The chunks of the second upload can then be deleted: a lost attempt may have
-/// left a row that names them on one replica, but that row can never be chosen any more.
+/// If the part's bytes are stored already, the old chunks stay: clients repeat uploads whose responses are slow. The
+/// chunks of the second upload can then be deleted: a lost attempt may have left a row that names them on one replica,
+/// but that row can never be chosen any more.
 ///
 /// The upload's manifest references the source manifests before the change is proposed (rule R1).
 package struct PartChange: RegisterChange {
@@ -31,10 +31,7 @@ package struct PartChange: RegisterChange {
         self.keepsChunks = keepsChunks
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var part = self.part
         var borrowed = Set(part.borrowed + (part.source.map { [$0] } ?? []))
         if let body = value?.body {
@@ -54,10 +51,7 @@ package struct PartChange: RegisterChange {
         guard borrowed.count <= Limit.partBorrows else { return .keep(.full) }
         part.borrowed = borrowed.sorted()
         assert(part.modified >= self.part.modified, "The time of a part never decreases.")
-        assert(
-            (try? PartRecord(decoding: part.encoded)) == part,
-            "The written record can be decoded."
-        )
+        assert((try? PartRecord(decoding: part.encoded)) == part, "The written record can be decoded.")
         return .write(body: part.encoded, hasGarbage: !part.replaced.isEmpty, .stored(part))
     }
 }
@@ -68,9 +62,7 @@ package struct ForgetReplacedChange: RegisterChange {
 
     package init(_ freed: [SegmentRun]) { self.freed = Set(freed) }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Void>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         guard let body = value?.body else { return .keep(()) }
         var part = try PartRecord(decoding: body)
         guard part.replaced.contains(where: self.freed.contains) else { return .keep(()) }
@@ -99,8 +91,8 @@ extension PartRecord {
     ///
     /// Equal MD5 does not prove it: collisions of equal length exist.
     fileprivate func hasBytes(of other: PartRecord) -> Bool {
-        guard self.manifest == other.manifest, self.source == nil, other.source == nil,
-            self.etag == other.etag, self.size == other.size
+        guard self.manifest == other.manifest, self.source == nil, other.source == nil, self.etag == other.etag,
+            self.size == other.size
         else { return false }
         let algorithms = Set(self.checksums.map(\.algorithm))
         let known = other.checksums.filter { algorithms.contains($0.algorithm) }
@@ -110,8 +102,8 @@ extension PartRecord {
 
 /// Replaces the references of a part by copied chunks; bytes, ETag and time stay the same.
 ///
-/// The chunks are durable when the change is proposed. So concurrent completions of one upload
-/// agree on one list of chunks.
+/// The chunks are durable when the change is proposed. So concurrent completions of one upload agree on one list of
+/// chunks.
 package struct MaterializePartChange: RegisterChange {
     /// The part as it was read.
     package let part: PartRecord
@@ -131,10 +123,7 @@ package struct MaterializePartChange: RegisterChange {
     }
 
     /// The outcome is whether the part was unchanged since it was read; otherwise nothing changes.
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         guard let body = value?.body else { return .keep(false) }
         var stored = try PartRecord(decoding: body)
         var copied = self.copied
@@ -153,10 +142,7 @@ package struct RemovePartChange: RegisterChange {
     package init() {}
 
     /// The outcome is whether the part existed.
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         guard value?.body != nil else { return .keep(false) }
         return .write(body: nil, hasGarbage: false, true)
     }

@@ -1,11 +1,10 @@
 package import Register
 package import StoreModel
 
-/// Drops all entries of a key whose bucket was deleted: versions, the version of a pending rename,
-/// and uploads.
+/// Drops all entries of a key whose bucket was deleted: versions, the version of a pending rename, and uploads.
 ///
-/// Entries without room in the garbage list stay for the next such change. Source:
-/// docs/protocol/registers.md, "Deleting a bucket".
+/// Entries without room in the garbage list stay for the next such change. Source: docs/protocol/registers.md,
+/// "Deleting a bucket".
 package struct PurgeKeyChange: RegisterChange {
     private let writesAlways: Bool
 
@@ -14,10 +13,7 @@ package struct PurgeKeyChange: RegisterChange {
     /// That supersedes a late write which only a replica outside its quorum has.
     package init(writesAlways: Bool = false) { self.writesAlways = writesAlways }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Void> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         let before = try ObjectRecord(value)
         var record = before
         record.origin = nil

@@ -11,9 +11,7 @@ package struct QuotasChange: RegisterChange {
         self.quota = quota
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Bool>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         var old: [Quota] = []
         if let body = value?.body { old = try QuotasRecord(decoding: body).quotas }
         let others = old.filter { $0.subject != self.quota.subject }

@@ -26,20 +26,14 @@ package struct PrepareRenameChange: RegisterChange {
         now: HybridTime,
         refusal: @escaping @Sendable (Version?) -> WriteRefusal?
     ) {
-        assert(
-            incoming.version.id != incoming.sourceVersion,
-            "A version has a different id at each key."
-        )
+        assert(incoming.version.id != incoming.sourceVersion, "A version has a different id at each key.")
         self.incoming = incoming
         self.isAllowed = isAllowed
         self.now = now
         self.refusal = refusal
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         // A version that is not null was created in a versioned bucket.
         guard self.isAllowed, self.incoming.version.isNull else { return .keep(.versioned) }
         var record = try ObjectRecord(value)
@@ -50,19 +44,15 @@ package struct PrepareRenameChange: RegisterChange {
         incoming.version.content = incoming.version.content.withCeiling(for: ballot)
         record.advance(to: max(self.now, incoming.version.modified))
         record.pending = .incoming(incoming)
-        assert(
-            record.versions == (try? ObjectRecord(value))?.versions,
-            "Clients see the target unchanged."
+        assert(record.versions == (try? ObjectRecord(value))?.versions, "Clients see the target unchanged.")
+        return record.decision(Outcome.offered(incoming), orIfTooLong: .refused(.tooManyVersions)).checked(
+            after: value,
+            at: ballot
         )
-        return record.decision(
-            Outcome.offered(incoming),
-            orIfTooLong: .refused(.tooManyVersions)
-        ).checked(after: value, at: ballot)
     }
 }
 
-/// Rename, step 2, the commit point: removes the version from the source key, and records its
-/// target.
+/// Rename, step 2, the commit point: removes the version from the source key, and records its target.
 package struct CommitRenameChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case moved
@@ -90,13 +80,7 @@ package struct CommitRenameChange: RegisterChange {
     /// Names the request, with a hash of its target and conditions.
     package var request: (attempt: RequestTry, parameters: UInt64)?
 
-    package init(
-        _ version: Version,
-        fence: UInt64,
-        to target: ObjectKey,
-        as arrival: VersionID,
-        now: HybridTime
-    ) {
+    package init(_ version: Version, fence: UInt64, to target: ObjectKey, as arrival: VersionID, now: HybridTime) {
         assert(arrival != version.id, "A version has a different id at each key.")
         self.version = version
         self.fence = fence
@@ -105,10 +89,7 @@ package struct CommitRenameChange: RegisterChange {
         self.now = now
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         if let first = try value.firstTry(of: self.request?.attempt, at: self.now) {
             return .keep(.repeated(first))
         }
@@ -129,8 +110,11 @@ package struct CommitRenameChange: RegisterChange {
         let request = self.request.map {
             RecentRequest($0.attempt.key, .renamed(parameters: $0.parameters), moved, at: self.now)
         }
-        return record.decision(Outcome.moved).checked(after: value, at: ballot)
-            .recording(request, after: value, at: self.now)
+        return record.decision(Outcome.moved).checked(after: value, at: ballot).recording(
+            request,
+            after: value,
+            at: self.now
+        )
     }
 }
 
@@ -141,10 +125,7 @@ package struct ResolveRenameChange: RegisterChange {
     package init(_ incoming: IncomingVersion) { self.incoming = incoming }
 
     /// - Returns: whether the rename was committed.
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         var record = try ObjectRecord(value)
         if case .moved(self.incoming.version.id, _)? = record.pending { return .keep(true) }
         // Also if it is not the current version: newer versions may be deleted.
@@ -178,14 +159,9 @@ package struct ApplyRenameChange: RegisterChange {
         self.isCommitted = isCommitted
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
-        guard let incoming = record.incoming, incoming.version.id == self.arrival else {
-            return .keep(.done)
-        }
+        guard let incoming = record.incoming, incoming.version.id == self.arrival else { return .keep(.done) }
         let dropped = self.isCommitted ? record[.null] : incoming.version
         // Only a damaged record has so many: without versioning a key has one version.
         guard !self.isCommitted || dropped != nil || record.versions.count < Limit.versions else {
@@ -223,10 +199,7 @@ package struct ForgetRenameChange: RegisterChange {
 
     package init(_ arrival: VersionID) { self.arrival = arrival }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Void> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         var record = try ObjectRecord(value)
         guard case .moved(self.arrival, _)? = record.pending else { return .keep(()) }
         record.pending = nil
@@ -237,14 +210,7 @@ package struct ForgetRenameChange: RegisterChange {
 extension VersionContent {
     /// The content with the ceiling for a proposal at this ballot.
     func withCeiling(for ballot: Ballot) -> VersionContent {
-        guard case .manifest(let manifest, let segments, let digest, let held) = self else {
-            return self
-        }
-        return .manifest(
-            manifest,
-            segments: segments,
-            digest: digest,
-            ceiling: ballot.ceiling(atLeast: held)
-        )
+        guard case .manifest(let manifest, let segments, let digest, let held) = self else { return self }
+        return .manifest(manifest, segments: segments, digest: digest, ceiling: ballot.ceiling(atLeast: held))
     }
 }

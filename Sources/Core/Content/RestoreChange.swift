@@ -3,8 +3,7 @@ package import StoreModel
 
 /// Adds a version of another cluster as the newest one, with its id and its time.
 ///
-/// Compare-and-swap on the newest version, so that a repetition adds nothing and a client's write
-/// is never hidden.
+/// Compare-and-swap on the newest version, so that a repetition adds nothing and a client's write is never hidden.
 package struct RestoreChange: RegisterChange {
     package enum Outcome: Hashable, Sendable {
         case restored(Version)
@@ -23,9 +22,7 @@ package struct RestoreChange: RegisterChange {
         self.previous = previous
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         guard try ObjectRecord(value).newest?.id == self.previous else { return .keep(.overtaken) }
         return try PutChange(self.version, condition: .none).apply(to: value, ballot: ballot).map {
             switch $0 {

@@ -1,8 +1,8 @@
 package import Register
 package import StoreModel
 
-/// Completes a multipart upload: adds its version as the newest one and closes the upload, in one
-/// change, so that an upload creates at most one object.
+/// Completes a multipart upload: adds its version as the newest one and closes the upload, in one change, so that an
+/// upload creates at most one object.
 ///
 /// Idempotent: the version stores the id of its upload.
 package struct CompleteUploadChange: RegisterChange {
@@ -39,10 +39,7 @@ package struct CompleteUploadChange: RegisterChange {
         self.condition = condition
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         let now = self.version.modified
         if let first = try value.firstTry(of: self.attempt, at: now) {
             return .keep(.repeated(first))
@@ -52,9 +49,7 @@ package struct CompleteUploadChange: RegisterChange {
         guard !record.hasClosed(self.upload) else {
             return .keep(record.completion(of: self.version).map { .completed($0) } ?? .notOpen)
         }
-        if let refusal = self.condition.refusal(in: record)
-            ?? self.condition.refusal(on: record.current)
-        {
+        if let refusal = self.condition.refusal(in: record) ?? self.condition.refusal(on: record.current) {
             return .keep(.refused(refusal))
         }
         if self.condition != .none, self.base.isOutdated(by: record) { return .keep(.keyChanged) }
@@ -70,25 +65,20 @@ package struct CompleteUploadChange: RegisterChange {
             }
         }
         let version = record.add(added, at: ballot)
-        assert(
-            record.completion(of: self.version)?.id == version.id,
-            "A repeated completion finds it."
-        )
+        assert(record.completion(of: self.version)?.id == version.id, "A repeated completion finds it.")
         let request = self.attempt.map {
             RecentRequest($0.key, .stored(source: nil), version, at: version.modified)
         }
-        return record.decision(
-            Outcome.completed(version),
-            orIfTooLong: .refused(.tooManyVersions)
-        ).checked(after: value, at: ballot).recording(request, after: value, at: now)
+        return record.decision(Outcome.completed(version), orIfTooLong: .refused(.tooManyVersions)).checked(
+            after: value,
+            at: ballot
+        ).recording(request, after: value, at: now)
     }
 
     /// Adds the upload to the garbage list, where it proves the completion (rule U3).
     private func close(in record: inout ObjectRecord, at ballot: Ballot) -> ObjectRecord.Dropping {
         guard record.garbage.count < Limit.garbage else { return .refused(.garbageFull) }
-        record.garbage.append(
-            Garbage(entry: .upload(self.upload), manifest: self.manifest, fence: ballot)
-        )
+        record.garbage.append(Garbage(entry: .upload(self.upload), manifest: self.manifest, fence: ballot))
         return .dropped
     }
 }

@@ -28,9 +28,7 @@ package enum UploadRegisterChange: RegisterChange {
         package let record: UploadRecord?
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         guard var record = try UploadRecord(value) else {
             guard case .create(var upload) = self, value?.changeNumber ?? 0 == 0 else {
                 return .keep(Outcome(isApplied: false, record: nil))
@@ -60,10 +58,7 @@ package enum UploadRegisterChange: RegisterChange {
 
     private static func write(_ record: UploadRecord?) -> ChangeDecision<Outcome> {
         let body = record?.encoded
-        assert(
-            body.flatMap { try? UploadRecord(decoding: $0) } == record,
-            "The written record can be decoded."
-        )
+        assert(body.flatMap { try? UploadRecord(decoding: $0) } == record, "The written record can be decoded.")
         return .write(
             body: body,
             hasGarbage: record?.isClosed ?? false,
@@ -75,8 +70,7 @@ package enum UploadRegisterChange: RegisterChange {
 
 /// Chooses one upload id for all tries of a request, in the register of the upload's key.
 ///
-/// The outcome is the id of the earlier try, if there is one. Source: docs/protocol/uploads.md,
-/// "Retries".
+/// The outcome is the id of the earlier try, if there is one. Source: docs/protocol/uploads.md, "Retries".
 package struct ChooseUploadChange: RegisterChange {
     private let attempt: RequestTry
     private let request: RecentRequest
@@ -86,17 +80,15 @@ package struct ChooseUploadChange: RegisterChange {
         self.request = RecentRequest(attempt.key, opened: upload)
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<UploadID>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<UploadID> {
         let now = self.request.time
         if let first = try value.firstTry(of: self.attempt, at: now) {
             return .keep(first.upload)
         }
-        return try ObjectRecord(value).decision(self.request.upload).checked(
+        return try ObjectRecord(value).decision(self.request.upload).checked(after: value, at: ballot).recording(
+            self.request,
             after: value,
-            at: ballot
+            at: now
         )
-        .recording(self.request, after: value, at: now)
     }
 }

@@ -2,8 +2,8 @@ import StoreModel
 
 /// Computes the coded sets of one code, deterministically (rule E4).
 ///
-/// A list has each node and each zone as rarely as the members allow. Within these bounds loads
-/// follow capacities, and a node keeps its positions unless it has more than its share.
+/// A list has each node and each zone as rarely as the members allow. Within these bounds loads follow capacities, and
+/// a node keeps its positions unless it has more than its share.
 /// Source: docs/protocol/erasure-coding.md, "Names and locations".
 struct CodedSetPlan {
     private let members: Members
@@ -16,9 +16,7 @@ struct CodedSetPlan {
     private var deficits: [Int] = []
 
     /// - Precondition: there are at least ``ErasureCode/nodesMin`` members.
-    static func lists(of code: ErasureCode, for members: Members, previous: [[UInt16]]?)
-        -> [[UInt16]]
-    {
+    static func lists(of code: ErasureCode, for members: Members, previous: [[UInt16]]?) -> [[UInt16]] {
         var plan = CodedSetPlan(code, members)
         plan.deficits = plan.shares()
         if let previous { plan.keep(previous) }
@@ -40,16 +38,12 @@ struct CodedSetPlan {
         self.members = members
         self.code = code
         self.limits = roomy.first { $0.zone <= code.parity } ?? roomy[0]
-        self.lists = Array(
-            repeating: Array(repeating: nil, count: code.width),
-            count: Limit.partitions
-        )
+        self.lists = Array(repeating: Array(repeating: nil, count: code.width), count: Limit.partitions)
     }
 
     /// Apportions all positions by capacity, with the highest averages method of Sainte-Laguë.
     ///
-    /// With this method a new member only takes positions from others, and a leaving one only
-    /// gives.
+    /// With this method a new member only takes positions from others, and a leaving one only gives.
     private func shares() -> [Int] {
         var shares = [Int](repeating: 0, count: self.members.count)
         var zoneShares = [Int](repeating: 0, count: self.members.zoneCount)
@@ -59,8 +53,7 @@ struct CodedSetPlan {
             where shares[member] < Limit.partitions * self.limits.node
                 && zoneShares[self.members.zones[member]] < Limit.partitions * self.limits.zone
             {
-                let average =
-                    Double(self.members.capacities[member]) / Double(2 * shares[member] + 1)
+                let average = Double(self.members.capacities[member]) / Double(2 * shares[member] + 1)
                 if average > best?.average ?? 0 { best = (member, average) }
             }
             guard let member = best?.member else { preconditionFailure("The zones have room.") }
@@ -134,9 +127,7 @@ struct CodedSetPlan {
                 member.map { -self.deficits[$0] } ?? 0
             }
             for position in surplus.indices.sorted(by: { (surplus[$1], $0) < (surplus[$0], $1) }) {
-                guard let old = self.lists[partition][position], self.deficits[old] < 0 else {
-                    continue
-                }
+                guard let old = self.lists[partition][position], self.deficits[old] < 0 else { continue }
                 self.set(nil, in: partition, at: position)
                 let new = self.neediest(in: partition)
                 let moves = self.deficits[new] > 0

@@ -2,9 +2,9 @@ import StoreModel
 
 /// The number of partitions of each node, in proportion to its capacity.
 ///
-/// Constraints: no node has two replicas of a partition, and every replica set can have as many
-/// zones as exist, or as it has members. The excess of a node or a zone goes to the others, again
-/// in proportion. Source: docs/protocol/layout.md, "Shares".
+/// Constraints: no node has two replicas of a partition, and every replica set can have as many zones as exist, or as
+/// it has members. The excess of a node or a zone goes to the others, again in proportion. Source:
+/// docs/protocol/layout.md, "Shares".
 enum FairShare {
     /// Tolerance for rounding errors.
     private static let tolerance = 1e-6
@@ -21,8 +21,7 @@ enum FairShare {
         func wanted(_ member: Int, at level: Double) -> Double {
             min(level * Double(members.capacities[member]), partitions)
         }
-        // With more zones than replicas a zone has at most one replica of a partition, otherwise at
-        // least one.
+        // With more zones than replicas a zone has at most one replica of a partition, otherwise at least one.
         let atLeast = members.zoneCount <= replicas ? partitions : 0
         let atMost = partitions * Double(max(1, replicas - members.zoneCount + 1))
         func wanted(ofZone zone: Int, at level: Double) -> Double {
@@ -39,10 +38,7 @@ enum FairShare {
             }
             for member in zones[zone] { shares[member] = wanted(member, at: inside) }
         }
-        assert(
-            shares.allSatisfy { (0...partitions).contains($0) },
-            "No node has two replicas of a partition."
-        )
+        assert(shares.allSatisfy { (0...partitions).contains($0) }, "No node has two replicas of a partition.")
         assert(
             abs(shares.reduce(0, +) - partitions * Double(replicas)) < self.tolerance * partitions,
             "The shares add up to all replicas."
@@ -79,11 +75,7 @@ enum FairShare {
             zoneShares[members.zones[member]] += shares[member]
             zoneLoads[members.zones[member]] += loads[member]
         }
-        let zoneQuotas = self.rounded(
-            zoneShares,
-            sum: Limit.partitions * members.replicas,
-            loads: zoneLoads
-        )
+        let zoneQuotas = self.rounded(zoneShares, sum: Limit.partitions * members.replicas, loads: zoneLoads)
         var quotas = Array(repeating: 0, count: members.count)
         for zone in 0..<members.zoneCount {
             let inside = members.byID.filter { members.zones[$0] == zone }
@@ -94,10 +86,7 @@ enum FairShare {
             )
             for (member, quota) in zip(inside, rounded) { quotas[member] = quota }
         }
-        assert(
-            quotas.reduce(0, +) == Limit.partitions * members.replicas,
-            "The quotas add up to all replicas."
-        )
+        assert(quotas.reduce(0, +) == Limit.partitions * members.replicas, "The quotas add up to all replicas.")
         return quotas
     }
 

@@ -33,16 +33,12 @@ package struct FaultTolerance: Hashable, Sendable {
         self.nodes = now.min() ?? 0
         self.degradedPartitions = sets.count { !up.isSuperset(of: $0.joined()) }
         self.unavailablePartitions = now.count { $0 < 0 }
-        let zones = Dictionary(
-            grouping: layout.record.nodes.filter { members.contains($0.id) },
-            by: \.zone
-        )
+        let zones = Dictionary(grouping: layout.record.nodes.filter { members.contains($0.id) }, by: \.zone)
         self.zones = zones.sorted { $0.key < $1.key }.map { name, nodes in
             let others = up.subtracting(nodes.map(\.id))
             return Zone(
                 name: name,
-                isTolerated: spares(among: others).allSatisfy { $0 >= 0 }
-                    && layout.areStripesReadable(on: others)
+                isTolerated: spares(among: others).allSatisfy { $0 >= 0 } && layout.areStripesReadable(on: others)
             )
         }
         assert(self.unavailablePartitions <= self.degradedPartitions, "All replicas are a quorum.")

@@ -3,8 +3,8 @@ package import StoreModel
 extension Layout {
     /// The nodes that are to have a chunk, best first; in a joint layout those of the new sets.
     ///
-    /// A coded chunk has one such node, whatever the class. Other nodes may have a chunk for a
-    /// while, as a handoff or from an earlier layout.
+    /// A coded chunk has one such node, whatever the class. Other nodes may have a chunk for a while, as a handoff or
+    /// from an earlier layout.
     package func primaryReplicas(of chunk: ChunkName, as storageClass: StorageClass) -> [NodeID] {
         if let (stripe, place) = chunk.coded {
             return self.locations(of: stripe).map { [$0[place]] } ?? []
@@ -28,17 +28,14 @@ extension Layout {
 
     /// The nodes that may get chunks of a stripe: its locations, then the others in ring order.
     package func preferenceList(of stripe: Stripe) -> [NodeID] {
-        Self.distinct(
-            (self.locations(of: stripe) ?? []) + self.preferenceList(of: stripe.first.partition)
-        )
+        Self.distinct((self.locations(of: stripe) ?? []) + self.preferenceList(of: stripe.first.partition))
     }
 
     /// All nodes that may have a chunk, most likely first; leaving nodes are included.
     package func searchList(of chunk: ChunkName) -> [NodeID] {
         guard let stripe = chunk.coded?.stripe else { return self.searchList(of: chunk.partition) }
         return Self.distinct(
-            self.primaryReplicas(of: chunk, as: .standard) + self.preferenceList(of: stripe)
-                + self.members
+            self.primaryReplicas(of: chunk, as: .standard) + self.preferenceList(of: stripe) + self.members
         )
     }
 

@@ -18,19 +18,11 @@ extension Layout {
             let place = places[set] ?? groups.count
             if place == groups.count {
                 places[set] = place
-                groups.append(
-                    PartitionGroup(
-                        replicas: set.map { self.record.nodes[Int($0)].id },
-                        partitions: []
-                    )
-                )
+                groups.append(PartitionGroup(replicas: set.map { self.record.nodes[Int($0)].id }, partitions: []))
             }
             groups[place].partitions.append(PartitionID(index: index))
         }
-        assert(
-            groups.reduce(0) { $0 + $1.partitions.count } == Limit.partitions,
-            "Each partition is in one group."
-        )
+        assert(groups.reduce(0) { $0 + $1.partitions.count } == Limit.partitions, "Each partition is in one group.")
         return groups
     }
 }

@@ -2,12 +2,12 @@ package import StoreModel
 
 /// A layout with lookup tables.
 ///
-/// In a joint layout the replicas of a partition are those of the old set and the joining ones, and
-/// a quorum needs a majority of the old set *and* one of the new.
+/// In a joint layout the replicas of a partition are those of the old set and the joining ones, and a quorum needs a
+/// majority of the old set *and* one of the new.
 package final class Layout: Hashable, Sendable {
     package let record: LayoutRecord
-    /// The distinct replica sets of the ring's partitions, including old ones, each sorted: replies
-    /// from a majority of each set cover every partition.
+    /// The distinct replica sets of the ring's partitions, including old ones, each sorted: replies from a majority of
+    /// each set cover every partition.
     package let distinctReplicaSets: [[NodeID]]
     /// Epochs of replicas that were added after the first layout.
     private let entries: [Place: UInt64]
@@ -65,8 +65,7 @@ package final class Layout: Hashable, Sendable {
         return indices.map { self.record.nodes[Int($0)].id }
     }
 
-    /// The replicas of a partition, in ring order; in a joint layout the old ones first, then the
-    /// joining ones.
+    /// The replicas of a partition, in ring order; in a joint layout the old ones first, then the joining ones.
     package func replicaSet(of partition: PartitionID) -> [NodeID] {
         let new = self.record.sets[partition]
         guard let old = self.record.old?[partition] else { return self.nodes(new) }
@@ -75,12 +74,8 @@ package final class Layout: Hashable, Sendable {
 
     /// The sets that a quorum needs a majority of: the only one, or the old and the new.
     package func quorumSets(of partition: PartitionID) -> [[NodeID]] {
-        let sets =
-            (self.record.old.map { [$0[partition]] } ?? []) + [self.record.sets[partition]]
-        assert(
-            sets.joined().allSatisfy { self.isReplica($0, of: partition) },
-            "Only replicas form a quorum."
-        )
+        let sets = (self.record.old.map { [$0[partition]] } ?? []) + [self.record.sets[partition]]
+        assert(sets.joined().allSatisfy { self.isReplica($0, of: partition) }, "Only replicas form a quorum.")
         return sets.map { self.nodes($0) }
     }
 
@@ -94,11 +89,9 @@ package final class Layout: Hashable, Sendable {
         self.record.old.map { self.nodes($0[partition]) }
     }
 
-    /// Whether the node with this index is a replica of a partition: whether ``replicaSet(of:)``
-    /// contains it.
+    /// Whether the node with this index is a replica of a partition: whether ``replicaSet(of:)`` contains it.
     package func isReplica(_ index: UInt16, of partition: PartitionID) -> Bool {
-        self.record.sets[partition].contains(index)
-            || self.record.old?[partition].contains(index) == true
+        self.record.sets[partition].contains(index) || self.record.old?[partition].contains(index) == true
     }
 
     /// Whether the node with this id is a replica of a partition, in the old or new replica set.
@@ -110,42 +103,37 @@ package final class Layout: Hashable, Sendable {
 
     /// The epoch of the layout that made a node a replica of a partition; nil if it is none.
     package func entryEpoch(of node: NodeID, in partition: PartitionID) -> UInt64? {
-        guard let index = self.index(of: node), self.isReplica(index, of: partition) else {
-            return nil
-        }
+        guard let index = self.index(of: node), self.isReplica(index, of: partition) else { return nil }
         let epoch = self.entries[Place(partition: partition, node: index)] ?? 1
         assert(epoch <= max(1, self.epoch), "No node has joined by a future layout.")
         return epoch
     }
 
-    /// All nodes in the order in which they store chunks of a partition: its replica set, then the
-    /// nodes of the following partitions on the ring, without duplicates (Dynamo's preference
-    /// list).
+    /// All nodes in the order in which they store chunks of a partition: its replica set, then the nodes of the
+    /// following partitions on the ring, without duplicates (Dynamo's preference list).
     ///
     /// Leaving nodes are excluded: new chunks go to nodes that stay.
     package func preferenceList(of partition: PartitionID) -> [NodeID] {
         var list = self.record.sets[partition]
         let start = partition.index ?? 0
         for step in 0..<Limit.partitions where list.count < self.record.nodes.count {
-            for index in self.record.replicaSets[(start + step) % Limit.partitions]
-            where !list.contains(index) { list.append(index) }
+            for index in self.record.replicaSets[(start + step) % Limit.partitions] where !list.contains(index) {
+                list.append(index)
+            }
         }
         assert(list.starts(with: self.record.sets[partition]), "The replica set comes first.")
         return self.nodes(list)
     }
 
-    /// All nodes that may have chunks of a partition, most likely first: ``preferenceList(of:)``,
-    /// then the old replicas, then the other leaving nodes.
+    /// All nodes that may have chunks of a partition, most likely first: ``preferenceList(of:)``, then the old
+    /// replicas, then the other leaving nodes.
     package func searchList(of partition: PartitionID) -> [NodeID] {
         let list = self.preferenceList(of: partition)
         guard self.isJoint else { return list }
         var others = self.oldReplicaSet(of: partition) ?? []
         others += self.members.filter { !others.contains($0) }
         let all = list + others.filter { !list.contains($0) }
-        assert(
-            Set(all).isSuperset(of: self.replicaSet(of: partition)),
-            "The list includes all replicas."
-        )
+        assert(Set(all).isSuperset(of: self.replicaSet(of: partition)), "The list includes all replicas.")
         assert(Set(all).count == all.count, "A node is in the list once.")
         return all
     }

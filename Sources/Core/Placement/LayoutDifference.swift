@@ -9,16 +9,12 @@ package struct LayoutDifference: Hashable, Sendable {
         package let leaving: [NodeID]
     }
 
-    /// Changes of the ring's partitions in order, then of the system partition; empty if no set
-    /// changes.
+    /// Changes of the ring's partitions in order, then of the system partition; empty if no set changes.
     package let changes: [Change]
 
     /// - Precondition: both layouts have the same node numbers, as consecutive layouts do.
     package init(from old: LayoutRecord, to new: LayoutRecord) {
-        assert(
-            zip(old.nodes, new.nodes).allSatisfy { $0.id == $1.id },
-            "A node keeps its number."
-        )
+        assert(zip(old.nodes, new.nodes).allSatisfy { $0.id == $1.id }, "A node keeps its number.")
         func change(_ partition: PartitionID, _ oldSet: [UInt16], _ newSet: [UInt16]) -> Change? {
             let joining = newSet.filter { !oldSet.contains($0) }
             let leaving = oldSet.filter { !newSet.contains($0) }

@@ -12,17 +12,14 @@ package enum LayoutPlanError: Error, Hashable, Sendable {
     case tooFewNodes(for: ErasureCode)
 }
 
-/// Computes layouts deterministically: the same input gives the same layout on every node and in
-/// every release.
+/// Computes layouts deterministically: the same input gives the same layout on every node and in every release.
 ///
 /// Their invariants: docs/protocol/layout.md, "Guarantees".
 package enum LayoutPlan {
     /// The first layout of a cluster, with epoch 1.
     ///
     /// Depends on the set of nodes, not on their order.
-    package static func first(
-        nodes: [LayoutNode]
-    ) throws(LayoutPlanError) -> LayoutRecord {
+    package static func first(nodes: [LayoutNode]) throws(LayoutPlanError) -> LayoutRecord {
         let nodes = try self.checked(nodes)
         let members = Members(nodes)
         let quotas = FairShare.quotas(of: members, previousLoads: nil)
@@ -40,13 +37,10 @@ package enum LayoutPlan {
 
     /// The stable layout after `previous` for the members `nodes`.
     ///
-    /// Moves as few replicas as the invariants allow. Known nodes keep their numbers, new ones get
-    /// the next in order of id; nodes that are missing in `nodes` stay in the list with a capacity
-    /// of zero and are in no set.
-    package static func next(
-        after previous: LayoutRecord,
-        nodes: [LayoutNode]
-    ) throws(LayoutPlanError) -> LayoutRecord {
+    /// Moves as few replicas as the invariants allow. Known nodes keep their numbers, new ones get the next in order of
+    /// id; nodes that are missing in `nodes` stay in the list with a capacity of zero and are in no set.
+    package static func next(after previous: LayoutRecord, nodes: [LayoutNode]) throws(LayoutPlanError) -> LayoutRecord
+    {
         let nodes = try self.numbered(try self.checked(nodes), after: previous)
         let members = Members(nodes)
         let kept = previous.replicaSets.map { members.members(of: $0) }
@@ -70,14 +64,12 @@ package enum LayoutPlan {
         return layout
     }
 
-    /// Step 1 of a change: the joint layout after a stable one for the members `nodes`, with the
-    /// new sets of ``next(after:nodes:)``.
+    /// Step 1 of a change: the joint layout after a stable one for the members `nodes`, with the new sets of
+    /// ``next(after:nodes:)``.
     ///
     /// - Precondition: `previous` is stable: a change ends before the next begins.
-    package static func joint(
-        after previous: LayoutRecord,
-        nodes: [LayoutNode]
-    ) throws(LayoutPlanError) -> LayoutRecord {
+    package static func joint(after previous: LayoutRecord, nodes: [LayoutNode]) throws(LayoutPlanError) -> LayoutRecord
+    {
         precondition(!previous.isJoint, "One change at a time.")
         let next = try self.next(after: previous, nodes: nodes)
         var entries = previous.entries
@@ -122,14 +114,13 @@ package enum LayoutPlan {
     }
 
     /// The coded sets of a code, with as many positions of `previous` as possible.
-    static func sets(of code: ErasureCode, for members: Members, previous: [[UInt16]]?)
-        throws(LayoutPlanError) -> CodedSets
-    {
+    static func sets(
+        of code: ErasureCode,
+        for members: Members,
+        previous: [[UInt16]]?
+    ) throws(LayoutPlanError) -> CodedSets {
         guard members.count >= code.nodesMin else { throw .tooFewNodes(for: code) }
-        return CodedSets(
-            code,
-            lists: CodedSetPlan.lists(of: code, for: members, previous: previous)
-        )
+        return CodedSets(code, lists: CodedSetPlan.lists(of: code, for: members, previous: previous))
     }
 
     /// The nodes sorted by id, if they are valid.
@@ -152,21 +143,15 @@ package enum LayoutPlan {
     ) throws(LayoutPlanError) -> [LayoutNode] {
         let known = Set(previous.nodes.map(\.id))
         let named = Dictionary(uniqueKeysWithValues: wanted.map { ($0.id, $0) })
-        let nodes =
-            previous.nodes.map { named[$0.id] ?? $0.departed }
-            + wanted.filter { !known.contains($0.id) }
-        assert(
-            nodes.count { $0.capacityBytes > 0 } == wanted.count,
-            "The members are the wanted nodes."
-        )
+        let nodes = previous.nodes.map { named[$0.id] ?? $0.departed } + wanted.filter { !known.contains($0.id) }
+        assert(nodes.count { $0.capacityBytes > 0 } == wanted.count, "The members are the wanted nodes.")
         guard nodes.count <= Limit.nodes else {
             throw .tooManyNodes(count: nodes.count, limit: Limit.nodes)
         }
         return nodes
     }
 
-    /// Chooses the system replica set: as many zones as possible, and then as many of its previous
-    /// members.
+    /// Chooses the system replica set: as many zones as possible, and then as many of its previous members.
     private static func systemSet(_ members: Members, previous: [UInt16]) -> [UInt16] {
         let before = members.members(of: previous)
         var chosen: [Int] = []

@@ -2,14 +2,12 @@ import StoreModel
 
 /// Invariants of the layouts that ``LayoutPlan`` computes.
 ///
-/// Each check returns true or ends the process, so that release builds skip it inside an `assert`.
-/// Source: docs/protocol/layout.md, "Guarantees".
+/// Each check returns true or ends the process, so that release builds skip it inside an `assert`. Source:
+/// docs/protocol/layout.md, "Guarantees".
 extension LayoutRecord {
     /// Checks the sets of one layout.
     func keepsInvariants() -> Bool {
-        let present = Set(
-            self.nodes.indices.filter { self.nodes[$0].capacityBytes > 0 }.map { UInt16($0) }
-        )
+        let present = Set(self.nodes.indices.filter { self.nodes[$0].capacityBytes > 0 }.map { UInt16($0) })
         let zones = Set(present.map { self.nodes[Int($0)].zone }).count
         assert(self.replicaSets.count == Limit.partitions, "Each partition has a replica set.")
         for partition in PartitionID.all {
@@ -23,10 +21,7 @@ extension LayoutRecord {
                 "Replicas are spread over zones."
             )
         }
-        assert(
-            (try? LayoutRecord(decoding: self.encoded)) == self,
-            "The encoded layout can be decoded."
-        )
+        assert((try? LayoutRecord(decoding: self.encoded)) == self, "The encoded layout can be decoded.")
         return true
     }
 
@@ -34,10 +29,7 @@ extension LayoutRecord {
     func follows(_ previous: LayoutRecord) -> Bool {
         assert(self.epoch == previous.epoch + 1, "Epochs have no gaps.")
         assert(self.nodes.count >= previous.nodes.count, "No node number is removed.")
-        assert(
-            zip(self.nodes, previous.nodes).allSatisfy { $0.id == $1.id },
-            "A node keeps its number."
-        )
+        assert(zip(self.nodes, previous.nodes).allSatisfy { $0.id == $1.id }, "A node keeps its number.")
         assert(!self.isJoint || !previous.isJoint, "One change at a time.")
         guard self.isJoint || previous.isJoint else { return true }
         assert(

@@ -53,12 +53,6 @@ extension LayoutNode {
     ///
     /// It keeps its number, so that ballots stay unique.
     var departed: LayoutNode {
-        LayoutNode(
-            id: self.id,
-            name: self.name,
-            zone: self.zone,
-            capacityBytes: 0,
-            address: self.address
-        )
+        LayoutNode(id: self.id, name: self.name, zone: self.zone, capacityBytes: 0, address: self.address)
     }
 }

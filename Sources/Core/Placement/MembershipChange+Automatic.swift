@@ -3,18 +3,17 @@ package import StoreModel
 extension MembershipChange {
     /// The change that a cluster with automatic membership makes next; nil if it must wait.
     ///
-    /// A waiting node replaces the member of its name if that one alone is down and the others are
-    /// a majority. A node with a new name is added if all members are up. The name of a node that
-    /// was removed stays barred until it is forgotten. No member is ever removed without a
-    /// replacement. Source: docs/protocol/layout.md, "Automatic membership".
+    /// A waiting node replaces the member of its name if that one alone is down and the others are a majority. A node
+    /// with a new name is added if all members are up. The name of a node that was removed stays barred until it is
+    /// forgotten. No member is ever removed without a replacement. Source: docs/protocol/layout.md, "Automatic
+    /// membership".
     ///
     /// - Parameters:
     ///   - layout: The layout in force.
     ///   - up: The members that respond.
     ///   - waiting: Nodes that respond and are no members.
     /// - Returns: The next change, or nil if none is due or safe.
-    package static func automatic(in layout: LayoutRecord, up: Set<NodeID>, waiting: [LayoutNode])
-        -> MembershipChange?
+    package static func automatic(in layout: LayoutRecord, up: Set<NodeID>, waiting: [LayoutNode]) -> MembershipChange?
     {
         guard !layout.isJoint else { return nil }
         let members = layout.nodes.filter { $0.capacityBytes > 0 }

@@ -18,9 +18,7 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
     /// - Precondition: `layout` is stable.
     package func joint(after layout: LayoutRecord) throws(LayoutPlanError) -> LayoutRecord {
         var nodes = layout.nodes
-        if case .forget(let id) = self,
-            let index = nodes.firstIndex(where: { $0.id == id && $0.capacityBytes == 0 })
-        {
+        if case .forget(let id) = self, let index = nodes.firstIndex(where: { $0.id == id && $0.capacityBytes == 0 }) {
             nodes[index] = LayoutNode(id: id, name: "", zone: "", capacityBytes: 0, address: "")
         }
         assert(nodes.map(\.id) == layout.nodes.map(\.id), "A node keeps its number.")
@@ -36,9 +34,7 @@ package enum MembershipChange: Hashable, Sendable, CustomStringConvertible {
         var joint = try LayoutPlan.joint(after: previous, nodes: self.members(after: layout))
         guard case .enable(let code, let isDefault) = self else { return joint }
         if joint.sets(of: code) == nil {
-            joint.codes.append(
-                try LayoutPlan.sets(of: code, for: Members(joint.nodes), previous: nil)
-            )
+            joint.codes.append(try LayoutPlan.sets(of: code, for: Members(joint.nodes), previous: nil))
         }
         if isDefault || joint.defaultCode == code { joint.defaultCode = isDefault ? code : nil }
         return joint

@@ -2,12 +2,11 @@ import StoreModel
 
 /// Moves as few replicas as possible to fit the sets of the previous layout to new quotas.
 ///
-/// Minimum-cost flow by successive shortest paths: starting from the unchanged sets, it repeatedly
-/// executes the cheapest chain of exchanges from a vacancy or an overloaded node to an underloaded
-/// one. The result has the least cost for its loads. A path through the flow's network never enters
-/// a partition twice, so each link of a chain is one exchange in one partition that keeps the zone
-/// rule on its own. Source: Ahuja, Magnanti, Orlin, "Network Flows" (1993), 9.7;
-/// docs/decisions/0008-placement.md.
+/// Minimum-cost flow by successive shortest paths: starting from the unchanged sets, it repeatedly executes the
+/// cheapest chain of exchanges from a vacancy or an overloaded node to an underloaded one. The result has the least
+/// cost for its loads. A path through the flow's network never enters a partition twice, so each link of a chain is one
+/// exchange in one partition that keeps the zone rule on its own. Source: Ahuja, Magnanti, Orlin, "Network Flows"
+/// (1993), 9.7; docs/decisions/0008-placement.md.
 struct Rebalance {
     /// One exchange of a replica; `leaving` is nil if a vacancy is filled.
     private struct Link {
@@ -28,10 +27,7 @@ struct Rebalance {
 
     init(_ table: ReplicaTable, quotas: [Int], epoch: UInt64) {
         assert(quotas.count == table.members.count, "Each member has a quota.")
-        assert(
-            quotas.reduce(0, +) == Limit.partitions * table.members.replicas,
-            "The quotas add up to all replicas."
-        )
+        assert(quotas.reduce(0, +) == Limit.partitions * table.members.replicas, "The quotas add up to all replicas.")
         self.table = table
         self.quotas = quotas
         self.before = table.sets
@@ -50,8 +46,7 @@ struct Rebalance {
             for link in chain {
                 self.table.exchange(link.leaving, for: link.joining, in: link.partition)
             }
-            // Costs never decrease from chain to chain, so a chain with one move and one link is
-            // now the cheapest.
+            // Costs never decrease from chain to chain, so a chain with one move and one link is now the cheapest.
             if moves == 1 { self.moveDirectly() }
             assert(self.missing < missing, "Each chain brings a member closer to its quota.")
             missing = self.missing
@@ -97,14 +92,11 @@ struct Rebalance {
     /// Executes all exchanges that fill a quota with one move and one link.
     private mutating func moveDirectly() {
         for partition in self.order {
-            while self.table.vacancies(of: partition) > 0,
-                let joining = self.mostUnderloaded(for: nil, in: partition)
-            {
+            while self.table.vacancies(of: partition) > 0, let joining = self.mostUnderloaded(for: nil, in: partition) {
                 self.table.exchange(nil, for: joining, in: partition)
             }
             for leaving in self.table.sets[partition] where self.surplus(leaving) > 0 {
-                guard
-                    self.moves(leaving, to: partition) == 0,
+                guard self.moves(leaving, to: partition) == 0,
                     let joining = self.mostUnderloaded(for: leaving, in: partition)
                 else { continue }
                 self.table.exchange(leaving, for: joining, in: partition)
@@ -116,17 +108,14 @@ struct Rebalance {
         var best: Int?
         for member in self.table.members.byID where self.surplus(member) < 0 {
             if let best, self.surplus(best) <= self.surplus(member) { continue }
-            if self.moves(member, to: partition) == 1,
-                self.table.accepts(member, in: partition, for: leaving)
-            {
+            if self.moves(member, to: partition) == 1, self.table.accepts(member, in: partition, for: leaving) {
                 best = member
             }
         }
         return best
     }
 
-    /// The cheapest chain from an overloaded node to an underloaded one; nil once the quotas are
-    /// met.
+    /// The cheapest chain from an overloaded node to an underloaded one; nil once the quotas are met.
     ///
     /// - Complexity: a few times replicas of all partitions × members.
     private func shortestChain() -> (chain: [Link], moves: Int)? {
@@ -145,8 +134,7 @@ struct Rebalance {
             }
         }
         func extend(_ partition: Int, _ leaving: Int?, _ start: Int) {
-            for joining in self.table.members.byID
-            where self.table.accepts(joining, in: partition, for: leaving) {
+            for joining in self.table.members.byID where self.table.accepts(joining, in: partition, for: leaving) {
                 let gain = leaving.map { self.moves($0, to: partition) } ?? 0
                 let moves = self.moves(joining, to: partition) - gain
                 reach(

@@ -2,8 +2,8 @@ import StoreModel
 
 /// The replica sets of a layout under construction; they may have vacancies.
 ///
-/// The zone rule: a set has as many zones as exist, or as it has members. A set with vacancies
-/// satisfies it if they suffice for the missing zones.
+/// The zone rule: a set has as many zones as exist, or as it has members. A set with vacancies satisfies it if they
+/// suffice for the missing zones.
 struct ReplicaTable {
     let members: Members
     private(set) var sets: [[Int]]
@@ -11,10 +11,7 @@ struct ReplicaTable {
     private(set) var loads: [Int]
 
     init(_ members: Members, sets: [[Int]]) {
-        assert(
-            sets.allSatisfy { $0.count <= members.replicas },
-            "No partition has too many replicas."
-        )
+        assert(sets.allSatisfy { $0.count <= members.replicas }, "No partition has too many replicas.")
         self.members = members
         self.sets = sets
         self.loads = Array(repeating: 0, count: members.count)
@@ -28,9 +25,7 @@ struct ReplicaTable {
     }
 
     /// Whether a set satisfies the zone rule after the exchange; nil stands for a vacancy.
-    func satisfiesZoneRule(_ partition: Int, without leaving: Int? = nil, with joining: Int? = nil)
-        -> Bool
-    {
+    func satisfiesZoneRule(_ partition: Int, without leaving: Int? = nil, with joining: Int? = nil) -> Bool {
         let zones = self.members.zones
         var seen: [Int] = []
         var count = 0
@@ -57,10 +52,7 @@ struct ReplicaTable {
     /// Replaces a member at its position; a new member without one is appended.
     mutating func exchange(_ leaving: Int?, for joining: Int?, in partition: Int) {
         assert(leaving != nil || joining != nil, "At least one member changes.")
-        assert(
-            joining.map { !self.sets[partition].contains($0) } ?? true,
-            "A node has one replica of a partition."
-        )
+        assert(joining.map { !self.sets[partition].contains($0) } ?? true, "A node has one replica of a partition.")
         if let leaving {
             guard let place = self.sets[partition].firstIndex(of: leaving) else {
                 preconditionFailure("\(leaving) is not in partition \(partition).")
@@ -99,17 +91,13 @@ struct ReplicaTable {
 
     /// Fills an empty table so that every member gets the number of partitions in its quota.
     ///
-    /// McNaughton's wrap-around rule: the members form a row, zone by zone, each as long as its
-    /// quota, and the row is wound around the ring of partitions. A partition gets the members at
-    /// its position. No quota is longer than the ring, so no member is in a partition twice; a zone
-    /// no longer than the ring is in each partition at most once, a longer one at least once.
-    /// Random exchanges that satisfy the zone rule then mix the sets and keep the loads. Source:
-    /// McNaughton, "Scheduling with deadlines and loss functions" (1959).
+    /// McNaughton's wrap-around rule: the members form a row, zone by zone, each as long as its quota, and the row is
+    /// wound around the ring of partitions. A partition gets the members at its position. No quota is longer than the
+    /// ring, so no member is in a partition twice; a zone no longer than the ring is in each partition at most once, a
+    /// longer one at least once. Random exchanges that satisfy the zone rule then mix the sets and keep the loads.
+    /// Source: McNaughton, "Scheduling with deadlines and loss functions" (1959).
     mutating func fill(_ quotas: [Int]) {
-        assert(
-            quotas.allSatisfy { (0...Limit.partitions).contains($0) },
-            "No quota is longer than the ring."
-        )
+        assert(quotas.allSatisfy { (0...Limit.partitions).contains($0) }, "No quota is longer than the ring.")
         self.sets = Array(repeating: [], count: Limit.partitions)
         self.loads = quotas
         let row = (0..<self.members.zoneCount).flatMap { zone in
@@ -137,16 +125,15 @@ struct ReplicaTable {
             let rightPlace = random.below(self.sets[right].count)
             let leftMember = self.sets[left][leftPlace]
             let rightMember = self.sets[right][rightPlace]
-            guard
-                self.accepts(rightMember, in: left, for: leftMember),
+            guard self.accepts(rightMember, in: left, for: leftMember),
                 self.accepts(leftMember, in: right, for: rightMember)
             else { continue }
             self.sets[left][leftPlace] = rightMember
             self.sets[right][rightPlace] = leftMember
         }
         for partition in self.sets.indices {
-            // Readers without a replica request the first member first: that must not always be a
-            // member of the first zone.
+            // Readers without a replica request the first member first: that must not always be a member of the first
+            // zone.
             let first = random.below(self.sets[partition].count)
             let set = self.sets[partition]
             self.sets[partition] = Array(set[first...] + set[..<first])

@@ -1,13 +1,11 @@
 package import StoreModel
 
-/// Paxos acceptor: the ballot that one replica has promised, and the value that it has accepted,
-/// for one register.
+/// Paxos acceptor: the ballot that one replica has promised, and the value that it has accepted, for one register.
 ///
-/// Promises and values change only here. The caller makes the new row durable *before* it sends the
-/// reply: a reply is a promise about the disk. A promise may stay in memory instead if the caller
-/// restores it after a restart, or a higher one (``promising(_:)``). A register without a row
-/// behaves like ``init()``; the floor of its partition (the low-water mark of promises) replaces
-/// the promises of erased rows.
+/// Promises and values change only here. The caller makes the new row durable *before* it sends the reply: a reply is a
+/// promise about the disk. A promise may stay in memory instead if the caller restores it after a restart, or a higher
+/// one (``promising(_:)``). A register without a row behaves like ``init()``; the floor of its partition (the low-water
+/// mark of promises) replaces the promises of erased rows.
 ///
 ///     promised ballot | accepted ballot | value, unless the accepted ballot is zero
 ///
@@ -37,21 +35,16 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
         guard ballot > newest else { return .conflict(newest: newest) }
         self.promised = ballot
         self.checkInvariants()
-        assert(
-            !self.mustAwaitFloor(ballot),
-            "An accept at a promised ballot need not wait for the floor."
-        )
+        assert(!self.mustAwaitFloor(ballot), "An accept at a promised ballot need not wait for the floor.")
         return .promised(accepted: self.accepted, value: self.value)
     }
 
-    /// Accepts `value`, unless a higher ballot was promised, accepted or erased, or the fence
-    /// forbids it.
+    /// Accepts `value`, unless a higher ballot was promised, accepted or erased, or the fence forbids it.
     ///
     /// Idempotent. Two values for one ballot break the protocol: the second is refused.
     ///
-    /// `next` is promised together with the accept, so that the same proposer can skip the prepare
-    /// of its next change. The reply `accepted` covers both, so a repeated accept renews the
-    /// promise, too.
+    /// `next` is promised together with the accept, so that the same proposer can skip the prepare of its next change.
+    /// The reply `accepted` covers both, so a repeated accept renews the promise, too.
     package mutating func accept(
         _ ballot: Ballot,
         _ value: RegisterValue,
@@ -59,10 +52,7 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
         next: Ballot? = nil,
         rules: AcceptorRules
     ) -> RegisterReply {
-        assert(
-            next.map { $0 > ballot } ?? true,
-            "The next promised ballot lies above the accepted one."
-        )
+        assert(next.map { $0 > ballot } ?? true, "The next promised ballot lies above the accepted one.")
         let newest = self.newest(floor: rules.floor)
         if ballot == self.accepted, ballot != .zero {
             guard value == self.value else { return .conflict(newest: newest) }
@@ -73,8 +63,7 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
         guard ballot >= newest, ballot > self.accepted, ballot > .zero else {
             return .conflict(newest: newest)
         }
-        // With nothing accepted the floor itself is refused, too: it may be the ballot of an erased
-        // row.
+        // With nothing accepted the floor itself is refused, too: it may be the ballot of an erased row.
         guard self.accepted != .zero || ballot > rules.floor else {
             return .conflict(newest: newest)
         }
@@ -89,12 +78,12 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
         return .accepted
     }
 
-    /// Whether an accept must wait until this replica knows the floor of its partition: the replica
-    /// has joined recently and has no row.
+    /// Whether an accept must wait until this replica knows the floor of its partition: the replica has joined recently
+    /// and has no row.
     ///
-    /// A ballot that this replica has promised was prepared at the old replicas, too, and they know
-    /// what was erased. The accept that creates a register has no prepare; without the floor the
-    /// replica cannot tell it from a delayed accept of an erased row.
+    /// A ballot that this replica has promised was prepared at the old replicas, too, and they know what was erased.
+    /// The accept that creates a register has no prepare; without the floor the replica cannot tell it from a delayed
+    /// accept of an erased row.
     package func mustAwaitFloor(_ ballot: Ballot) -> Bool {
         self.accepted == .zero && self.promised != ballot
     }
@@ -112,19 +101,13 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
         return try Ballot(from: &reader)
     }
 
-    /// Erases a tombstone that every replica has accepted at `tombstone`; the partition's floor
-    /// takes over its promise.
+    /// Erases a tombstone that every replica has accepted at `tombstone`; the partition's floor takes over its promise.
     ///
-    /// Refused if another value was accepted or a higher ballot promised: that promise would be
-    /// lost with the row. The caller makes the removal of the row and the new floor durable
-    /// *together*. Idempotent.
-    package mutating func erase(
-        _ tombstone: Ballot,
-        floor: inout Ballot
-    ) -> RegisterReply {
+    /// Refused if another value was accepted or a higher ballot promised: that promise would be lost with the row. The
+    /// caller makes the removal of the row and the new floor durable *together*. Idempotent.
+    package mutating func erase(_ tombstone: Ballot, floor: inout Ballot) -> RegisterReply {
         if self.accepted == .zero, tombstone <= floor { return .erased }
-        guard self.accepted == tombstone, tombstone > .zero, self.value?.isTombstone == true,
-            self.promised <= tombstone
+        guard self.accepted == tombstone, tombstone > .zero, self.value?.isTombstone == true, self.promised <= tombstone
         else { return .conflict(newest: self.newest(floor: floor)) }
         self = AcceptorRow()
         floor = max(floor, tombstone)
@@ -133,16 +116,11 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
 
     /// The replacement for a corrupt row; nil if `ballot` is too low.
     ///
-    /// The accepted value is not lost: the other replicas know every chosen value, and a majority
-    /// of them has chosen `value` at `ballot` without this replica. The promise is lost, and the
-    /// others cannot tell it: a proposer may still rely on a promise above all of theirs. But this
-    /// replica has promised nothing in round `ceiling` or above, so a `ballot` of that round or a
-    /// later one keeps every promise that it has ever made.
-    package static func repaired(
-        at ballot: Ballot,
-        _ value: RegisterValue,
-        ceiling: UInt64
-    ) -> AcceptorRow? {
+    /// The accepted value is not lost: the other replicas know every chosen value, and a majority of them has chosen
+    /// `value` at `ballot` without this replica. The promise is lost, and the others cannot tell it: a proposer may
+    /// still rely on a promise above all of theirs. But this replica has promised nothing in round `ceiling` or above,
+    /// so a `ballot` of that round or a later one keeps every promise that it has ever made.
+    package static func repaired(at ballot: Ballot, _ value: RegisterValue, ceiling: UInt64) -> AcceptorRow? {
         guard ballot.round >= ceiling, ballot > .zero else { return nil }
         var row = AcceptorRow()
         row.promised = ballot
@@ -154,14 +132,8 @@ package struct AcceptorRow: Hashable, Sendable, BinaryRecord {
 
     /// The row with its value in another form: whole, or with a detached segment list.
     package func with(_ value: RegisterValue) -> AcceptorRow {
-        assert(
-            value.changeNumber == self.value?.changeNumber,
-            "Another form is not another change."
-        )
-        assert(
-            value.recentOperations == self.value?.recentOperations,
-            "Every form has the same recent operations."
-        )
+        assert(value.changeNumber == self.value?.changeNumber, "Another form is not another change.")
+        assert(value.recentOperations == self.value?.recentOperations, "Every form has the same recent operations.")
         var row = self
         row.value = value
         row.checkInvariants()

@@ -12,8 +12,8 @@ package struct ChangeOptions: Sendable {
     package var ownLastOperation: OperationID?
     /// Attempts that may be lost to other proposers; nil continues until the deadline.
     ///
-    /// After this many the changes end as `contended`, provided that they can have no effect any
-    /// more. A slow one counts ``Rounds/slowLoss`` times.
+    /// After this many the changes end as `contended`, provided that they can have no effect any more. A slow one
+    /// counts ``Rounds/slowLoss`` times.
     package var lostMax: Int?
     /// Waits for a generation of the bucket that passes a fence; nil if there is none.
     ///

@@ -102,22 +102,11 @@ struct ChangeProgress<Change: RegisterChange> {
     mutating func sent(at ballot: Ballot, _ value: RegisterValue, _ outcome: Change.Outcome) {
         precondition(self.refusal == nil, "A stopped operation sends no accept.")
         precondition(self.attempts.last.map { $0.ballot < ballot } ?? true, "Ballots increase.")
-        precondition(
-            value.recentOperations.last == self.nextName,
-            "An attempt carries its own id."
-        )
+        precondition(value.recentOperations.last == self.nextName, "An attempt carries its own id.")
         assert(self.attemptsMade < Self.attemptsMax, "Attempts are bounded.")
-        assert(
-            !self.attempts.contains { $0.name == self.nextName },
-            "Each attempt has its own id."
-        )
+        assert(!self.attempts.contains { $0.name == self.nextName }, "Each attempt has its own id.")
         self.attempts.append(
-            Attempt(
-                name: self.nextName,
-                ballot: ballot,
-                changeNumber: value.changeNumber,
-                outcome: outcome
-            )
+            Attempt(name: self.nextName, ballot: ballot, changeNumber: value.changeNumber, outcome: outcome)
         )
         self.attemptsMade += 1
         if self.attemptsMade == Self.attemptsMax { self.refuse(.error(.contended)) }
@@ -132,9 +121,8 @@ struct ChangeProgress<Change: RegisterChange> {
 
     /// Searches the attempts in a state that was chosen later.
     ///
-    /// - Returns: the result, if an attempt took effect. Attempts below the chosen ballot without
-    ///   an effect cannot be completed any more and are removed, as in
-    ///   ``step(_:canTrustAbsence:)``.
+    /// - Returns: the result, if an attempt took effect. Attempts below the chosen ballot without an effect cannot be
+    ///   completed any more and are removed, as in ``step(_:canTrustAbsence:)``.
     mutating func resolve(from chosen: RegisterState, canTrustAbsence: Bool) -> Completion? {
         switch self.effect(chosen.value, canTrustAbsence: canTrustAbsence) {
         case .applied(let outcome): return .done(Changed(outcome: outcome, state: chosen))
@@ -146,8 +134,8 @@ struct ChangeProgress<Change: RegisterChange> {
 
     /// Decides the use of a prepared ballot.
     ///
-    /// `canTrustAbsence` is false once a row with the effect may have been created, deleted and
-    /// erased since the operation began.
+    /// `canTrustAbsence` is false once a row with the effect may have been created, deleted and erased since the
+    /// operation began.
     mutating func step(_ prepared: PreparedBallot, canTrustAbsence: Bool) -> Step {
         assert(self.attempts.allSatisfy { $0.ballot < prepared.ballot }, "Ballots increase.")
         switch self.effect(prepared.value, canTrustAbsence: canTrustAbsence) {
@@ -160,8 +148,8 @@ struct ChangeProgress<Change: RegisterChange> {
         case .notApplied:
             break
         }
-        // A value chosen above an attempt, without its effect, ends the attempt as well as a commit
-        // of our own: every later proposer builds on the chosen value.
+        // A value chosen above an attempt, without its effect, ends the attempt as well as a commit of our own: every
+        // later proposer builds on the chosen value.
         if prepared.isChosen { self.attempts.removeAll { $0.ballot < prepared.accepted } }
         let isProven = prepared.isEvidence && !self.hasSent
         if let refusal = self.refusal {
@@ -200,13 +188,8 @@ struct ChangeProgress<Change: RegisterChange> {
         }
     }
 
-    /// Finishes at once if the base is proven to be current, otherwise with its commit at this
-    /// ballot.
-    private func end(
-        _ prepared: PreparedBallot,
-        isProven: Bool,
-        _ completion: (RegisterState) -> Completion
-    ) -> Step {
+    /// Finishes at once if the base is proven to be current, otherwise with its commit at this ballot.
+    private func end(_ prepared: PreparedBallot, isProven: Bool, _ completion: (RegisterState) -> Completion) -> Step {
         assert(!isProven || prepared.isEvidence, "A result without a write needs evidence.")
         if isProven { return .finish(completion(prepared.base)) }
         let committed = RegisterState(ballot: prepared.ballot, value: prepared.recommitValue)
@@ -227,8 +210,8 @@ struct ChangeProgress<Change: RegisterChange> {
     /// Searches the operation's attempts in the recent operations of a base.
     ///
     /// An attempt that took effect is in the history at its change number, so it is among the last
-    /// ``Limit/recentOperations`` operations unless as many changes have followed. At most one
-    /// attempt took effect: each was proposed on a base without the others.
+    /// ``Limit/recentOperations`` operations unless as many changes have followed. At most one attempt took effect:
+    /// each was proposed on a base without the others.
     private func effect(_ value: RegisterValue?, canTrustAbsence: Bool) -> Effect {
         let recentOperations = value?.recentOperations ?? []
         if let attempt = self.attempts.last(where: { recentOperations.contains($0.name) }) {

@@ -1,18 +1,17 @@
 package import StoreModel
 
-/// Group commit: several changes of one register in one proposal, each evaluated on the result of
-/// those before it.
+/// Group commit: several changes of one register in one proposal, each evaluated on the result of those before it.
 ///
-/// They have one operation id, so every rule of a change holds for all of them: they take effect
-/// together, one after the other, or not at all. Only their proposer knows the outcome of each.
-/// Source: docs/protocol/registers.md, "Combined changes".
+/// They have one operation id, so every rule of a change holds for all of them: they take effect together, one after
+/// the other, or not at all. Only their proposer knows the outcome of each. Source: docs/protocol/registers.md,
+/// "Combined changes".
 package struct CombinedChange: RegisterChange {
     /// Maximum number of changes in one proposal.
     ///
     /// Each usually decodes and encodes a few kilobytes.
     package static let countMax = Limit.recentRequests
-    /// Bytes of intermediate values after which no further change is added (1 MiB): records can be
-    /// large, and all of them but the last are discarded.
+    /// Bytes of intermediate values after which no further change is added (1 MiB): records can be large, and all of
+    /// them but the last are discarded.
     private static let bytesMax = 1 << 20
 
     /// The result of one change.
@@ -41,10 +40,7 @@ package struct CombinedChange: RegisterChange {
 
     /// Returns a copy without the given changes; the others keep their indices in the outcome.
     package func without(_ indices: Set<Int>) -> CombinedChange {
-        assert(
-            indices.allSatisfy { self.changes.indices.contains($0) },
-            "Only changes of this proposal are withdrawn."
-        )
+        assert(indices.allSatisfy { self.changes.indices.contains($0) }, "Only changes of this proposal are withdrawn.")
         var rest = self
         rest.withdrawn.formUnion(indices)
         return rest
@@ -71,10 +67,7 @@ package struct CombinedChange: RegisterChange {
         var error: RecordError?
     }
 
-    package func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         let decision = try self.apply(to: value, ballot: ballot, checkingEachAs: nil)
         guard let key = self.checkedKey, case .write(let body?, _, _, _, _) = decision,
             (try? key.checkRecord(body)) == nil
@@ -83,16 +76,13 @@ package struct CombinedChange: RegisterChange {
         return try self.apply(to: value, ballot: ballot, checkingEachAs: key)
     }
 
-    private func apply(to value: RegisterValue?, ballot: Ballot, checkingEachAs key: RegisterKey?)
-        throws(RecordError) -> ChangeDecision<Outcome>
-    {
-        var draft = Evaluation(
-            value: value,
-            results: Array(repeating: nil, count: self.changes.count),
-            checkedKey: key
-        )
-        evaluation: for (index, change) in self.changes.enumerated()
-        where !self.withdrawn.contains(index) {
+    private func apply(
+        to value: RegisterValue?,
+        ballot: Ballot,
+        checkingEachAs key: RegisterKey?
+    ) throws(RecordError) -> ChangeDecision<Outcome> {
+        var draft = Evaluation(value: value, results: Array(repeating: nil, count: self.changes.count), checkedKey: key)
+        evaluation: for (index, change) in self.changes.enumerated() where !self.withdrawn.contains(index) {
             switch Self.evaluate(change, index: index, draft: &draft, base: value, ballot: ballot) {
             case .next: continue
             case .end: break evaluation
@@ -117,14 +107,8 @@ package struct CombinedChange: RegisterChange {
     /// Checks the results of all changes: returns true or ends the process.
     private func isConsistent(_ draft: Evaluation, base: RegisterValue?) -> Bool {
         assert(draft.results.count == self.changes.count, "Each change has its index.")
-        assert(
-            self.withdrawn.allSatisfy { draft.results[$0] == nil },
-            "A withdrawn change has no result."
-        )
-        assert(
-            self.isEmpty || draft.results.contains { $0 != nil },
-            "The first change has a result."
-        )
+        assert(self.withdrawn.allSatisfy { draft.results[$0] == nil }, "A withdrawn change has no result.")
+        assert(self.isEmpty || draft.results.contains { $0 != nil }, "The first change has a result.")
         assert(
             draft.results.contains { $0.hasWritten } == (draft.nextAbove != nil),
             "A value is written if a change has written."
@@ -133,10 +117,7 @@ package struct CombinedChange: RegisterChange {
             assert(draft.value == base, "Without a write the value is unchanged.")
             return true
         }
-        assert(
-            draft.value?.changeNumber == (base?.changeNumber ?? 0) + 1,
-            "Combined changes are one change."
-        )
+        assert(draft.value?.changeNumber == (base?.changeNumber ?? 0) + 1, "Combined changes are one change.")
         assert(
             draft.value?.recentOperations == base?.recentOperations ?? [],
             "The proposer writes the recent operations."

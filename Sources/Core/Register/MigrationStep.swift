@@ -12,11 +12,7 @@ package enum ReplicaRow: Hashable, Sendable, BinaryRecord {
 
     package init(_ row: AcceptorRow?, withValue: Bool) {
         if let row {
-            self = .row(
-                promised: row.promised,
-                accepted: row.accepted,
-                value: withValue ? row.value : nil
-            )
+            self = .row(promised: row.promised, accepted: row.accepted, value: withValue ? row.value : nil)
         } else {
             self = .damaged
         }
@@ -117,27 +113,23 @@ package struct BucketFence: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// The step that migrates one register from its old replicas, decided by the rows of a majority of
-/// them.
+/// The step that migrates one register from its old replicas, decided by the rows of a majority of them.
 ///
-/// Pure. A value that all of the majority have accepted at one ballot is chosen: it may be copied
-/// to the replicas without it, like a repeated accept, whatever was promised since, because every
-/// higher ballot has found it. Any other value may be copied if none of the majority has promised a
-/// higher ballot. Otherwise the register is recommitted at a still higher ballot by both replica
-/// sets. Source: docs/protocol/layout.md, "Migrating rows".
+/// Pure. A value that all of the majority have accepted at one ballot is chosen: it may be copied to the replicas
+/// without it, like a repeated accept, whatever was promised since, because every higher ballot has found it. Any other
+/// value may be copied if none of the majority has promised a higher ballot. Otherwise the register is recommitted at a
+/// still higher ballot by both replica sets. Source: docs/protocol/layout.md, "Migrating rows".
 package enum MigrationStep: Hashable, Sendable {
     /// No replica has accepted a value.
     case nothing
-    /// Replicas without the value accepted at this ballot get it; it is chosen already if all rows
-    /// have it.
+    /// Replicas without the value accepted at this ballot get it; it is chosen already if all rows have it.
     case install(Ballot, isChosen: Bool)
     /// Commit the value again at a new ballot.
     case recommit
 
     /// - Parameters:
     ///   - rows: The rows of a majority of the old replicas, all of which act by the joint layout.
-    ///   - floors: The floor of each of them for this kind of register: what a register without a
-    ///     row has promised.
+    ///   - floors: The floor of each of them for this kind of register: what a register without a row has promised.
     package init(_ rows: [ReplicaRow], floors: [Ballot]) {
         precondition(!rows.isEmpty, "A majority is not empty.")
         precondition(rows.count == floors.count, "Each row has a floor.")

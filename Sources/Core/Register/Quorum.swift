@@ -11,9 +11,9 @@ func majority(of count: Int) -> Int {
 
 /// Quorum rule: a majority of one replica set, or of both sets in a joint layout.
 ///
-/// Replicas are identified by their index in the group. In a joint layout a quorum of a register is
-/// a majority of its old replicas and a majority of its new ones: it intersects every quorum of the
-/// layout before and of the layout after. Source: docs/protocol/registers.md, "Quorums".
+/// Replicas are identified by their index in the group. In a joint layout a quorum of a register is a majority of its
+/// old replicas and a majority of its new ones: it intersects every quorum of the layout before and of the layout
+/// after. Source: docs/protocol/registers.md, "Quorums".
 package struct Quorum: Hashable, Sendable {
     /// Number of replicas; their indices begin at 0.
     package let count: Int
@@ -37,11 +37,7 @@ package struct Quorum: Hashable, Sendable {
 
     /// A majority of `count` replicas.
     package init(majorityOf count: Int) {
-        self.init(
-            count: count,
-            sets: [Array(repeating: true, count: count)],
-            needed: [majority(of: count)]
-        )
+        self.init(count: count, sets: [Array(repeating: true, count: count)], needed: [majority(of: count)])
     }
 
     /// A majority of each set of replicas.
@@ -71,8 +67,9 @@ package struct Quorum: Hashable, Sendable {
     /// - Precondition: the indices are distinct.
     package func isMet(by places: [Int]) -> Bool {
         assert(self.areDistinct(places), "A replica counts once.")
-        for (set, needed) in zip(self.sets, self.needed)
-        where places.count(where: { set[$0] }) < needed { return false }
+        for (set, needed) in zip(self.sets, self.needed) where places.count(where: { set[$0] }) < needed {
+            return false
+        }
         assert(places.count >= self.least, "Fewer replicas are never a quorum.")
         return true
     }
@@ -90,10 +87,7 @@ package struct Quorum: Hashable, Sendable {
             }
             return counted >= self.needed[set]
         }
-        assert(
-            isMet == self.isMet(by: replies.filter { counts($0.reply) }.map(\.replica)),
-            "There is one quorum rule."
-        )
+        assert(isMet == self.isMet(by: replies.filter { counts($0.reply) }.map(\.replica)), "There is one quorum rule.")
         return isMet
     }
 
@@ -124,8 +118,8 @@ package struct Quorum: Hashable, Sendable {
 
 /// The replicas of a register in one layout.
 ///
-/// Prepare and accept of one ballot go to the same group with the same epoch: a replica that acts
-/// by another layout refuses them.
+/// Prepare and accept of one ballot go to the same group with the same epoch: a replica that acts by another layout
+/// refuses them.
 package final class ReplicaGroup: Hashable, Sendable {
     /// The layout's epoch: the configuration number of the register.
     package let epoch: UInt64
@@ -148,8 +142,9 @@ package final class ReplicaGroup: Hashable, Sendable {
 
     package static func == (left: ReplicaGroup, right: ReplicaGroup) -> Bool {
         left === right
-            || (left.epoch, left.members, left.quorum, left.isJoint)
-                == (right.epoch, right.members, right.quorum, right.isJoint)
+            || (left.epoch, left.members, left.quorum, left.isJoint) == (
+                right.epoch, right.members, right.quorum, right.isJoint
+            )
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(self.epoch) }

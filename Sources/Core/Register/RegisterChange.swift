@@ -2,20 +2,16 @@ package import StoreModel
 
 /// A change of one register as data: a pure function from the old value to the new one.
 ///
-/// The proposer evaluates it again for each ballot, on the value found there; the same arguments
-/// must give the same decision. One operation id belongs to one change.
+/// The proposer evaluates it again for each ballot, on the value found there; the same arguments must give the same
+/// decision. One operation id belongs to one change.
 package protocol RegisterChange: Sendable {
     associatedtype Outcome: Sendable
 
     /// Decides the new value at `ballot`.
     ///
-    /// `value` is nil if the register has no row; for clients that is the same as a tombstone
-    /// (``RegisterValue/body`` nil). An error means that the record cannot be decoded: nothing is
-    /// written.
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome>
+    /// `value` is nil if the register has no row; for clients that is the same as a tombstone (``RegisterValue/body``
+    /// nil). An error means that the record cannot be decoded: nothing is written.
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome>
 
     /// What a write with this outcome has done to an object, in order (rule FEED-2).
     func effects(of outcome: Outcome) -> [ObjectEffect]
@@ -34,16 +30,10 @@ extension RegisterChange {
 package enum ChangeDecision<Outcome: Sendable>: Sendable {
     /// Write the record; a nil body writes a tombstone.
     ///
-    /// The proposer adds history and ballot. The next change will need a ballot above `nextAbove`,
-    /// for example a ceiling in the record: the ballot promised for it lies there. Without
-    /// `requests` the value keeps its recent requests.
-    case write(
-        body: [UInt8]?,
-        hasGarbage: Bool,
-        nextAbove: Ballot = .zero,
-        requests: RecentRequests? = nil,
-        Outcome
-    )
+    /// The proposer adds history and ballot. The next change will need a ballot above `nextAbove`, for example a
+    /// ceiling in the record: the ballot promised for it lies there. Without `requests` the value keeps its recent
+    /// requests.
+    case write(body: [UInt8]?, hasGarbage: Bool, nextAbove: Ballot = .zero, requests: RecentRequests? = nil, Outcome)
     /// Write nothing: there is nothing to do, or a condition is false.
     case keep(Outcome)
     /// Try again above this ballot, for example the ceiling of a reference that the change drops.
@@ -53,13 +43,7 @@ package enum ChangeDecision<Outcome: Sendable>: Sendable {
     package func map<Other>(_ transform: (Outcome) -> Other) -> ChangeDecision<Other> {
         switch self {
         case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
-            .write(
-                body: body,
-                hasGarbage: hasGarbage,
-                nextAbove: nextAbove,
-                requests: requests,
-                transform(outcome)
-            )
+            .write(body: body, hasGarbage: hasGarbage, nextAbove: nextAbove, requests: requests, transform(outcome))
         case .keep(let outcome): .keep(transform(outcome))
         case .retry(let ceiling): .retry(above: ceiling)
         }
@@ -73,26 +57,14 @@ package struct Changed<Outcome: Sendable>: Sendable {
     ///
     /// Other changes may have followed since.
     package let state: RegisterState
-    /// The id of the change's own proposal in the recent operations, if that proposal made
-    /// ``state``.
+    /// The id of the change's own proposal in the recent operations, if that proposal made ``state``.
     package let name: OperationID?
     /// A ballot that a majority has promised for the next change, if it was requested.
     package let next: PreparedBallot?
 
-    package init(
-        outcome: Outcome,
-        state: RegisterState,
-        name: OperationID? = nil,
-        next: PreparedBallot? = nil
-    ) {
-        assert(
-            next.map { $0.accepted == state.ballot } ?? true,
-            "The next change builds on this one."
-        )
-        assert(
-            next == nil || name != nil,
-            "Only a committed change has a promise for the next one."
-        )
+    package init(outcome: Outcome, state: RegisterState, name: OperationID? = nil, next: PreparedBallot? = nil) {
+        assert(next.map { $0.accepted == state.ballot } ?? true, "The next change builds on this one.")
+        assert(next == nil || name != nil, "Only a committed change has a promise for the next one.")
         assert(
             name.map { $0 == state.value?.recentOperations.last } ?? true,
             "The change is the last of the recent operations."
@@ -125,8 +97,8 @@ package struct RegisterState: Hashable, Sendable {
 
 /// A ballot that a majority has promised, with the highest value that the promises showed.
 ///
-/// It can be kept for a later change (multi-Paxos): then ``isFresh`` is false. A ballot stands for
-/// one value: use it for one change at most.
+/// It can be kept for a later change (multi-Paxos): then ``isFresh`` is false. A ballot stands for one value: use it
+/// for one change at most.
 package struct PreparedBallot: Hashable, Sendable {
     package let ballot: Ballot
     /// The highest accepted ballot in the replies; zero if there is no row.
@@ -137,8 +109,8 @@ package struct PreparedBallot: Hashable, Sendable {
     package let isChosen: Bool
     /// Whether the promise was received by the operation that uses it.
     ///
-    /// A ballot kept from an earlier operation may have been overtaken by a higher one since. If an
-    /// accept at it succeeds, it was not; a result without a write cannot rely on it.
+    /// A ballot kept from an earlier operation may have been overtaken by a higher one since. If an accept at it
+    /// succeeds, it was not; a result without a write cannot rely on it.
     package let isFresh: Bool
     /// The replicas that have promised: the ballot is valid for an accept by this group only.
     package let group: ReplicaGroup
@@ -173,13 +145,11 @@ package struct PreparedBallot: Hashable, Sendable {
         )
     }
 
-    /// Whether the base was chosen during this operation, so that a result without a write may rely
-    /// on it.
+    /// Whether the base was chosen during this operation, so that a result without a write may rely on it.
     package var isEvidence: Bool { self.isChosen && self.isFresh }
     /// The state if the change writes nothing.
     var base: RegisterState { RegisterState(ballot: self.accepted, value: self.value) }
-    /// The value that a recommit writes: the base, or a tombstone without history if there is no
-    /// row.
+    /// The value that a recommit writes: the base, or a tombstone without history if there is no row.
     package var recommitValue: RegisterValue { self.value ?? .void }
 }
 
@@ -196,12 +166,7 @@ package enum CreateOutcome: Hashable, Sendable {
 
 extension RegisterValue {
     /// A tombstone without history, for a register that had no row.
-    static let void = RegisterValue(
-        changeNumber: 0,
-        recentOperations: [],
-        body: nil,
-        hasGarbage: false
-    )
+    static let void = RegisterValue(changeNumber: 0, recentOperations: [], body: nil, hasGarbage: false)
 
     /// The value after one more change.
     static func following(
@@ -213,9 +178,7 @@ extension RegisterValue {
     ) -> RegisterValue {
         RegisterValue(
             changeNumber: (base?.changeNumber ?? 0) + 1,
-            recentOperations: ((base?.recentOperations ?? []) + [operation]).suffix(
-                Limit.recentOperations
-            ),
+            recentOperations: ((base?.recentOperations ?? []) + [operation]).suffix(Limit.recentOperations),
             body: body,
             hasGarbage: hasGarbage,
             recentRequests: requests ?? base?.recentRequests ?? RecentRequests()

@@ -20,12 +20,7 @@ extension RegisterRequest: BinaryRecord {
             let generation: UInt64 = try reader.read()
             let next = try reader.readOptional(Ballot.init(from:))
             guard next.map({ $0 > ballot }) ?? true else { throw .invalid("next ballot") }
-            self = .accept(
-                ballot,
-                try RegisterValue(from: &reader),
-                generation: generation,
-                next: next
-            )
+            self = .accept(ballot, try RegisterValue(from: &reader), generation: generation, next: next)
         case 3:
             self = .read
         case 4:
@@ -45,10 +40,7 @@ extension RegisterRequest: BinaryRecord {
             writer.write(UInt8(1))
             ballot.encode(into: &writer)
         case .accept(let ballot, let value, let generation, let next):
-            assert(
-                next.map { $0 > ballot } ?? true,
-                "The next promised ballot lies above the accepted one."
-            )
+            assert(next.map { $0 > ballot } ?? true, "The next promised ballot lies above the accepted one.")
             writer.write(UInt8(2))
             ballot.encode(into: &writer)
             writer.write(generation)

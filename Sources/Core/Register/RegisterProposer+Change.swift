@@ -5,8 +5,8 @@ extension RegisterProposer {
 
     /// Commits several changes of the register at once: prepare and accept, ballot after ballot.
     ///
-    /// An error applies to all of them. Changes without a result in the outcome were not part of
-    /// the committed proposal, and had no effect.
+    /// An error applies to all of them. Changes without a result in the outcome were not part of the committed
+    /// proposal, and had no effect.
     ///
     /// - Parameters:
     ///   - key: The register.
@@ -14,9 +14,9 @@ extension RegisterProposer {
     ///   - generation: The bucket's generation that all of them carry.
     ///   - options: See ``ChangeOptions``.
     ///   - change: The changes.
-    ///   - beforeAccept: Receives the ballot and the outcome of each proposal just before it is
-    ///     sent. The changes with the returned indices are withdrawn, now and for all later
-    ///     attempts; they take effect only if an earlier attempt does.
+    ///   - beforeAccept: Receives the ballot and the outcome of each proposal just before it is sent. The changes with
+    ///     the returned indices are withdrawn, now and for all later attempts; they take effect only if an earlier
+    ///     attempt does.
     /// - Returns: the result of all changes or of some.
     package func change(
         _ key: RegisterKey,
@@ -44,16 +44,9 @@ extension RegisterProposer {
                 ) {
                     return CombinedResult(completion, lost: rounds.lost)
                 }
-                guard let prepared = try await self.ballot(for: progress, given: &given, &rounds)
-                else { continue }
+                guard let prepared = try await self.ballot(for: progress, given: &given, &rounds) else { continue }
                 let proposal: Proposal
-                switch await self.step(
-                    &progress,
-                    rounds: &rounds,
-                    prepared: prepared,
-                    options: options,
-                    beforeAccept
-                ) {
+                switch await self.step(&progress, rounds: &rounds, prepared: prepared, options: options, beforeAccept) {
                 case .finish(let completion):
                     return CombinedResult(completion, lost: rounds.lost)
                 case .retry(let unused):
@@ -63,12 +56,7 @@ extension RegisterProposer {
                 }
                 let group = prepared.group
                 let replies = await self.replicas.gather(
-                    .accept(
-                        prepared.ballot,
-                        proposal.value,
-                        generation: proposal.generation,
-                        next: proposal.next
-                    ),
+                    .accept(prepared.ballot, proposal.value, generation: proposal.generation, next: proposal.next),
                     about: key,
                     of: group,
                     RoundOptions(stragglerTimeout: Self.roundStragglerTimeout)
@@ -106,8 +94,8 @@ extension RegisterProposer {
 
     /// Decides the use of a prepared ballot, and withdraws the changes that `beforeAccept` returns.
     ///
-    /// If the base's last change is the caller's last one (``ChangeOptions/ownLastOperation``), the
-    /// accept also promises a ballot for the caller's next change.
+    /// If the base's last change is the caller's last one (``ChangeOptions/ownLastOperation``), the accept also
+    /// promises a ballot for the caller's next change.
     private func step(
         _ progress: inout Progress,
         rounds: inout Rounds,
@@ -115,10 +103,7 @@ extension RegisterProposer {
         options: ChangeOptions,
         _ beforeAccept: (Ballot, CombinedChange.Outcome) async -> Set<Int>
     ) async -> Step {
-        switch progress.step(
-            prepared,
-            canTrustAbsence: rounds.canTrustAbsence(at: self.replicas.uptime)
-        ) {
+        switch progress.step(prepared, canTrustAbsence: rounds.canTrustAbsence(at: self.replicas.uptime)) {
         case .finish(let completion): return .finish(completion)
         case .prepare(let above):
             rounds.saw(above)
@@ -132,10 +117,7 @@ extension RegisterProposer {
         case .propose(let value, let nextAbove, let outcome):
             let withdrawn = await beforeAccept(prepared.ballot, outcome)
             guard withdrawn.isEmpty else {
-                assert(
-                    withdrawn.allSatisfy { outcome[$0] != nil },
-                    "Only changes in the proposal are withdrawn."
-                )
+                assert(withdrawn.allSatisfy { outcome[$0] != nil }, "Only changes in the proposal are withdrawn.")
                 let rest = progress.change.without(withdrawn)
                 if rest.isEmpty {
                     progress.refuse(.withdrawn)
@@ -146,8 +128,7 @@ extension RegisterProposer {
             }
             progress.sent(at: prepared.ballot, value, outcome)
             let followsOwnChange =
-                options.ownLastOperation != nil
-                && prepared.value?.recentOperations.last == options.ownLastOperation
+                options.ownLastOperation != nil && prepared.value?.recentOperations.last == options.ownLastOperation
             return .accept(
                 self.proposal(
                     of: value,
@@ -162,8 +143,8 @@ extension RegisterProposer {
 
     /// The result of an operation that may not try another ballot; nil if it may.
     ///
-    /// After its deadline an operation that may have an effect goes on to find that out, for at
-    /// most ``Rounds/resolveMax`` rounds.
+    /// After its deadline an operation that may have an effect goes on to find that out, for at most
+    /// ``Rounds/resolveMax`` rounds.
     private func giveUp(
         _ progress: inout Progress,
         rounds: inout Rounds,
@@ -210,19 +191,12 @@ extension RegisterProposer {
             value: value,
             generation: progress.generation,
             next: next?.ballot,
-            completion: .done(
-                Changed(
-                    outcome: outcome,
-                    state: state,
-                    name: value.recentOperations.last,
-                    next: next
-                )
-            )
+            completion: .done(Changed(outcome: outcome, state: state, name: value.recentOperations.last, next: next))
         )
     }
 
-    /// The ballot that is promised for the change after `state`, valid once `state` is accepted;
-    /// nil if no higher ballot exists.
+    /// The ballot that is promised for the change after `state`, valid once `state` is accepted; nil if no higher
+    /// ballot exists.
     private func promise(
         _ key: RegisterKey,
         after state: RegisterState,
@@ -245,14 +219,12 @@ extension RegisterProposer {
 
     /// Finds out at once whether accepts that lost to other proposers took effect.
     ///
-    /// During pauses and lost rounds other proposers may make more changes than a value's recent
-    /// operations hold: then it could not be found out any more whether an accept was completed.
+    /// During pauses and lost rounds other proposers may make more changes than a value's recent operations hold: then
+    /// it could not be found out any more whether an accept was completed.
     ///
     /// - Returns: the result of the operation, if an attempt took effect.
-    private func resolve(
-        _ progress: inout Progress,
-        rounds: Rounds
-    ) async throws(RegisterError) -> Progress.Completion? {
+    private func resolve(_ progress: inout Progress, rounds: Rounds) async throws(RegisterError) -> Progress.Completion?
+    {
         var newest = Ballot.zero
         var unchanged = 0
         for read in 0..<Self.resolvingReadsMax where progress.hasSent {
@@ -267,25 +239,22 @@ extension RegisterProposer {
                 )
                 if completion != nil || !progress.hasSent { return completion }
             }
-            // No proposer is active: the one with the higher promise has ended, or keeps it for
-            // later.
+            // No proposer is active: the one with the higher promise has ended, or keeps it for later.
             guard unchanged < Self.unchangedReadsMax else { return nil }
-            await self.replicas.pause(
-                upTo: read < 8 ? Self.readStragglerTimeout : .milliseconds(16)
-            )
+            await self.replicas.pause(upTo: read < 8 ? Self.readStragglerTimeout : .milliseconds(16))
         }
         return nil
     }
 
-    /// Maximum number of reads after a lost accept, until the other proposers have committed a
-    /// value: within a third of a second if reads are quick.
+    /// Maximum number of reads after a lost accept, until the other proposers have committed a value: within a third of
+    /// a second if reads are quick.
     private static var resolvingReadsMax: Int { 48 }
 
     /// Reads in a row without a new ballot after which the operation continues.
     private static var unchangedReadsMax: Int { 8 }
 
-    /// The ballot for the next attempt: the given one, unless the layout has changed, or a new one;
-    /// nil if this round did not get one.
+    /// The ballot for the next attempt: the given one, unless the layout has changed, or a new one; nil if this round
+    /// did not get one.
     private func ballot(
         for progress: Progress,
         given: inout PreparedBallot?,
@@ -300,11 +269,7 @@ extension RegisterProposer {
             return prepared
         case .noMajority(let needed, let answered):
             guard rounds.mayRetryWithoutMajority() else {
-                throw .unavailable(
-                    needed: needed,
-                    answered: answered,
-                    mayHaveHappened: progress.hasSent
-                )
+                throw .unavailable(needed: needed, answered: answered, mayHaveHappened: progress.hasSent)
             }
         case .conflict:
             rounds.lose(at: self.replicas.uptime)

@@ -13,19 +13,17 @@ package enum EraseOutcome: Hashable, Sendable {
 extension RegisterProposer {
     /// Erases the rows of a deleted register.
     ///
-    /// The tombstone is committed at a fresh ballot, without a promise for a next change, and *all*
-    /// replicas must accept it: an older value on one of them would win the next prepare once the
-    /// others have erased the tombstone. An erasure that reaches only some replicas is harmless: a
-    /// proposer that finds "no row" beside a tombstone commits the tombstone again, above the
-    /// floor.
+    /// The tombstone is committed at a fresh ballot, without a promise for a next change, and *all* replicas must
+    /// accept it: an older value on one of them would win the next prepare once the others have erased the tombstone.
+    /// An erasure that reaches only some replicas is harmless: a proposer that finds "no row" beside a tombstone
+    /// commits the tombstone again, above the floor.
     ///
     /// - Parameters:
     ///   - key: The register.
-    ///   - generation: The bucket's generation under which a tombstone that only a minority shows
-    ///     may be completed.
+    ///   - generation: The bucket's generation under which a tombstone that only a minority shows may be completed.
     ///   - deadline: No new ballot is tried after it.
-    ///   - recent: A tombstone that remembers a later request stays: it may be newer than the one
-    ///     whose age the caller has checked.
+    ///   - recent: A tombstone that remembers a later request stays: it may be newer than the one whose age the caller
+    ///     has checked.
     /// - Returns: The outcome.
     /// - Throws: `unavailable`, `contended`, `fenced`. No row was erased.
     /// Source: docs/protocol/registers.md, "Erasing tombstones".
@@ -49,8 +47,7 @@ extension RegisterProposer {
         }
     }
 
-    /// Erases the rows of a register once `suffice` returns true for the replicas that have
-    /// replied.
+    /// Erases the rows of a register once `suffice` returns true for the replicas that have replied.
     func erase(
         _ key: RegisterKey,
         of group: ReplicaGroup,
@@ -65,19 +62,10 @@ extension RegisterProposer {
         // Read first: write nothing while the erasure cannot succeed.
         let shown = ReadTally(await self.gatherAll(.read, about: key, of: group), of: group)
         guard suffice(shown.rows.map(\.replica)) else { return .postponed }
-        guard let newest = shown.newest, isErasable(newest.value) else {
-            return .notNeeded
-        }
-        var rounds = Rounds(
-            now: self.replicas.uptime,
-            deadline: deadline,
-            above: newest.ballot
-        )
+        guard let newest = shown.newest, isErasable(newest.value) else { return .notNeeded }
+        var rounds = Rounds(now: self.replicas.uptime, deadline: deadline, above: newest.ballot)
         let prepared = try await self.prepare(key, &rounds)
-        assert(
-            prepared.ballot > newest.ballot,
-            "The tombstone is committed above every ballot seen."
-        )
+        assert(prepared.ballot > newest.ballot, "The tombstone is committed above every ballot seen.")
         guard isErasable(prepared.recommitValue) else { return .notNeeded }
         guard prepared.group == group else { return .postponed }
         let accept = RegisterRequest.accept(

@@ -18,17 +18,14 @@ extension RegisterProposer {
     /// Repeated reads without a new ballot after which no other proposer is assumed to be active.
     private static var unchangedRereadsMax: Int { 2 }
 
-    /// Reads the register: linearizable, the returned state was chosen at some instant during the
-    /// call.
+    /// Reads the register: linearizable, the returned state was chosen at some instant during the call.
     ///
-    /// One round if a majority, which is requested first, shows the same ballot. Otherwise read
-    /// repair sends the newest value to the replicas without it. If they have promised a higher
-    /// ballot, another proposer is about to change the register: the read is repeated for a while,
-    /// and only then recommits the value it has found, under the read repair lock
-    /// (``RegisterReplicas/beginReadRepair(_:)``). So readers seldom preempt writers and each
-    /// other, however many there are. `generation` is the bucket's generation that the caller has
-    /// read (0 for registers without one): a value that only a minority has is not completed in a
-    /// bucket that is being deleted.
+    /// One round if a majority, which is requested first, shows the same ballot. Otherwise read repair sends the newest
+    /// value to the replicas without it. If they have promised a higher ballot, another proposer is about to change the
+    /// register: the read is repeated for a while, and only then recommits the value it has found, under the read
+    /// repair lock (``RegisterReplicas/beginReadRepair(_:)``). So readers seldom preempt writers and each other,
+    /// however many there are. `generation` is the bucket's generation that the caller has read (0 for registers
+    /// without one): a value that only a minority has is not completed in a bucket that is being deleted.
     ///
     /// - Throws: `unavailable`, `contended`, or `fenced` if the bucket has a newer generation.
     package func read(
@@ -36,21 +33,13 @@ extension RegisterProposer {
         generation: UInt64,
         deadline: Duration = Self.defaultDeadline
     ) async throws(RegisterError) -> RegisterState {
-        var rounds = Rounds(
-            now: self.replicas.uptime,
-            deadline: deadline,
-            above: .zero
-        )
+        var rounds = Rounds(now: self.replicas.uptime, deadline: deadline, above: .zero)
         var found = try await self.readWithRepair(key, generation: generation, rounds: &rounds)
         rounds.majorityAnswered()
         while true {
             if let found { return found }
             if await self.replicas.beginReadRepair(key) {
-                if let committed = try await self.recommitLocked(
-                    key,
-                    generation: generation,
-                    rounds: &rounds
-                ) {
+                if let committed = try await self.recommitLocked(key, generation: generation, rounds: &rounds) {
                     return committed
                 }
                 try await self.pause(&rounds, orThrow: .contended)
@@ -69,15 +58,8 @@ extension RegisterProposer {
     ) async throws(RegisterError) -> RegisterState? {
         defer { self.replicas.endReadRepair(key) }
         let seen = rounds.newest
-        let committed = try await self.prepareAndRecommitOnce(
-            key,
-            generation: generation,
-            rounds: &rounds
-        )
-        assert(
-            committed.map { $0.ballot > seen } ?? true,
-            "A recommit lies above every ballot seen."
-        )
+        let committed = try await self.prepareAndRecommitOnce(key, generation: generation, rounds: &rounds)
+        assert(committed.map { $0.ballot > seen } ?? true, "A recommit lies above every ballot seen.")
         return committed
     }
 
@@ -100,12 +82,8 @@ extension RegisterProposer {
             let seen = tally.newest?.ballot ?? .zero
             rounds.saw(seen)
             (newest, unchanged) = (seen, seen == newest ? unchanged + 1 : 0)
-            guard unchanged < Self.unchangedRereadsMax,
-                !rounds.isOver(at: self.replicas.uptime)
-            else { return nil }
-            await self.replicas.pause(
-                upTo: attempt < 8 ? Self.readStragglerTimeout : .milliseconds(16)
-            )
+            guard unchanged < Self.unchangedRereadsMax, !rounds.isOver(at: self.replicas.uptime) else { return nil }
+            await self.replicas.pause(upTo: attempt < 8 ? Self.readStragglerTimeout : .milliseconds(16))
         }
         return nil
     }
@@ -128,8 +106,7 @@ extension RegisterProposer {
 
     /// Reads until a quorum has replied.
     ///
-    /// The first read requests a quorum first; repeated reads request all replicas and wait for
-    /// them.
+    /// The first read requests a quorum first; repeated reads request all replicas and wait for them.
     private func readQuorum(
         _ key: RegisterKey,
         isRepeated: Bool,
@@ -142,8 +119,7 @@ extension RegisterProposer {
             let tally = try await self.readOnce(
                 key,
                 quorumFirst: isFirst,
-                stragglerTimeout: isRepeated
-                    ? Self.rereadStragglerTimeout : Self.readStragglerTimeout
+                stragglerTimeout: isRepeated ? Self.rereadStragglerTimeout : Self.readStragglerTimeout
             )
             isFirst = false
             if tally.isQuorum { return tally }
@@ -164,11 +140,9 @@ extension RegisterProposer {
         }
     }
 
-    /// Read repair: sends the newest accept seen to the replicas without it, until a majority has
-    /// it.
+    /// Read repair: sends the newest accept seen to the replicas without it, until a majority has it.
     ///
-    /// Any node may do so: it repeats the original message. Nil if a replica refuses or does not
-    /// reply.
+    /// Any node may do so: it repeats the original message. Nil if a replica refuses or does not reply.
     private func repair(
         _ key: RegisterKey,
         tally: ReadTally,
@@ -179,8 +153,7 @@ extension RegisterProposer {
         let group = tally.group
         var holders = tally.holders(of: newest.ballot)
         let request = RegisterRequest.accept(newest.ballot, value, generation: generation)
-        for row in tally.rows
-        where row.accepted < newest.ballot && !group.quorum.isMet(by: holders) {
+        for row in tally.rows where row.accepted < newest.ballot && !group.quorum.isMet(by: holders) {
             switch await self.replicas.send(request, about: key, of: group, replica: row.replica) {
             case .accepted: holders.append(row.replica)
             case .fenced(let least): throw .fenced(generation: least)

@@ -9,20 +9,14 @@ extension RegisterProposer {
     }
 
     /// Draws a ballot and requests the promises of all replicas, once.
-    func prepareOnce(
-        _ key: RegisterKey,
-        rounds: inout Rounds
-    ) async throws(RegisterError) -> PrepareRound {
+    func prepareOnce(_ key: RegisterKey, rounds: inout Rounds) async throws(RegisterError) -> PrepareRound {
         let group = try self.replicas.group(of: key)
         // The accept that creates a manifest has the lowest ballot: all others start above it.
         if case .manifest(let manifest) = key { rounds.saw(manifest.creationBallot) }
         // A register with the highest ballot cannot change: no valid ballot lies above.
         guard rounds.newest.round < Ballot.highestRound else { return .conflict }
         let ballot = self.replicas.ballot(above: rounds.newest, for: key)
-        precondition(
-            ballot.round > rounds.newest.round,
-            "A new ballot lies above every ballot seen."
-        )
+        precondition(ballot.round > rounds.newest.round, "A new ballot lies above every ballot seen.")
         rounds.saw(ballot)
         let replies = await self.replicas.gather(
             .prepare(ballot),
@@ -40,18 +34,15 @@ extension RegisterProposer {
         return .noMajority(needed: group.quorum.least, answered: tally.promised.count)
     }
 
-    /// Timeout for the remaining replies after a majority has replied to a prepare or an accept,
-    /// some with a promise and some with a refusal.
+    /// Timeout for the remaining replies after a majority has replied to a prepare or an accept, some with a promise
+    /// and some with a refusal.
     ///
-    /// The remaining replies would decide the round; but if one replica is stuck, every change of a
-    /// contended register would wait for it.
+    /// The remaining replies would decide the round; but if one replica is stuck, every change of a contended register
+    /// would wait for it.
     static var roundStragglerTimeout: Duration { .milliseconds(25) }
 
     /// Prepares ballots until a majority has promised one.
-    func prepare(
-        _ key: RegisterKey,
-        _ rounds: inout Rounds
-    ) async throws(RegisterError) -> PreparedBallot {
+    func prepare(_ key: RegisterKey, _ rounds: inout Rounds) async throws(RegisterError) -> PreparedBallot {
         while true {
             switch try await self.prepareOnce(key, rounds: &rounds) {
             case .prepared(let prepared):
@@ -59,11 +50,7 @@ extension RegisterProposer {
             case .conflict:
                 try await self.pause(&rounds, orThrow: .contended)
             case .noMajority(let needed, let answered):
-                let error = RegisterError.unavailable(
-                    needed: needed,
-                    answered: answered,
-                    mayHaveHappened: false
-                )
+                let error = RegisterError.unavailable(needed: needed, answered: answered, mayHaveHappened: false)
                 guard rounds.mayRetryWithoutMajority() else { throw error }
                 try await self.pause(&rounds, orThrow: error)
             }
@@ -99,12 +86,7 @@ extension RegisterProposer {
     ) async throws(RegisterError) -> RegisterState? {
         switch try await self.prepareOnce(key, rounds: &rounds) {
         case .prepared(let prepared):
-            return try await self.recommitOnce(
-                key,
-                prepared: prepared,
-                generation: generation,
-                rounds: &rounds
-            )
+            return try await self.recommitOnce(key, prepared: prepared, generation: generation, rounds: &rounds)
         case .conflict: return nil
         case .noMajority(let needed, let answered):
             guard rounds.mayRetryWithoutMajority() else {
@@ -125,11 +107,7 @@ extension RegisterProposer {
     ) async throws(RegisterError) -> RegisterState? {
         let group = prepared.group
         let replies = await self.replicas.gather(
-            .accept(
-                prepared.ballot,
-                prepared.recommitValue,
-                generation: prepared.isChosen ? .max : generation
-            ),
+            .accept(prepared.ballot, prepared.recommitValue, generation: prepared.isChosen ? .max : generation),
             about: key,
             of: group,
             RoundOptions(stragglerTimeout: Self.roundStragglerTimeout)
@@ -143,21 +121,14 @@ extension RegisterProposer {
         case .fenced(let leastGeneration):
             throw .fenced(generation: leastGeneration)
         case .noMajority(let needed, let answered):
-            let error = RegisterError.unavailable(
-                needed: needed,
-                answered: answered,
-                mayHaveHappened: false
-            )
+            let error = RegisterError.unavailable(needed: needed, answered: answered, mayHaveHappened: false)
             guard !rounds.isOver(at: self.replicas.uptime) else { throw error }
             return nil
         }
     }
 
     /// Pauses before the next round, unless the deadline has passed.
-    func pause(
-        _ rounds: inout Rounds,
-        orThrow error: RegisterError
-    ) async throws(RegisterError) {
+    func pause(_ rounds: inout Rounds, orThrow error: RegisterError) async throws(RegisterError) {
         guard !rounds.isOver(at: self.replicas.uptime) else { throw error }
         await self.pause(&rounds)
     }

@@ -1,10 +1,8 @@
 package import StoreModel
 
-/// Multi-Paxos proposer: reads and changes registers, linearizable under any failure of replicas
-/// and messages.
+/// Multi-Paxos proposer: reads and changes registers, linearizable under any failure of replicas and messages.
 ///
-/// It has no state: any number of proposers may work on one register at once. Source:
-/// docs/protocol/registers.md.
+/// It has no state: any number of proposers may work on one register at once. Source: docs/protocol/registers.md.
 package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
     /// Time after which an operation gives up.
     package static var defaultDeadline: Duration { .seconds(10) }
@@ -23,11 +21,10 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
 
     /// Prepares a ballot above `after`: a majority promises it.
     ///
-    /// May be called before the change is known, to save the round trip later; if the promise is
-    /// overtaken by then, the change takes another round.
+    /// May be called before the change is known, to save the round trip later; if the promise is overtaken by then, the
+    /// change takes another round.
     ///
-    /// - Throws: `contended` after too many conflicts, `unavailable` without a majority. Nothing is
-    ///   written.
+    /// - Throws: `contended` after too many conflicts, `unavailable` without a majority. Nothing is written.
     package func prepare(
         _ key: RegisterKey,
         after: Ballot = .zero,
@@ -41,16 +38,9 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
 
     /// Prepares a new ballot, once; nil if no majority has promised it.
     package func prepareOnce(_ key: RegisterKey) async -> PreparedBallot? {
-        var rounds = Rounds(
-            now: self.replicas.uptime,
-            deadline: Self.defaultDeadline,
-            above: .zero
-        )
+        var rounds = Rounds(now: self.replicas.uptime, deadline: Self.defaultDeadline, above: .zero)
         do throws(RegisterError) {
-            guard case .prepared(let prepared) = try await self.prepareOnce(key, rounds: &rounds)
-            else {
-                return nil
-            }
+            guard case .prepared(let prepared) = try await self.prepareOnce(key, rounds: &rounds) else { return nil }
             return prepared
         } catch {
             // There is no layout yet: the change that follows says so.
@@ -63,15 +53,14 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
     /// - Parameters:
     ///   - key: The register.
     ///   - operation: The id of this call; never reused.
-    ///   - generation: The bucket's generation that the caller has read; 0 for registers without
-    ///     one.
+    ///   - generation: The bucket's generation that the caller has read; 0 for registers without one.
     ///   - prepared: A ballot prepared earlier and not used yet.
     ///   - deadline: See ``ChangeOptions/deadline``.
     ///   - ownLastOperation: See ``ChangeOptions/ownLastOperation``.
     ///   - change: The change; see ``RegisterChange``.
     /// - Returns: The outcome of the change, and the chosen state that it applies to.
-    /// - Throws: `contended`, `fenced` and `damaged`: the change had no effect. `unavailable` says
-    ///   whether it may have one.
+    /// - Throws: `contended`, `fenced` and `damaged`: the change had no effect. `unavailable` says whether it may have
+    ///   one.
     package func change<Change: RegisterChange>(
         _ key: RegisterKey,
         operation: OperationID,
@@ -85,11 +74,7 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
             key,
             operation: operation,
             generation: generation,
-            ChangeOptions(
-                prepared: prepared,
-                deadline: deadline,
-                ownLastOperation: ownLastOperation
-            ),
+            ChangeOptions(prepared: prepared, deadline: deadline, ownLastOperation: ownLastOperation),
             CombinedChange([change])
         ) { _, _ in [] }
         guard let changed = try end.result.get() else {
@@ -100,20 +85,14 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
             guard let outcome = outcome as? Change.Outcome else {
                 preconditionFailure("A change has outcomes of one type.")
             }
-            return Changed(
-                outcome: outcome,
-                state: changed.state,
-                name: changed.name,
-                next: changed.next
-            )
+            return Changed(outcome: outcome, state: changed.state, name: changed.name, next: changed.next)
         case .damaged?, nil: throw .damaged(key)
         }
     }
 
     /// Commits the current value again at a fresh ballot, and so proves that it is current.
     ///
-    /// Without a row it writes a tombstone. `generation` is as in
-    /// ``change(_:operation:generation:from:deadline:_:)``.
+    /// Without a row it writes a tombstone. `generation` is as in ``change(_:operation:generation:from:deadline:_:)``.
     package func recommit(
         _ key: RegisterKey,
         generation: UInt64,
@@ -126,11 +105,10 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
         return committed
     }
 
-    /// Creates a register with one accept at its creation ballot; no other accept goes without a
-    /// prepare.
+    /// Creates a register with one accept at its creation ballot; no other accept goes without a prepare.
     ///
-    /// Replicas that have a newer layout ignore the accept. It is then sent again, under at most
-    /// `layoutsMax` layouts in all.
+    /// Replicas that have a newer layout ignore the accept. It is then sent again, under at most `layoutsMax` layouts
+    /// in all.
     ///
     /// - Precondition: no other proposer ever uses `creationBallot` or a lower ballot.
     package func create(
@@ -162,9 +140,7 @@ package struct RegisterProposer<Replicas: RegisterReplicas>: Sendable {
     ///
     /// False also if the layout has changed since.
     package func isChosen(_ key: RegisterKey, by acceptors: [NodeID], under epoch: UInt64) -> Bool {
-        guard let group = try? self.replicas.group(of: key), group.epoch == epoch else {
-            return false
-        }
+        guard let group = try? self.replicas.group(of: key), group.epoch == epoch else { return false }
         return group.quorum.isMet(by: acceptors.compactMap { group.members.firstIndex(of: $0) })
     }
 

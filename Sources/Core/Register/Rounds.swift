@@ -10,8 +10,7 @@ struct Rounds {
     static let pauseMax = Duration.milliseconds(50)
     /// Longest pause after a conflict if rounds are slow.
     static let slowPauseMax = Duration.milliseconds(500)
-    /// An attempt that takes so long is slow: several times as long as with a fast network and idle
-    /// disks.
+    /// An attempt that takes so long is slow: several times as long as with a fast network and idle disks.
     static let slowAttempt = Duration.milliseconds(50)
     /// A slow attempt, with the pause after it, counts as this many lost ones.
     static let slowLoss = 6
@@ -30,12 +29,7 @@ struct Rounds {
     /// The highest ballot seen: the next one lies above.
     private(set) var newest: Ballot
 
-    init(
-        now: Duration,
-        deadline: Duration,
-        above: Ballot,
-        absenceTrust: Duration = .seconds(60)
-    ) {
+    init(now: Duration, deadline: Duration, above: Ballot, absenceTrust: Duration = .seconds(60)) {
         self.started = now
         self.attemptStarted = now
         self.absenceTrust = absenceTrust
@@ -53,11 +47,10 @@ struct Rounds {
         now >= self.started && now - self.started <= self.absenceTrust
     }
 
-    /// Exponential backoff: the longest pause before the next attempt, 2ⁱ ms after the i-th
-    /// conflict, up to 50 ms.
+    /// Exponential backoff: the longest pause before the next attempt, 2ⁱ ms after the i-th conflict, up to 50 ms.
     ///
-    /// If attempts are slow it is one, two and then four times as long as an attempt, up to 500 ms:
-    /// with shorter pauses proposers would only preempt each other again.
+    /// If attempts are slow it is one, two and then four times as long as an attempt, up to 500 ms: with shorter pauses
+    /// proposers would only preempt each other again.
     mutating func pause(now: Duration) -> Duration {
         self.conflicts += 1
         let quick = min(.milliseconds(1 << min(self.conflicts, 16)), Self.pauseMax)
@@ -92,10 +85,7 @@ struct Rounds {
 
     /// Counts a round without a majority; false once there were too many in a row.
     mutating func mayRetryWithoutMajority() -> Bool {
-        assert(
-            self.noMajority < Self.noMajorityMax,
-            "An operation that has given up does not retry."
-        )
+        assert(self.noMajority < Self.noMajorityMax, "An operation that has given up does not retry.")
         self.noMajority += 1
         return self.noMajority < Self.noMajorityMax
     }

@@ -1,12 +1,10 @@
 package import StoreModel
 
-/// Digest of a set of rows, for anti-entropy: the exclusive or of a 128-bit hash of each row's key
-/// and accepted ballot.
+/// Digest of a set of rows, for anti-entropy: the exclusive or of a 128-bit hash of each row's key and accepted ballot.
 ///
-/// Adding and removing a row is the same operation, in any order, so each change updates the
-/// digest. Equal sets have equal digests; different sets have different ones, except with a
-/// probability of 2⁻¹²⁸. Not a cryptographic proof: it only selects the ranges that are compared
-/// row by row.
+/// Adding and removing a row is the same operation, in any order, so each change updates the digest. Equal sets have
+/// equal digests; different sets have different ones, except with a probability of 2⁻¹²⁸. Not a cryptographic proof: it
+/// only selects the ranges that are compared row by row.
 /// Source: docs/protocol/registers.md, "Anti-entropy".
 package struct RowDigest: Hashable, Sendable, BinaryRecord {
     package static let none = RowDigest(high: 0, low: 0)

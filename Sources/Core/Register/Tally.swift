@@ -16,10 +16,7 @@ struct PrepareTally {
         self.group = group
         assert(group.quorum.areDistinct(replies.map(\.replica)), "A replica replies once.")
         for (replica, reply) in replies { self.add(reply, of: replica) }
-        assert(
-            Set(self.holders).isSubset(of: self.promised),
-            "A promise shows the accepted ballot."
-        )
+        assert(Set(self.holders).isSubset(of: self.promised), "A promise shows the accepted ballot.")
     }
 
     private mutating func add(_ reply: RegisterReply, of replica: Int) {
@@ -101,10 +98,9 @@ struct AcceptTally {
 
     /// Whether the accept is known to have an effect, or none.
     ///
-    /// An operation waits for this a little longer than for a refusal by a majority. Many changes
-    /// may follow its promise. Unless all replicas are known to have refused the accept, it may be
-    /// part of the value that the others build on, and leave the recent operations: then it cannot
-    /// be found out whether it took effect.
+    /// An operation waits for this a little longer than for a refusal by a majority. Many changes may follow its
+    /// promise. Unless all replicas are known to have refused the accept, it may be part of the value that the others
+    /// build on, and leave the recent operations: then it cannot be found out whether it took effect.
     var isCertain: Bool { self.isChosen || self.isRefusedByAll }
 
     /// The outcome of the round.
@@ -165,10 +161,7 @@ struct ReadTally {
     }
 
     /// The index of a reply whose ballot a majority shows; nil if there is no ``agreed`` state.
-    static func agreedIndex(
-        in replies: [(replica: Int, reply: RegisterReply)],
-        of group: ReplicaGroup
-    ) -> Int? {
+    static func agreedIndex(in replies: [(replica: Int, reply: RegisterReply)], of group: ReplicaGroup) -> Int? {
         replies.indices.first { index in
             guard let ballot = replies[index].reply.rowBallot else { return false }
             return group.quorum.isMet(byReplies: replies) { $0.rowBallot == ballot }

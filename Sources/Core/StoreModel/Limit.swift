@@ -8,8 +8,7 @@ package enum Limit {
     ///
     /// At 1 Gbit/s one chunk occupies a link for 34 ms (4 × 2²⁰ × 8 bit ÷ 10⁹ bit/s).
     package static let chunkBytes = 4 << 20
-    /// Size of a block, the unit of compression and checksums in a chunk, in bytes of content (128
-    /// KiB).
+    /// Size of a block, the unit of compression and checksums in a chunk, in bytes of content (128 KiB).
     package static let blockBytes = 128 << 10
     /// Maximum number of blocks in one chunk: ``chunkBytes`` ÷ ``blockBytes`` = 32.
     package static let chunkBlocks = chunkBytes / blockBytes
@@ -34,8 +33,7 @@ package enum Limit {
     /// Operation ids in a register's value.
     package static let recentOperations = 16
 
-    /// Requests that a key remembers: as many as one proposal combines, which would otherwise
-    /// forget its own.
+    /// Requests that a key remembers: as many as one proposal combines, which would otherwise forget its own.
     package static let recentRequests = 64
 
     /// Seconds for which a key remembers a request: boto3 waits for 60 before each of 4 retries.
@@ -47,8 +45,7 @@ package enum Limit {
     /// Owners of all references to one manifest, in bytes (64 KiB): each change sends them.
     package static let referenceBytes = 64 << 10
     /// The part of ``referenceBytes`` reserved for child manifests: 32 owners of 19 bytes.
-    package static let childReferenceBytes =
-        (references - versionReferences) * (1 + ManifestID.byteCount)
+    package static let childReferenceBytes = (references - versionReferences) * (1 + ManifestID.byteCount)
     /// Segment runs of one manifest: 2.8 MB, which fit into a register's value beside the parts.
     ///
     /// Each uploaded part is one run, so only an object that is joined from others can have more.
@@ -82,8 +79,8 @@ package enum Limit {
     package static let assembledBytes = UInt64(parts) * partBytesMax
     /// Segment runs of one part.
     ///
-    /// A range of ``partBytesMax`` touches 1,026 parts of its source at most. Each of these has up
-    /// to three runs if it was copied, and the completion adds one at each end of the range.
+    /// A range of ``partBytesMax`` touches 1,026 parts of its source at most. Each of these has up to three runs if it
+    /// was copied, and the completion adds one at each end of the range.
     package static let partRuns = 3 * 1_026 + 2
     /// Runs of equal part sizes stored in a version.
     package static let partSizes = 32
@@ -96,8 +93,8 @@ package enum Limit {
     package static let checksums = 8
     /// Versions in the record of a key, delete markers included; archived ones have no limit.
     package static let versions = 1_000
-    /// Versions in a record up to which clients may add an object: the last place is reserved for a
-    /// delete marker, so that every key can be deleted.
+    /// Versions in a record up to which clients may add an object: the last place is reserved for a delete marker, so
+    /// that every key can be deleted.
     package static let objectVersions = versions - 1
     /// Pages that a record names: 15 of each of six heights, for 400 million versions or more.
     package static let recordPages = 96
@@ -126,28 +123,25 @@ package enum Limit {
     ///
     /// Six of them fit into one value.
     package static let bucketDocumentBytes = 64 << 10
-    /// Largest inline content in a versioned bucket, in bytes: 1,000 versions with their metadata
-    /// fit into one value.
+    /// Largest inline content in a versioned bucket, in bytes: 1,000 versions with their metadata fit into one value.
     package static let versionedInlineBytes = 2 << 10
     /// Lifecycle rules of one bucket.
     ///
-    /// Source: S3, PutBucketLifecycleConfiguration. This many fit into a bucket document only if
-    /// they are short.
+    /// Source: S3, PutBucketLifecycleConfiguration. This many fit into a bucket document only if they are short.
     package static let lifecycleRules = 1_000
     /// Dropped entries of one key whose references are not released yet.
     ///
     /// A change that would add another one is refused until garbage collection has released some.
     package static let garbage = 1_000
-    /// Largest value of a register, in bytes: 1,000 versions fit if few of them have inline
-    /// content.
+    /// Largest value of a register, in bytes: 1,000 versions fit if few of them have inline content.
     package static let registerValueBytes = 4 << 20
-    /// Size from which the segment list of a manifest is detached from its register's value (16
-    /// KiB, 410 runs): it is written once, and named from then on.
+    /// Size from which the segment list of a manifest is detached from its register's value (16 KiB, 410 runs): it is
+    /// written once, and named from then on.
     ///
     /// A shorter list costs less than a second row.
     package static let detachedListBytes = 16 << 10
-    /// Largest object record that may get another version or upload, in bytes: 256 KiB of
-    /// ``registerValueBytes`` stay free for later tags and grants.
+    /// Largest object record that may get another version or upload, in bytes: 256 KiB of ``registerValueBytes`` stay
+    /// free for later tags and grants.
     ///
     /// Dropping an entry never makes a record longer.
     package static let objectRecordBytes = registerValueBytes - (256 << 10)
@@ -160,8 +154,7 @@ package enum Limit {
     /// Longest validity of a temporary key, in seconds (12 hours).
     package static let sessionSeconds: Int64 = 12 * 3_600
 
-    /// Buckets and users with a quota: one value of at most 90 KB, which each node reads every
-    /// second.
+    /// Buckets and users with a quota: one value of at most 90 KB, which each node reads every second.
     package static let quotas = 1_000
     /// Buckets of a user other than root, unless a quota allows another number.
     package static let userBuckets: UInt64 = 1_000
@@ -186,8 +179,8 @@ package enum Limit {
     /// Places for active jobs that the root key leaves to the admin API.
     package static let administratorJobs = 2
 
-    /// Snapshots of one bucket that access keys have created; it can have as many protected ones,
-    /// and as many recovery points.
+    /// Snapshots of one bucket that access keys have created; it can have as many protected ones, and as many recovery
+    /// points.
     package static let snapshots = 100
 
     /// Revisions of one key: one for each snapshot, and further ones that wait for pruning.

@@ -33,11 +33,7 @@ extension PeerTLS {
             guard isDialer else {
                 return NIOSSLServerHandler(context: context, customVerificationCallback: verify)
             }
-            return try NIOSSLClientHandler(
-                context: context,
-                serverHostname: nil,
-                customVerificationCallback: verify
-            )
+            return try NIOSSLClientHandler(context: context, serverHostname: nil, customVerificationCallback: verify)
         }
     }
 }

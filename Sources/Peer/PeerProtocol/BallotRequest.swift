@@ -1,8 +1,7 @@
 import Register
 package import StoreModel
 
-/// Requests the row keys of some ranges of a partition, with the ballots that the node has
-/// accepted.
+/// Requests the row keys of some ranges of a partition, with the ballots that the node has accepted.
 ///
 ///     partition u16 | ranges: u32 count, u16 each | after? | limit u32
 ///
@@ -32,9 +31,7 @@ package struct BallotRequest: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.partition = try PartitionID(from: &reader)
-        self.ranges = try reader.readList(limit: RowDigest.ranges) {
-            reader throws(RecordError) in try reader.read()
-        }
+        self.ranges = try reader.readList(limit: RowDigest.ranges) { reader throws(RecordError) in try reader.read() }
         self.after = try reader.readOptional { reader throws(RecordError) in
             try reader.readBytes(limit: RegisterKey.longestRow)
         }

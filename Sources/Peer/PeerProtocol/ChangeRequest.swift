@@ -29,8 +29,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     package let generation: UInt64
     /// After it the change is not wanted any more: wall-clock time in microseconds.
     package let deadline: UInt64
-    /// No accept with the change may be sent at a higher ballot without another reference; nil if
-    /// any ballot will do.
+    /// No accept with the change may be sent at a higher ballot without another reference; nil if any ballot will do.
     package var ceiling: Ballot?
     /// The generation that the bucket's newest snapshot closes; 0 if it has none.
     package var closed: UInt64 = 0
@@ -42,14 +41,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     /// In the format of its kind (docs/protocol/messages.md).
     package let change: [UInt8]
 
-    package init(
-        sender: UInt32,
-        key: RegisterKey,
-        generation: UInt64,
-        deadline: UInt64,
-        kind: Kind,
-        change: [UInt8]
-    ) {
+    package init(sender: UInt32, key: RegisterKey, generation: UInt64, deadline: UInt64, kind: Kind, change: [UInt8]) {
         self.receiver = 0
         self.sender = sender
         self.number = 0
@@ -142,18 +134,12 @@ package enum ChangeReply: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    private static func error(
-        from reader: inout ByteReader
-    ) throws(RecordError) -> RegisterError {
+    private static func error(from reader: inout ByteReader) throws(RecordError) -> RegisterError {
         switch try reader.read(UInt8.self) {
         case 1:
             let needed = Int(try reader.read(UInt32.self))
             let answered = Int(try reader.read(UInt32.self))
-            return .unavailable(
-                needed: needed,
-                answered: answered,
-                mayHaveHappened: try reader.readBool()
-            )
+            return .unavailable(needed: needed, answered: answered, mayHaveHappened: try reader.readBool())
         case 2: return .contended
         case 3: return .unknownOutcome
         case 4: return .fenced(generation: try reader.read())

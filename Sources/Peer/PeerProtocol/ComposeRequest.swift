@@ -66,8 +66,7 @@ package struct ComposeRequest: Hashable, Sendable, BinaryRecord {
 
     /// Whether the pieces fit into one chunk.
     package static func areValid(_ pieces: [ChunkPiece]) -> Bool {
-        (1...Self.piecesMax).contains(pieces.count)
-            && pieces.reduce(0) { $0 + $1.range.count } <= Limit.chunkBytes
+        (1...Self.piecesMax).contains(pieces.count) && pieces.reduce(0) { $0 + $1.range.count } <= Limit.chunkBytes
     }
 }
 
@@ -106,9 +105,6 @@ extension ChunkPiece {
 
     /// The piece within the content of its ``blocks``; nil if that is too short.
     package func bytes(in content: ByteBuffer) -> ByteBuffer? {
-        content.getSlice(
-            at: content.readerIndex + self.range.lowerBound % Limit.blockBytes,
-            length: self.range.count
-        )
+        content.getSlice(at: content.readerIndex + self.range.lowerBound % Limit.blockBytes, length: self.range.count)
     }
 }

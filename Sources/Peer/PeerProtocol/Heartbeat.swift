@@ -31,7 +31,6 @@ package struct Heartbeat: Hashable, Sendable, BinaryRecord {
 
     /// Whether it was sent after another one of the same node.
     package func follows(_ other: Heartbeat) -> Bool {
-        (self.progress.start.incarnation, self.serial)
-            > (other.progress.start.incarnation, other.serial)
+        (self.progress.start.incarnation, self.serial) > (other.progress.start.incarnation, other.serial)
     }
 }

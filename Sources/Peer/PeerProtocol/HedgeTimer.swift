@@ -4,9 +4,9 @@ import Synchronization
 
 /// Timer for hedged requests: calls each closure once after the hedge delay.
 ///
-/// One sleeping task serves all, so a wait that ends early, as nearly all do, costs an entry in a
-/// queue and no timer. All waits are equally long, so they are due in the order of their starts;
-/// those due soon after one another are called together, up to a third of the delay late.
+/// One sleeping task serves all, so a wait that ends early, as nearly all do, costs an entry in a queue and no timer.
+/// All waits are equally long, so they are due in the order of their starts; those due soon after one another are
+/// called together, up to a third of the delay late.
 package final class HedgeTimer: Sendable {
     private struct Wait {
         let due: MonotonicInstant
@@ -34,15 +34,9 @@ package final class HedgeTimer: Sendable {
     /// Calls `action` after the hedge delay, needed or not; at once if there are too many waits.
     ///
     /// `request` is the context of `action`; nil saves time if it logs nothing.
-    package func start(
-        for request: RequestContext? = RequestContext.current,
-        _ action: @escaping @Sendable () -> Void
-    ) {
-        let wait = Wait(
-            due: self.environment.time.now.advanced(by: self.hedgeDelay),
-            request: request,
-            action: action
-        )
+    package func start(for request: RequestContext? = RequestContext.current, _ action: @escaping @Sendable () -> Void)
+    {
+        let wait = Wait(due: self.environment.time.now.advanced(by: self.hedgeDelay), request: request, action: action)
         let (isAdded, mustSleep) = self.state.withLock { state in
             guard state.waits.count < Self.waitsMax else { return (false, false) }
             state.waits.append(wait)
@@ -63,9 +57,7 @@ package final class HedgeTimer: Sendable {
             let now = self.environment.time.now
             if due > now {
                 let left = now.duration(to: due)
-                await self.environment.time.sleep(
-                    for: isFirst ? left : max(left, self.hedgeDelay / 3)
-                )
+                await self.environment.time.sleep(for: isFirst ? left : max(left, self.hedgeDelay / 3))
             }
             isFirst = false
             // A cancelled sleep returns early: the node is shutting down, and all waits end.

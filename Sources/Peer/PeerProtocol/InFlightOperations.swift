@@ -2,8 +2,7 @@ package import Runtime
 package import StoreModel
 import Synchronization
 
-/// How other nodes name an operation in flight: by the version that it creates, or by the manifest
-/// that it fills.
+/// How other nodes name an operation in flight: by the version that it creates, or by the manifest that it fills.
 ///
 ///     1 | version id   or   2 | manifest id
 package enum InFlightOperation: Hashable, Sendable, BinaryRecord {
@@ -32,8 +31,8 @@ package enum InFlightOperation: Hashable, Sendable, BinaryRecord {
 
 /// Operations in flight on this node's coordinator, which orphan searches of other nodes skip.
 ///
-/// Only saves load: an orphan search is safe without it. At most as many as the requests that a
-/// node executes at once. Source: docs/protocol/content.md.
+/// Only saves load: an orphan search is safe without it. At most as many as the requests that a node executes at once.
+/// Source: docs/protocol/content.md.
 package final class InFlightOperations: Sendable {
     private let operations = Mutex<Set<InFlightOperation>>([])
     private let lastRequest = Mutex<MonotonicInstant?>(nil)
@@ -54,8 +53,7 @@ package final class InFlightOperations: Sendable {
     /// The time since the last request of a client; a day at most.
     package func idleTime(at now: MonotonicInstant) -> Duration {
         let day = Duration.seconds(86_400)
-        return self.lastRequest.withLock { $0 }.map { min(day, max(.zero, now.elapsed(since: $0))) }
-            ?? day
+        return self.lastRequest.withLock { $0 }.map { min(day, max(.zero, now.elapsed(since: $0))) } ?? day
     }
 
     package func contains(_ operation: InFlightOperation) -> Bool {

@@ -5,13 +5,11 @@ package import Wire
 
 /// Direct access to the rows and chunks of the local node, for maintenance and for its registers.
 ///
-/// Garbage collection, repair, anti-entropy and layout change recovery read local rows and chunks
-/// all the time. Here no message is encoded or decoded; everything else is as for a request of
-/// another node: limits on requests and memory, epoch, fences, floors, metrics. ``PeerCaller`` has
-/// the same functions for other nodes.
+/// Garbage collection, repair, anti-entropy and layout change recovery read local rows and chunks all the time. Here no
+/// message is encoded or decoded; everything else is as for a request of another node: limits on requests and memory,
+/// epoch, fences, floors, metrics. ``PeerCaller`` has the same functions for other nodes.
 ///
-/// ``perform(_:under:)`` executes all requests, so that tests can wrap a node. Callers use the
-/// typed functions below.
+/// ``perform(_:under:)`` executes all requests, so that tests can wrap a node. Callers use the typed functions below.
 package protocol LocalStorage: Sendable {
     /// The local node.
     var id: NodeID { get }
@@ -65,21 +63,14 @@ package protocol LocalStorage: Sendable {
     ///   - request: What to do, as another node would request it.
     ///   - epoch: Execute it only under the layout of this epoch; nil stands for the present one.
     /// - Returns: the reply; never a failure, nor a reply about layouts.
-    /// - Throws: ``PeerCallError/failure(_:)`` if the node refuses the request or fails;
-    ///   ``PeerCallError/staleLayout`` if it acts by another layout, or has none yet.
-    func perform(
-        _ request: PeerRequest,
-        under epoch: UInt64?
-    ) async throws(PeerCallError) -> PeerReply
+    /// - Throws: ``PeerCallError/failure(_:)`` if the node refuses the request or fails; ``PeerCallError/staleLayout``
+    ///   if it acts by another layout, or has none yet.
+    func perform(_ request: PeerRequest, under epoch: UInt64?) async throws(PeerCallError) -> PeerReply
 
     /// Executes a register request without blocking: a read or a prepare whose row is in memory.
     ///
     /// - Returns: nil, with nothing executed, if the request needs ``perform(_:under:)``.
-    func tryExecute(
-        _ request: RegisterRequest,
-        on key: RegisterKey,
-        under epoch: UInt64
-    ) -> RegisterReply?
+    func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64) -> RegisterReply?
 }
 
 // MARK: - Rows
@@ -104,9 +95,7 @@ extension LocalStorage {
     }
 
     /// The digests of a partition's ranges; nil requests one sum for each partition.
-    package func digests(
-        of partition: PartitionID?
-    ) async throws(PeerCallError) -> [RowDigest] {
+    package func digests(of partition: PartitionID?) async throws(PeerCallError) -> [RowDigest] {
         try await self.reply(to: .digests(partition)) { reply in
             if case .digests(let digests) = reply { digests } else { nil }
         }
@@ -152,10 +141,8 @@ extension LocalStorage {
     /// The next chunks in order of name, at most `limit`; fewer only if there are no more.
     ///
     /// - Precondition: `limit` is 1 to ``Limit/chunkNames``.
-    package func chunkNames(
-        after: ChunkName?,
-        limit: Int = Limit.chunkNames
-    ) async throws(PeerCallError) -> [ChunkName] {
+    package func chunkNames(after: ChunkName?, limit: Int = Limit.chunkNames) async throws(PeerCallError) -> [ChunkName]
+    {
         precondition((1...Limit.chunkNames).contains(limit))
         return try await self.chunkNames(.listChunks(after: after, limit: limit))
     }
@@ -163,9 +150,7 @@ extension LocalStorage {
     /// Those of the chunks that the node does not have, by its index alone.
     ///
     /// At most ``Limit/chunkNames``; more are refused.
-    package func missingChunks(
-        among names: [ChunkName]
-    ) async throws(PeerCallError) -> [ChunkName] {
+    package func missingChunks(among names: [ChunkName]) async throws(PeerCallError) -> [ChunkName] {
         try Self.check(names.count, limit: Limit.chunkNames)
         return try await self.chunkNames(.haveChunks(names))
     }
@@ -185,18 +170,13 @@ extension LocalStorage {
     /// At most ``Limit/segmentRuns`` runs; more are refused.
     ///
     /// - Returns: the number of chunks deleted.
-    package func deleteChunks(
-        of manifest: ManifestID,
-        keeping runs: [SegmentRun]
-    ) async throws(PeerCallError) -> Int {
+    package func deleteChunks(of manifest: ManifestID, keeping runs: [SegmentRun]) async throws(PeerCallError) -> Int {
         try Self.check(runs.count, limit: Limit.segmentRuns)
         return try await self.count(.dropManifest(manifest, keeping: runs))
     }
 
     /// Verifies the next chunks of the scrub.
-    package func scrubChunks(
-        _ request: ScrubRequest
-    ) async throws(PeerCallError) -> ScrubbedPage {
+    package func scrubChunks(_ request: ScrubRequest) async throws(PeerCallError) -> ScrubbedPage {
         try await self.reply(to: .scrubChunks(request)) { reply in
             if case .scrubbed(let page) = reply { page } else { nil }
         }
@@ -213,10 +193,7 @@ extension LocalStorage {
     }
 
     /// The number of ``PeerReply/done(_:)``.
-    private func count(
-        _ request: PeerRequest,
-        under epoch: UInt64? = nil
-    ) async throws(PeerCallError) -> Int {
+    private func count(_ request: PeerRequest, under epoch: UInt64? = nil) async throws(PeerCallError) -> Int {
         try await self.reply(to: request, under: epoch) { reply in
             if case .done(let count) = reply { Int(clamping: count) } else { nil }
         }

@@ -4,9 +4,9 @@ import Synchronization
 
 /// Health of the other nodes: which of them were slow lately.
 ///
-/// Affects latency only. A *suspect* node gets no chunks that others can take, and is read from
-/// last, until it has replied in time. Once per ``suspicion`` one request probes it, while the
-/// others still avoid it. A node is *away* only if it has answered nothing at all.
+/// Affects latency only. A *suspect* node gets no chunks that others can take, and is read from last, until it has
+/// replied in time. Once per ``suspicion`` one request probes it, while the others still avoid it. A node is *away*
+/// only if it has answered nothing at all.
 package final class NodeHealth: Sendable {
     private struct Suspicion {
         var since: MonotonicInstant
@@ -75,17 +75,14 @@ package final class NodeHealth: Sendable {
 
     /// Splits nodes into trusted and suspect ones, both in the given order.
     ///
-    /// A suspect node that is due for a probe counts as trusted for this caller, if it is among the
-    /// first `count`; for others only once it has replied or another ``suspicion`` has passed.
+    /// A suspect node that is due for a probe counts as trusted for this caller, if it is among the first `count`; for
+    /// others only once it has replied or another ``suspicion`` has passed.
     ///
     /// - Parameters:
     ///   - nodes: the candidates, best first.
     ///   - count: how many of them get the request at first.
     /// - Returns: the nodes to send to first, and those to send to last.
-    package func split(
-        _ nodes: [NodeID],
-        asking count: Int
-    ) -> (trusted: [NodeID], suspects: [NodeID]) {
+    package func split(_ nodes: [NodeID], asking count: Int) -> (trusted: [NodeID], suspects: [NodeID]) {
         let now = self.time.now
         return self.suspects.withLock { suspects in
             if suspects.isEmpty { return (nodes, []) }

@@ -6,8 +6,8 @@ package import Wire
 
 /// One function for each kind of request, which returns the reply that belongs to it.
 ///
-/// The epoch and the timeout are those of ``PeerCaller/request(_:_:_:_:after:_:)``; a reply of
-/// another kind is ``PeerCallError/invalid(_:)``. Bytes and bounds: docs/protocol/messages.md.
+/// The epoch and the timeout are those of ``PeerCaller/request(_:_:_:_:after:_:)``; a reply of another kind is
+/// ``PeerCallError/invalid(_:)``. Bytes and bounds: docs/protocol/messages.md.
 extension PeerCaller {
     /// For requests that are answered by ``PeerReply/done(_:)``.
     @discardableResult
@@ -27,10 +27,7 @@ extension PeerCaller {
 
 extension PeerCaller {
     /// Describes a node; any node that is up answers.
-    package func describe(
-        _ node: NodeID,
-        within timeout: Duration
-    ) async throws(PeerCallError) -> NodeDescription {
+    package func describe(_ node: NodeID, within timeout: Duration) async throws(PeerCallError) -> NodeDescription {
         try await self.request(.describe, node, nil, timeout) {
             if case .description(let description) = $0 { description } else { nil }
         }
@@ -46,17 +43,12 @@ extension PeerCaller {
     }
 
     /// A node's wall clock, in microseconds since 1970.
-    package func clock(
-        of node: NodeID,
-        within timeout: Duration
-    ) async throws(PeerCallError) -> UInt64 {
+    package func clock(of node: NodeID, within timeout: Duration) async throws(PeerCallError) -> UInt64 {
         try await self.execute(.clock, node: node, under: nil, within: timeout)
     }
 
     /// The time since a node has got a request of a client.
-    package func idleTime(of node: NodeID, within timeout: Duration) async throws(PeerCallError)
-        -> Duration
-    {
+    package func idleTime(of node: NodeID, within timeout: Duration) async throws(PeerCallError) -> Duration {
         .microseconds(try await self.execute(.idleTime, node: node, under: nil, within: timeout))
     }
 
@@ -111,9 +103,7 @@ extension PeerCaller {
     }
 
     /// Sends a heartbeat; returns once the node has stored its mark.
-    package func send(_ heartbeat: Heartbeat, to node: NodeID, within timeout: Duration)
-        async throws(PeerCallError)
-    {
+    package func send(_ heartbeat: Heartbeat, to node: NodeID, within timeout: Duration) async throws(PeerCallError) {
         try await self.execute(.heartbeat(heartbeat), node: node, under: nil, within: timeout)
     }
 
@@ -249,12 +239,7 @@ extension PeerCaller {
         under epoch: UInt64? = nil,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(
-            .fence(bucket, generation: generation),
-            node: node,
-            under: epoch,
-            within: timeout
-        )
+        try await self.execute(.fence(bucket, generation: generation), node: node, under: epoch, within: timeout)
     }
 
     /// At most ``FencePage/fencesMax``.
@@ -285,12 +270,7 @@ extension PeerCaller {
         under epoch: UInt64? = nil,
         within timeout: Duration
     ) async throws(PeerCallError) {
-        try await self.execute(
-            .raiseFloors(partition, floors),
-            node: node,
-            under: epoch,
-            within: timeout
-        )
+        try await self.execute(.raiseFloors(partition, floors), node: node, under: epoch, within: timeout)
     }
 }
 
@@ -320,12 +300,7 @@ extension PeerCaller {
         under epoch: UInt64,
         within timeout: Duration
     ) async throws(PeerCallError) -> Bool {
-        try await self.execute(
-            .writeChunkAndManifest(name, chunk, manifest),
-            node: node,
-            under: epoch,
-            within: timeout
-        )
+        try await self.execute(.writeChunkAndManifest(name, chunk, manifest), node: node, under: epoch, within: timeout)
             == 1
     }
 
@@ -386,16 +361,20 @@ extension PeerCaller {
     /// Has the node reconstruct chunks of a stripe; they are durable at their nodes on return.
     ///
     /// - Returns: the stored bytes that travelled.
-    package func rebuildChunks(_ request: RebuildRequest, on node: NodeID, within timeout: Duration)
-        async throws(PeerCallError) -> UInt64
-    {
+    package func rebuildChunks(
+        _ request: RebuildRequest,
+        on node: NodeID,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> UInt64 {
         try await self.execute(.rebuildChunks(request), node: node, under: nil, within: timeout)
     }
 
     /// The node's part of the answer to what may fail.
-    package func redundancy(_ request: RedundancyRequest, of node: NodeID, within timeout: Duration)
-        async throws(PeerCallError) -> RedundancyReport
-    {
+    package func redundancy(
+        _ request: RedundancyRequest,
+        of node: NodeID,
+        within timeout: Duration
+    ) async throws(PeerCallError) -> RedundancyReport {
         try await self.request(.redundancy(request), node, nil, timeout) {
             if case .redundancy(let report) = $0 { report } else { nil }
         }
@@ -411,12 +390,7 @@ extension PeerCaller {
         on node: NodeID,
         within timeout: Duration
     ) async throws(PeerCallError) -> UInt64 {
-        try await self.execute(
-            .dropManifest(manifest, keeping: runs),
-            node: node,
-            under: nil,
-            within: timeout
-        )
+        try await self.execute(.dropManifest(manifest, keeping: runs), node: node, under: nil, within: timeout)
     }
 
     /// Deletes the node's copies of these chunks, at most ``Limit/chunkNames``.

@@ -49,9 +49,9 @@ package final class PeerCaller: Sendable {
 
     /// Sends a request and returns the part of the reply that belongs to it.
     ///
-    /// A node with an older layout gets the own one first, and then the request once more.
-    /// `timeout` applies to each message. With an `epoch` the node executes the request only if its
-    /// layout has that epoch, whatever the local node's is by then.
+    /// A node with an older layout gets the own one first, and then the request once more. `timeout` applies to each
+    /// message. With an `epoch` the node executes the request only if its layout has that epoch, whatever the local
+    /// node's is by then.
     ///
     /// - Parameters:
     ///   - request: The request.
@@ -62,8 +62,8 @@ package final class PeerCaller: Sendable {
     ///   - expectedReplyBytes: See ``PeerMessage/expectedReplyBytes``.
     ///   - value: The content of a reply of the right kind; nil for any other.
     /// - Returns: the content.
-    /// - Throws: See ``PeerCallError``. ``PeerCallError/staleLayout`` also if the node still lacks
-    ///   the layout after it was sent.
+    /// - Throws: See ``PeerCallError``. ``PeerCallError/staleLayout`` also if the node still lacks the layout after it
+    ///   was sent.
     func request<Value>(
         _ request: PeerRequest,
         _ node: NodeID,
@@ -79,8 +79,7 @@ package final class PeerCaller: Sendable {
         var first = first
         while true {
             var message =
-                push?.message(epoch: self.layouts.epoch)
-                ?? request.message(epoch: epoch ?? self.layouts.epoch)
+                push?.message(epoch: self.layouts.epoch) ?? request.message(epoch: epoch ?? self.layouts.epoch)
             message.expectedReplyBytes = expectedReplyBytes
             let answer: PeerMessage
             do throws(NetworkError) {

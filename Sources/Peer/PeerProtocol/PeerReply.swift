@@ -11,8 +11,8 @@ package import Wire
 package enum PeerReply: Sendable {
     /// Executed.
     ///
-    /// The number is the stored bytes that a pull moved, the chunks or copies that were deleted, a
-    /// cluster format, or 1 for an operation in flight; 0 otherwise.
+    /// The number is the stored bytes that a pull moved, the chunks or copies that were deleted, a cluster format, or 1
+    /// for an operation in flight; 0 otherwise.
     case done(UInt64)
     case register(RegisterReply)
     case rows(ScanPage)
@@ -30,8 +30,7 @@ package enum PeerReply: Sendable {
     case chunkNames([ChunkName])
     case scrubbed(ScrubbedPage)
     case composed(ComposedChunk)
-    /// For the first of the requested keys, in their order: at least one, as many as fit into a
-    /// page.
+    /// For the first of the requested keys, in their order: at least one, as many as fit into a page.
     case heldRows([ReplicaRow])
     /// For each row to install, in order, whether the node has it now.
     case installed([Bool])
@@ -40,8 +39,8 @@ package enum PeerReply: Sendable {
     case change(ChangeReply)
     /// The newest start that was seen of the sender, which is not the one before its current one.
     case seenStart(NodeIncarnation)
-    /// For each of the node's ``Layout/partitionGroups`` the sizes of the requested buckets, and
-    /// then of all manifests; empty while the node counts its rows.
+    /// For each of the node's ``Layout/partitionGroups`` the sizes of the requested buckets, and then of all manifests;
+    /// empty while the node counts its rows.
     case usage([Usage])
     /// In the order of the requests; nil for a reply that did not fit into the message.
     case batch([PeerMessage?])
@@ -129,12 +128,7 @@ extension PeerReply {
             kind = .adminReply
             writer.writeBytes(bytes)
         }
-        return PeerMessage(
-            kind: kind.rawValue,
-            epoch: epoch,
-            head: ByteBuffer(bytes: writer.bytes),
-            body: body
-        )
+        return PeerMessage(kind: kind.rawValue, epoch: epoch, head: ByteBuffer(bytes: writer.bytes), body: body)
     }
 
     /// Reads a reply.
@@ -159,9 +153,7 @@ extension PeerReply {
         case .needLayout: self = .needLayout
         case .failure: self = .failure(try PeerFailure(from: &reader))
         case .digestList:
-            self = .digests(
-                try reader.readList(limit: RowDigest.ranges, RowDigest.init(from:))
-            )
+            self = .digests(try reader.readList(limit: RowDigest.ranges, RowDigest.init(from:)))
         case .ballotPage: self = .ballots(try BallotPage(from: &reader))
         case .equalRows:
             self = .equalRows(
@@ -174,13 +166,11 @@ extension PeerReply {
         case .scrubPage: self = .scrubbed(try ScrubbedPage(from: &reader))
         case .composedChunk: self = .composed(try ComposedChunk(from: &reader))
         case .heldRowList:
-            self = .heldRows(
-                try reader.readList(limit: HeldRowsRequest.keysMax, ReplicaRow.init(from:))
-            )
+            self = .heldRows(try reader.readList(limit: HeldRowsRequest.keysMax, ReplicaRow.init(from:)))
         case .installed:
             self = .installed(
-                try reader.readList(limit: HeldRowsRequest.keysMax) {
-                    reader throws(RecordError) in try reader.readBool()
+                try reader.readList(limit: HeldRowsRequest.keysMax) { reader throws(RecordError) in
+                    try reader.readBool()
                 }
             )
         case .fenceList: self = .fences(try FencePage(from: &reader))
@@ -196,21 +186,18 @@ extension PeerReply {
             self = .usage(try reader.readList(limit: limit, Usage.init(from:)))
         case .batchReply:
             self = .batch(
-                try reader.readList(limit: RequestBatcher.requestsMax) {
-                    reader throws(RecordError) in
+                try reader.readList(limit: RequestBatcher.requestsMax) { reader throws(RecordError) in
                     try reader.readOptional(PeerMessage.init(inBatch:))
                 }
             )
         case .redundancyReport: self = .redundancy(try RedundancyReport(from: &reader))
         case .adminReply: self = .admin(try reader.readBytes(limit: PeerRequest.adminBytesMax))
-        case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest,
-            .pushLayout, .describe, .digests, .ballots, .announce, .inFlight, .haveChunks,
-            .listChunks, .dropCopies, .scrubChunks, .heldRows, .install, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime, .compareRows,
-            .usage,
-            .batch, .admin, .pullShortChunk, .pullRelayedChunk, .writeChunkAndManifest, .relayChunk,
-            .heartbeat, .rebuildChunks, .readChunkForRepair, .writeChunkForRepair,
-            .pullChunkForRepair, .redundancy:
+        case .register, .scan, .fence, .writeChunk, .readChunk, .pullChunk, .dropManifest, .pushLayout, .describe,
+            .digests, .ballots, .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .scrubChunks, .heldRows,
+            .install, .fences, .raiseFences, .floors, .raiseFloors, .change, .composeChunk, .format, .clock, .idleTime,
+            .compareRows, .usage, .batch, .admin, .pullShortChunk, .pullRelayedChunk, .writeChunkAndManifest,
+            .relayChunk, .heartbeat, .rebuildChunks, .readChunkForRepair, .writeChunkForRepair, .pullChunkForRepair,
+            .redundancy:
             throw .unknownTag(message.kind)
         }
         try reader.finish()

@@ -39,8 +39,7 @@ package enum PeerRequest: Sendable {
     case ballots(BallotRequest)
     /// Whether the node has accepted these very ballots; at most ``BallotPage/rowsMax``.
     case compareRows([RowBallot])
-    /// The sender has restarted: record its start if the last one seen is `after`, otherwise return
-    /// that one.
+    /// The sender has restarted: record its start if the last one seen is `after`, otherwise return that one.
     case announce(NodeIncarnation, after: NodeIncarnation?)
     /// The state of the sender's disk; answered in any epoch.
     case heartbeat(Heartbeat)
@@ -147,12 +146,7 @@ extension PeerRequest {
         case .batch(let requests): writer.writeList(requests) { $1.encodeInBatch(into: &$0) }
         case .admin(let bytes): writer.writeBytes(bytes)
         }
-        return PeerMessage(
-            kind: self.kind.rawValue,
-            epoch: epoch,
-            head: ByteBuffer(bytes: writer.bytes),
-            body: body
-        )
+        return PeerMessage(kind: self.kind.rawValue, epoch: epoch, head: ByteBuffer(bytes: writer.bytes), body: body)
     }
 
     package var kind: MessageKind {
@@ -221,10 +215,7 @@ extension PeerRequest {
         var reader = message.headReader
         switch kind {
         case .register:
-            self = .register(
-                try RegisterKey(from: &reader),
-                try RegisterRequest(from: &reader)
-            )
+            self = .register(try RegisterKey(from: &reader), try RegisterRequest(from: &reader))
         case .scan: self = .scan(try ScanRequest(from: &reader))
         case .fence:
             self = .fence(try BucketID(from: &reader), generation: try reader.read())
@@ -272,30 +263,20 @@ extension PeerRequest {
         case .clock: self = .clock
         case .idleTime: self = .idleTime
         case .digests:
-            self = .digests(
-                try reader.readOptional(PartitionID.init(from:))
-            )
+            self = .digests(try reader.readOptional(PartitionID.init(from:)))
         case .ballots: self = .ballots(try BallotRequest(from: &reader))
         case .compareRows:
-            self = .compareRows(
-                try reader.readList(limit: BallotPage.rowsMax, RowBallot.init(from:))
-            )
+            self = .compareRows(try reader.readList(limit: BallotPage.rowsMax, RowBallot.init(from:)))
         case .announce:
             let start = try NodeIncarnation(from: &reader)
-            self = .announce(
-                start,
-                after: try reader.readOptional(NodeIncarnation.init(from:))
-            )
+            self = .announce(start, after: try reader.readOptional(NodeIncarnation.init(from:)))
         case .heartbeat: self = .heartbeat(try Heartbeat(from: &reader))
         case .inFlight: self = .inFlight(try InFlightOperation(from: &reader))
         case .change: self = .change(try ChangeRequest(from: &reader))
         case .usage:
             self = .usage(try reader.readList(limit: Self.usageBucketsMax, BucketID.init(from:)))
         case .batch:
-            let requests = try reader.readList(
-                limit: RequestBatcher.requestsMax,
-                PeerMessage.init(inBatch:)
-            )
+            let requests = try reader.readList(limit: RequestBatcher.requestsMax, PeerMessage.init(inBatch:))
             guard requests.allSatisfy(\.fitsBatch) else { throw .invalid("request in a batch") }
             self = .batch(requests)
         case .admin: self = .admin(try reader.readBytes(limit: Self.adminBytesMax))
@@ -310,29 +291,20 @@ extension PeerRequest {
         case .heldRows: self = .heldRows(try HeldRowsRequest(from: &reader))
         case .install: self = .install(try InstallRequest(from: &reader))
         case .fences:
-            self = .fences(
-                after: try reader.readOptional(BucketID.init(from:))
-            )
+            self = .fences(after: try reader.readOptional(BucketID.init(from:)))
         case .raiseFences:
-            self = .raiseFences(
-                try reader.readList(limit: FencePage.fencesMax, BucketFence.init(from:))
-            )
+            self = .raiseFences(try reader.readList(limit: FencePage.fencesMax, BucketFence.init(from:)))
         case .floors: self = .floors(try PartitionID(from: &reader))
         case .raiseFloors:
-            self = .raiseFloors(
-                try PartitionID(from: &reader),
-                try PartitionFloors(from: &reader)
-            )
-        case .done, .registerReply, .rows, .blocks, .description, .staleLayout, .needLayout,
-            .failure, .digestList, .ballotPage, .chunkNames, .scrubPage, .heldRowList, .installed,
-            .fenceList, .floorPair, .changeReply, .composedChunk, .seenStart, .equalRows,
-            .usageList, .batchReply, .adminReply, .jointRows, .redundancyReport:
+            self = .raiseFloors(try PartitionID(from: &reader), try PartitionFloors(from: &reader))
+        case .done, .registerReply, .rows, .blocks, .description, .staleLayout, .needLayout, .failure, .digestList,
+            .ballotPage, .chunkNames, .scrubPage, .heldRowList, .installed, .fenceList, .floorPair, .changeReply,
+            .composedChunk, .seenStart, .equalRows, .usageList, .batchReply, .adminReply, .jointRows, .redundancyReport:
             throw .unknownTag(message.kind)
         }
         try reader.finish()
         let hasBody =
-            kind == .writeChunk || kind == .writeChunkForRepair || kind == .writeChunkAndManifest
-            || kind == .relayChunk
+            kind == .writeChunk || kind == .writeChunkForRepair || kind == .writeChunkAndManifest || kind == .relayChunk
         guard hasBody || message.body.readableBytes == 0 else {
             throw .trailingBytes(message.body.readableBytes)
         }
@@ -349,10 +321,7 @@ extension PeerRequest {
         return lower..<upper
     }
 
-    static func chunk(
-        _ reader: inout ByteReader,
-        body: ByteBuffer
-    ) throws(RecordError) -> StoredChunk {
+    static func chunk(_ reader: inout ByteReader, body: ByteBuffer) throws(RecordError) -> StoredChunk {
         let header = try ChunkHeader(from: &reader)
         do throws(BlockError) {
             return try StoredChunk(header: header, blocks: body)

@@ -88,8 +88,7 @@ package struct PeerFailure: Error, Hashable, Sendable, BinaryRecord {
         case sourceUnavailable = 8
         /// The node has another layout of this epoch: the cluster was formed twice.
         case layoutConflict = 9
-        /// The node has restarted and too few others have recorded that, or it cannot tell yet
-        /// whether a chunk exists.
+        /// The node has restarted and too few others have recorded that, or it cannot tell yet whether a chunk exists.
         case unconfirmed = 10
 
         /// Whether a node that refuses a read in this way may have the chunk all the same.

@@ -58,8 +58,7 @@ package struct RebuildRequest: Hashable, Sendable, BinaryRecord {
         _ value: (inout ByteReader) throws(RecordError) -> Value
     ) throws(RecordError) -> [Int: Value] {
         var last = -1
-        let list = try reader.readList(limit: stripe.code.width) {
-            reader throws(RecordError) -> (Int, Value) in
+        let list = try reader.readList(limit: stripe.code.width) { reader throws(RecordError) -> (Int, Value) in
             let place = Int(try reader.read(UInt8.self))
             guard place > last, place < stripe.code.width else { throw .invalid("place") }
             last = place

@@ -54,12 +54,8 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         self.count = try reader.readOptional { reader throws(RecordError) in
             PartialCount(try Survey(from: &reader), next: try PartitionID(from: &reader))
         }
-        self.unrepaired = Set(
-            try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:))
-        )
-        self.urgent = Set(
-            try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:))
-        )
+        self.unrepaired = Set(try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:)))
+        self.urgent = Set(try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:)))
         self.copiesLeft = try reader.read()
         self.handoffPosition = try reader.readOptional(ChunkName.init(from:))
         let positions = try reader.readList(limit: 256) { reader throws(RecordError) in
@@ -109,8 +105,8 @@ package final class RepairRow: Sendable {
 
     /// Changes the record at once, and then syncs it.
     ///
-    /// If the engine refuses the write, the next change tries again. The older row stays true
-    /// meanwhile, since its survey names the losses that it has followed.
+    /// If the engine refuses the write, the next change tries again. The older row stays true meanwhile, since its
+    /// survey names the losses that it has followed.
     package func change(_ change: @Sendable (inout RepairRecord) -> Void) async {
         self.state.withLock { change(&$0.record) }
         await self.writing.run {

@@ -6,13 +6,13 @@ import Wire
 
 /// Request batching: concurrent requests of bulk work to one node travel in one message.
 ///
-/// The node executes them at the same time, so that they share syncs. Each request keeps its
-/// meaning and its reply, so any operation on many keys can use it unchanged:
+/// The node executes them at the same time, so that they share syncs. Each request keeps its meaning and its reply, so
+/// any operation on many keys can use it unchanged:
 ///
 ///     await RequestBatcher.batching { /* one task for each key */ }
 ///
-/// As in Nagle's algorithm, requests wait only while an earlier batch is in flight, and only until
-/// they fill one. So a request takes at most two timeouts.
+/// As in Nagle's algorithm, requests wait only while an earlier batch is in flight, and only until they fill one. So a
+/// request takes at most two timeouts.
 ///
 /// Source: docs/protocol/messages.md, "Batches".
 package final class RequestBatcher: Sendable {
@@ -27,8 +27,8 @@ package final class RequestBatcher: Sendable {
 
     /// The key of a batch queue.
     ///
-    /// Each kind of request has its own queue, so that a read never waits behind a disk sync, and a
-    /// metadata write never behind a chunk request.
+    /// Each kind of request has its own queue, so that a read never waits behind a disk sync, and a metadata write
+    /// never behind a chunk request.
     private struct Lane: Hashable {
         let node: NodeID
         let kind: UInt8
@@ -60,9 +60,11 @@ package final class RequestBatcher: Sendable {
         Self.isBatching && message.fitsBatch
     }
 
-    func call(_ node: NodeID, _ message: PeerMessage, within timeout: Duration)
-        async throws(NetworkError) -> PeerMessage
-    {
+    func call(
+        _ node: NodeID,
+        _ message: PeerMessage,
+        within timeout: Duration
+    ) async throws(NetworkError) -> PeerMessage {
         let result = AsyncPromise<CallResult>()
         self.send(message, to: node, within: timeout) { result.fulfil($0) }
         return try await result.value.get()
@@ -74,16 +76,10 @@ package final class RequestBatcher: Sendable {
         within timeout: Duration,
         completion: @escaping @Sendable (CallResult) -> Void
     ) {
-        let lane = Lane(
-            node: node,
-            kind: message.kind,
-            isWithoutValue: PeerRequest.isRegisterWithoutValue(message)
-        )
+        let lane = Lane(node: node, kind: message.kind, isWithoutValue: PeerRequest.isRegisterWithoutValue(message))
         let (isIdle, full): (Bool, [Call]?) = self.lanes.withLock { lanes in
             let isIdle = lanes[lane] == nil
-            lanes[lane, default: []].append(
-                Call(message: message, timeout: timeout, completion: completion)
-            )
+            lanes[lane, default: []].append(Call(message: message, timeout: timeout, completion: completion))
             let isFull = lanes[lane]?.count == Self.requestsMax
             return (isIdle, isFull ? lanes.updateValue([], forKey: lane) : nil)
         }
@@ -106,8 +102,7 @@ package final class RequestBatcher: Sendable {
         let first = calls[0]
         let message =
             calls.count == 1
-            ? first.message
-            : PeerRequest.batch(calls.map(\.message)).message(epoch: first.message.epoch)
+            ? first.message : PeerRequest.batch(calls.map(\.message)).message(epoch: first.message.epoch)
         let answer: PeerMessage
         do throws(NetworkError) {
             answer = try await self.network.call(node, message, within: first.timeout)
@@ -115,9 +110,7 @@ package final class RequestBatcher: Sendable {
             for call in calls { call.completion(.failure(error)) }
             return
         }
-        guard calls.count > 1, case .batch(let replies)? = try? PeerReply(answer),
-            replies.count == calls.count
-        else {
+        guard calls.count > 1, case .batch(let replies)? = try? PeerReply(answer), replies.count == calls.count else {
             // The refusal of a batch is the reply to each of its requests.
             for call in calls { call.completion(.success(answer)) }
             return
@@ -126,12 +119,7 @@ package final class RequestBatcher: Sendable {
             if let reply {
                 call.completion(.success(reply))
             } else {
-                self.network.send(
-                    call.message,
-                    to: node,
-                    within: call.timeout,
-                    completion: call.completion
-                )
+                self.network.send(call.message, to: node, within: call.timeout, completion: call.completion)
             }
         }
     }
@@ -142,8 +130,7 @@ package final class RequestBatcher: Sendable {
 ///     kind u8 | epoch u64 | head: u32 length, bytes
 extension PeerMessage {
     var fitsBatch: Bool {
-        (self.kind == MessageKind.register.rawValue
-            || self.kind == MessageKind.dropManifest.rawValue)
+        (self.kind == MessageKind.register.rawValue || self.kind == MessageKind.dropManifest.rawValue)
             && self.head.readableBytes <= RequestBatcher.requestBytesMax
     }
 

@@ -3,8 +3,8 @@ import Synchronization
 
 /// Round-trip times (RTT) from the local node to the other members; they affect latency only.
 ///
-/// Each is the minimum of the last probes, as in BBR, so that it shows distance and not load.
-/// Source: docs/internals/network.md.
+/// Each is the minimum of the last probes, as in BBR, so that it shows distance and not load. Source:
+/// docs/internals/network.md.
 package final class RoundTripTimes: Sendable {
     /// The probes of each member that count: those of one minute.
     private static let samplesMax = 12
@@ -32,11 +32,7 @@ package final class RoundTripTimes: Sendable {
             for (node, time) in probes {
                 var samples = before[node]?.samples ?? []
                 if let time { samples = samples.suffix(Self.samplesMax - 1) + [time] }
-                members[node] = Member(
-                    samples: samples,
-                    time: samples.min() ?? .zero,
-                    hasAnswered: time != nil
-                )
+                members[node] = Member(samples: samples, time: samples.min() ?? .zero, hasAnswered: time != nil)
             }
             let times = members.values.filter(\.hasAnswered).map(\.time)
             let limit = Self.nearLimit(among: times)
@@ -61,8 +57,8 @@ package final class RoundTripTimes: Sendable {
 
     /// Splits nodes into those that are about as near as the nearest other one, and the rest.
     ///
-    /// - Returns: the near nodes in the given order, which spreads the load; and the far nodes by
-    ///   distance, followed by those whose last probe has failed.
+    /// - Returns: the near nodes in the given order, which spreads the load; and the far nodes by distance, followed by
+    ///   those whose last probe has failed.
     package func split(_ nodes: [NodeID]) -> (near: [NodeID], far: [NodeID]) {
         guard self.hasFarMembers else { return (nodes, []) }
         let members = self.members.withLock { $0 }

@@ -13,17 +13,16 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     package enum Subject: Hashable, Sendable {
         /// Keys of a bucket that begin with `prefix` and come after `after`.
         ///
-        /// With a delimiter each group that shares a common prefix is reported up to its first live
-        /// key, and nothing of a group that `after` is the prefix of. Tombstones inside groups are
-        /// reported, too: a deletion that failed may have left one on a single replica, and none of
-        /// the others that reply may have the object (docs/protocol/registers.md, "Listing").
+        /// With a delimiter each group that shares a common prefix is reported up to its first live key, and nothing of
+        /// a group that `after` is the prefix of. Tombstones inside groups are reported, too: a deletion that failed
+        /// may have left one on a single replica, and none of the others that reply may have the object
+        /// (docs/protocol/registers.md, "Listing").
         case objects(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Uploads of a bucket, selected likewise.
         ///
         /// Prefix, delimiter and names are encoded (``UploadRowName``).
         case uploads(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
-        /// Objects of a bucket with versions, delete markers among them, selected as
-        /// ``objects(_:prefix:delimiter:)``.
+        /// Objects of a bucket with versions, delete markers among them, selected as ``objects(_:prefix:delimiter:)``.
         case versions(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Objects of a bucket whose keys begin with `prefix`, with what lifecycle rules need.
         case judged(BucketID, prefix: [UInt8])
@@ -59,8 +58,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case tombstones(before: UInt64)
         /// Damaged rows: those that earlier reads have found, or all, for which every row is read.
         case damaged(all: Bool)
-        /// Manifests with references that no orphan search has confirmed; their records are
-        /// reported.
+        /// Manifests with references that no orphan search has confirmed; their records are reported.
         case unconfirmed
         /// Objects of any bucket that name a manifest, or have several versions.
         case contents
@@ -86,9 +84,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads, .snapshot, .changed, .origins, .touched,
-                .deadLetters:
-                true
+            case .objects, .versions, .uploads, .snapshot, .changed, .origins, .touched, .deadLetters: true
             default: false
             }
         }
@@ -115,9 +111,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     package static let longestMarker = 8 + RegisterKey.longestRow
 
     package let subject: Subject
-    /// Only rows after this: an object's key, a common prefix, a bucket's name, a row's key, a
-    /// part's number and its object's key, for tombstones a round (u64) and a row's key, for chunk
-    /// manifests a manifest's id.
+    /// Only rows after this: an object's key, a common prefix, a bucket's name, a row's key, a part's number and its
+    /// object's key, for tombstones a round (u64) and a row's key, for chunk manifests a manifest's id.
     package let after: [UInt8]?
     /// 1 to ``Limit/scanRows``.
     package let limit: Int
@@ -134,8 +129,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    /// Cuts prefix, delimiter and marker to ``longestMarker`` bytes: no key is longer, so the
-    /// result is the same.
+    /// Cuts prefix, delimiter and marker to ``longestMarker`` bytes: no key is longer, so the result is the same.
     package init(_ subject: Subject, after: [UInt8]?, limit: Int) {
         precondition((1...Limit.scanRows).contains(limit))
         self.subject = subject.bounded
@@ -147,9 +141,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         func text(_ reader: inout ByteReader) throws(RecordError) -> [UInt8] {
             try reader.readBytes(limit: Self.longestMarker)
         }
-        func selection(_ subject: (BucketID, [UInt8], [UInt8]?) -> Subject) throws(RecordError)
-            -> Subject
-        {
+        func selection(_ subject: (BucketID, [UInt8], [UInt8]?) -> Subject) throws(RecordError) -> Subject {
             try subject(BucketID(from: &reader), text(&reader), reader.readOptional(text))
         }
         let what: UInt8 = try reader.read()
@@ -164,18 +156,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             let bucket = try BucketID(from: &reader)
             let prefix = try text(&reader)
             let delimiter = try reader.readOptional(text)
-            self.subject = .snapshot(
-                bucket,
-                try reader.read(),
-                prefix: prefix,
-                delimiter: delimiter
-            )
+            self.subject = .snapshot(bucket, try reader.read(), prefix: prefix, delimiter: delimiter)
         case 16:
-            self.subject = .changed(
-                try BucketID(from: &reader),
-                try reader.read(),
-                prefix: try text(&reader)
-            )
+            self.subject = .changed(try BucketID(from: &reader), try reader.read(), prefix: try text(&reader))
         case 17: self.subject = .revised(try reader.readOptional(BucketID.init(from:)))
         case 22: self.subject = .outboxes(try reader.readOptional(BucketID.init(from:)))
         case 23: self.subject = .deadLetters(try reader.readOptional(SubscriptionID.init(from:)))
@@ -269,8 +252,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
 
 extension [UInt8] {
     fileprivate var bounded: [UInt8] {
-        self.count <= ScanRequest.longestMarker
-            ? self : Array(self.prefix(ScanRequest.longestMarker))
+        self.count <= ScanRequest.longestMarker ? self : Array(self.prefix(ScanRequest.longestMarker))
     }
 }
 
@@ -279,9 +261,9 @@ package struct ScannedRow: Hashable, Sendable, BinaryRecord {
     package enum Content: Hashable, Sendable {
         /// A tombstone, or a record without what the subject asks for.
         case deleted
-        /// What the subject asks for: the current version without its content, an open upload
-        /// or the list of versions without their metadata, the record of a part or of a bucket, the
-        /// record of an object without its content and metadata.
+        /// What the subject asks for: the current version without its content, an open upload or the list of versions
+        /// without their metadata, the record of a part or of a bucket, the record of an object without its content and
+        /// metadata.
         case live([UInt8])
         /// This replica's row is damaged.
         case corrupt
@@ -345,8 +327,8 @@ package struct ScanPage: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.rows = try reader.readList(limit: Limit.scanRows, ScannedRow.init(from:))
-        self.next = try reader.readOptional {
-            reader throws(RecordError) in try reader.readBytes(limit: ScanRequest.longestMarker)
+        self.next = try reader.readOptional { reader throws(RecordError) in
+            try reader.readBytes(limit: ScanRequest.longestMarker)
         }
     }
 

@@ -4,8 +4,8 @@ import Synchronization
 
 /// How long one kind of transfer has lately taken with each other node.
 ///
-/// If even the best node is slow, the local link is full, and a hedged request would only add to
-/// its queue. Source: docs/internals/network.md, "Distances".
+/// If even the best node is slow, the local link is full, and a hedged request would only add to its queue. Source:
+/// docs/internals/network.md, "Distances".
 package final class TransferTimes: Sendable {
     /// The longest of recent durations, which vary with the queues; it decays by 1/8 a sample.
     package struct Peak: Sendable {
@@ -46,8 +46,8 @@ package final class TransferTimes: Sendable {
 
     /// Sleeps until a transfer that begins now is to be hedged.
     ///
-    /// That is after `delay`, or after a multiple of it, up to `limit`, while the best node takes
-    /// more than a third of the time.
+    /// That is after `delay`, or after a multiple of it, up to `limit`, while the best node takes more than a third of
+    /// the time.
     package func sleepUntilLate(after delay: Duration, limit: Duration) async {
         var waited = Duration.zero
         repeat {
@@ -60,8 +60,8 @@ package final class TransferTimes: Sendable {
     private var best: Duration {
         let now = self.time.now
         return self.nodes.withLock { nodes in
-            nodes.values.lazy.filter { now.elapsed(since: $0.at) <= Self.ageMax }
-                .compactMap(\.peak.value).min() ?? .zero
+            nodes.values.lazy.filter { now.elapsed(since: $0.at) <= Self.ageMax }.compactMap(\.peak.value).min()
+                ?? .zero
         }
     }
 }

@@ -4,8 +4,7 @@ import Wire
 
 /// The dialer's end of a connection: requests out, replies in.
 ///
-/// All functions are called on the loop of the connection; ``ClientConnection/Owner`` receives the
-/// results.
+/// All functions are called on the loop of the connection; ``ClientConnection/Owner`` receives the results.
 final class ClientConnection: ConnectionEnd {
     /// The link that the calls belong to.
     protocol Owner: AnyObject {
@@ -118,9 +117,7 @@ final class ClientConnection: ConnectionEnd {
 
     /// Abandons a call, and has the other end cancel its work.
     func abandon(_ stream: UInt64) {
-        guard let frames = self.frames, let state = self.streams.removeValue(forKey: stream) else {
-            return
-        }
+        guard let frames = self.frames, let state = self.streams.removeValue(forKey: stream) else { return }
         self.budget.release(state.reservedBytes)
         self.standing.used -= state.advance
         frames.drop(stream)
@@ -152,8 +149,7 @@ final class ClientConnection: ConnectionEnd {
             guard connection.grant(bytes - advance, stream: stream) else {
                 throw .unknownStream(kind: .credit, stream: stream)
             }
-        case .frame(.standingCredit, _, var payload)
-        where self.peer.hasEarlyCredit && self.standing.granted == 0:
+        case .frame(.standingCredit, _, var payload) where self.peer.hasEarlyCredit && self.standing.granted == 0:
             self.standing.granted = Int(payload.readInteger(as: UInt32.self) ?? 0)
         case .frame(.pong, _, _): self.pingSentAt = nil
         case .frame(.goAway, _, _):
@@ -166,21 +162,16 @@ final class ClientConnection: ConnectionEnd {
 
     /// Whether frames of the stream are of use.
     ///
-    /// Those of an abandoned call may still arrive and are ignored; frames of a stream that was
-    /// never opened are an error.
+    /// Those of an abandoned call may still arrive and are ignored; frames of a stream that was never opened are an
+    /// error.
     private func isOpen(_ stream: UInt64, kind: FrameKind) throws(FrameError) -> Bool {
         guard stream <= self.lastStream else { throw .unknownStream(kind: kind, stream: stream) }
         return self.streams[stream] != nil
     }
 
-    private func open(
-        _ stream: UInt64,
-        payload: ByteBuffer,
-        on connection: FrameConnection
-    ) throws(FrameError) {
+    private func open(_ stream: UInt64, payload: ByteBuffer, on connection: FrameConnection) throws(FrameError) {
         // A reply comes once, and after all of the request and its credit.
-        guard var state = self.streams[stream], state.reply == nil, state.advance == 0,
-            !connection.isSending(stream)
+        guard var state = self.streams[stream], state.reply == nil, state.advance == 0, !connection.isSending(stream)
         else { throw .unexpectedKind(.reply) }
         let message = try IncomingMessage(stream: stream, payload: payload)
         self.instruments.received(message.prefix)
@@ -197,9 +188,7 @@ final class ClientConnection: ConnectionEnd {
         let budget = self.budget
         budget.take(bytes, on: connection.loop) {
             let (client, connection) = bound.value
-            guard let credit = client.streams[stream]?.reply?.grant(at: .now()) else {
-                return budget.release(bytes)
-            }
+            guard let credit = client.streams[stream]?.reply?.grant(at: .now()) else { return budget.release(bytes) }
             connection.send(.credit(stream: stream, bytes: credit))
         }
     }

@@ -17,8 +17,8 @@ protocol ConnectionEnd: AnyObject {
 
 /// Channel handler that reads and writes the frames of one authenticated connection.
 ///
-/// Writes while the socket takes bytes, and flushes once per turn of the event loop. All functions
-/// are called on the loop of the channel.
+/// Writes while the socket takes bytes, and flushes once per turn of the event loop. All functions are called on the
+/// loop of the channel.
 final class FrameConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -70,8 +70,7 @@ final class FrameConnection: ChannelInboundHandler {
 
     /// Puts the handler at the end of the channel's pipeline.
     func install() throws {
-        self.isEncrypted =
-            (try? self.channel.pipeline.syncOperations.context(name: PeerTLS.handlerName)) != nil
+        self.isEncrypted = (try? self.channel.pipeline.syncOperations.context(name: PeerTLS.handlerName)) != nil
         if let options = self.channel.syncOptions {
             let allocator = FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes)
             try options.setOption(.recvAllocator, value: allocator)
@@ -91,9 +90,7 @@ final class FrameConnection: ChannelInboundHandler {
     func send(_ message: OutgoingMessage) -> Bool {
         self.instruments.sent(message.prefix)
         self.schedulePump()
-        if self.outbox.isEmpty, !self.isClosed, let context = self.context,
-            context.channel.isWritable
-        {
+        if self.outbox.isEmpty, !self.isClosed, let context = self.context, context.channel.isWritable {
             if self.batch.capacity == 0 { self.batch.reserveCapacity(Self.usualBatchBytes) }
             if message.writeSingleFrame(bytesMax: Self.batchBytes, into: &self.batch) {
                 if self.batch.readableBytes >= Self.batchBytes { self.writeBatch(to: context) }

@@ -30,8 +30,7 @@ struct HandshakeHello: Hashable, Sendable {
     /// What the sender supports.
     let versions: ProtocolVersions
 
-    init(role: HandshakeRole, node: NodeID, nonce: [UInt8], versions: ProtocolVersions = .supported)
-    {
+    init(role: HandshakeRole, node: NodeID, nonce: [UInt8], versions: ProtocolVersions = .supported) {
         self.versions = versions
         precondition(nonce.count == Self.nonceBytes)
         self.role = role
@@ -42,9 +41,7 @@ struct HandshakeHello: Hashable, Sendable {
     /// - Precondition: `bytes` holds at least ``byteCount``.
     init(from bytes: inout ByteBuffer) throws(HandshakeError) {
         typealias Fields = (UInt32, UInt8, UInt8, UInt8, UInt8, UInt64, UInt64)
-        guard
-            let (magic, version, tag, lowest, highest, high, low) =
-                bytes.readMultipleIntegers(as: Fields.self),
+        guard let (magic, version, tag, lowest, highest, high, low) = bytes.readMultipleIntegers(as: Fields.self),
             let nonce = bytes.readBytes(length: Self.nonceBytes)
         else { preconditionFailure("A hello is read once all of it is there.") }
         guard magic == Self.magic else { throw .badMagic(magic) }
@@ -77,9 +74,9 @@ struct HandshakeHello: Hashable, Sendable {
 ///     dialer   → hello                 listener → hello
 ///     dialer   → mark, proof           listener → mark, proof
 ///
-/// The dialer proves itself first: a stranger that connects learns nothing that depends on the
-/// secret. A proof covers its role and both hellos, so it can be neither replayed nor reflected.
-/// The mark is what the sender remembers of the other end's disk.
+/// The dialer proves itself first: a stranger that connects learns nothing that depends on the secret. A proof covers
+/// its role and both hellos, so it can be neither replayed nor reflected. The mark is what the sender remembers of the
+/// other end's disk.
 /// Source: docs/protocol/frames.md, "Handshake".
 struct Handshake {
     /// What to do after a message of the other end.
@@ -130,8 +127,7 @@ struct Handshake {
     /// Random bytes from the system's generator, which is cryptographically secure.
     static func freshNonce(isFallback: Bool = false) -> [UInt8] {
         let mark = isFallback ? Self.fallbackMark : []
-        return mark
-            + (mark.count..<HandshakeHello.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
+        return mark + (mark.count..<HandshakeHello.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
     }
 
     /// The dialer's first message; empty for the listener, which waits for it.
@@ -156,15 +152,10 @@ struct Handshake {
                 throw .noCommonVersion(hello.versions)
             }
             // A resumed TLS session shows no certificate.
-            guard !self.binding.isEncrypted || !self.binding.hashes.isEmpty else {
-                throw .tlsRefused
-            }
+            guard !self.binding.isEncrypted || !self.binding.hashes.isEmpty else { throw .tlsRefused }
             if self.acceptsTLS, hello.nonce.starts(with: Self.fallbackMark) { throw .downgrade }
             self.state = .proof(hello, version: version)
-            return .send(
-                self.role == .dialer
-                    ? self.ownProof(to: hello) : self.ownHello.encoded
-            )
+            return .send(self.role == .dialer ? self.ownProof(to: hello) : self.ownHello.encoded)
         case .proof(let hello, let version):
             guard let mark = message.readBytes(length: NodeProgress.byteCount),
                 let proof = message.readBytes(length: Self.proofBytes)
@@ -181,15 +172,9 @@ struct Handshake {
             let progress = (try? NodeProgress(decoding: mark)).flatMap {
                 $0.start.incarnation > 0 ? $0 : nil
             }
-            guard self.detector?.confirm(progress, rememberedBy: hello.node) ?? true else {
-                throw .rolledBack
-            }
+            guard self.detector?.confirm(progress, rememberedBy: hello.node) ?? true else { throw .rolledBack }
             let last = self.role == .listener ? self.ownProof(to: hello) : []
-            let peer = AuthenticatedPeer(
-                node: hello.node,
-                version: version,
-                isEncrypted: self.binding.isEncrypted
-            )
+            let peer = AuthenticatedPeer(node: hello.node, version: version, isEncrypted: self.binding.isEncrypted)
             return .finished(peer, last: last)
         }
     }
@@ -197,15 +182,13 @@ struct Handshake {
     /// The local end's last message: its mark of the other end, and a proof that covers it.
     private func ownProof(to hello: HandshakeHello) -> [UInt8] {
         let mark =
-            self.detector?.progress(of: hello.node)?.encoded
-            ?? [UInt8](repeating: 0, count: NodeProgress.byteCount)
+            self.detector?.progress(of: hello.node)?.encoded ?? [UInt8](repeating: 0, count: NodeProgress.byteCount)
         return mark + self.key.code(for: self.transcript(self.role, hello) + mark)
     }
 
     /// What the proof of `role` covers: its role, the dialer's hello, the listener's, the binding.
     private func transcript(_ role: HandshakeRole, _ other: HandshakeHello) -> [UInt8] {
-        let (dialer, listener) =
-            self.role == .dialer ? (self.ownHello, other) : (other, self.ownHello)
+        let (dialer, listener) = self.role == .dialer ? (self.ownHello, other) : (other, self.ownHello)
         return [role.rawValue] + dialer.encoded + listener.encoded + self.binding.hashes
     }
 }

@@ -108,10 +108,7 @@ final class HandshakeHandler: ChannelInboundHandler, RemovableChannelHandler {
         context.close(promise: nil)
     }
 
-    private func finish(
-        _ result: Result<AuthenticatedPeer, HandshakeError>,
-        context: ChannelHandlerContext
-    ) {
+    private func finish(_ result: Result<AuthenticatedPeer, HandshakeError>, context: ChannelHandlerContext) {
         guard !self.isDone else { return }
         self.isDone = true
         if case .success = result { self.isProved = true }

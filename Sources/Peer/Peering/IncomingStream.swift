@@ -44,20 +44,15 @@ struct IncomingStream {
 extension IncomingMessage {
     /// - Precondition: it is complete.
     var whole: PeerMessage {
-        PeerMessage(
-            kind: self.prefix.kind,
-            epoch: self.prefix.epoch,
-            head: self.head,
-            body: self.body
-        )
+        PeerMessage(kind: self.prefix.kind, epoch: self.prefix.epoch, head: self.head, body: self.body)
     }
 }
 
 extension MemoryLimiter {
     /// Takes `bytes` for content that has not been announced yet, if there is plenty of memory.
     ///
-    /// A silent peer may hold such credit for seconds. So at most this `percent` of the memory may
-    /// be in use afterwards, and there must be room left for the longest message.
+    /// A silent peer may hold such credit for seconds. So at most this `percent` of the memory may be in use
+    /// afterwards, and there must be room left for the longest message.
     func takeAhead(_ bytes: Int, upToPercent percent: Int) -> Bool {
         let spare = max(self.total - self.total * percent / 100, PeeringSettings.messageBytesMax)
         return self.tryTake(bytes, leaving: spare)
@@ -65,8 +60,8 @@ extension MemoryLimiter {
 
     /// Takes `bytes` in their turn, then calls `then` on the loop.
     ///
-    /// A task of its own waits for them, since the connection goes on meanwhile. `then` releases
-    /// the bytes if they are not needed any more.
+    /// A task of its own waits for them, since the connection goes on meanwhile. `then` releases the bytes if they are
+    /// not needed any more.
     ///
     /// - Precondition: the caller is on the loop.
     func take(_ bytes: Int, on loop: any EventLoop, then: @escaping @Sendable () -> Void) {

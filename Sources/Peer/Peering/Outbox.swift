@@ -3,10 +3,10 @@ import Wire
 
 /// Send queue of one connection.
 ///
-/// Control frames go first, and then the first frames of new messages. Messages of about the same
-/// length continue one after another: if they took turns, all would arrive late and at once, and
-/// the link would be idle while they are processed. Those of different lengths do take turns, one
-/// frame each, so that a long body does not delay a short one (no head-of-line blocking).
+/// Control frames go first, and then the first frames of new messages. Messages of about the same length continue one
+/// after another: if they took turns, all would arrive late and at once, and the link would be idle while they are
+/// processed. Those of different lengths do take turns, one frame each, so that a long body does not delay a short one
+/// (no head-of-line blocking).
 struct Outbox {
     /// Most control frames in the queue: with more the peer does not read any more.
     static let controlFramesMax = 4_096
@@ -56,8 +56,7 @@ struct Outbox {
         self.messages.removeValue(forKey: stream) != nil
     }
 
-    /// The next frame as buffers to be written one after another, and the stream whose message it
-    /// ends.
+    /// The next frame as buffers to be written one after another, and the stream whose message it ends.
     mutating func next() -> (frame: [ByteBuffer], finished: UInt64?)? {
         if let frame = self.control.popFirst() {
             if self.control.isEmpty { self.isPongQueued = false }

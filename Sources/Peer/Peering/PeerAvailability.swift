@@ -2,8 +2,8 @@ import StoreModel
 
 /// Which nodes are up: those with an open connection for own requests.
 ///
-/// A node has up to ``PeeringSettings/connectionsPerPeer`` connections; the log has one line for
-/// each time that it comes up or goes down.
+/// A node has up to ``PeeringSettings/connectionsPerPeer`` connections; the log has one line for each time that it
+/// comes up or goes down.
 struct PeerAvailability {
     /// Open connections of the nodes that are up.
     private var connections: [NodeID: Int] = [:]

@@ -31,9 +31,8 @@ final class PeerDialer: Sendable {
 
     /// Connects, and has both ends prove themselves.
     ///
-    /// `expected` is the node that must answer, if it is known. `accept` is called on the loop with
-    /// the node that answered, before its first frame is read; it adds the next handler to the
-    /// pipeline or closes the channel.
+    /// `expected` is the node that must answer, if it is known. `accept` is called on the loop with the node that
+    /// answered, before its first frame is read; it adds the next handler to the pipeline or closes the channel.
     ///
     /// - Returns: the node; fails with what went wrong, the connection closed.
     func dial(
@@ -63,67 +62,55 @@ final class PeerDialer: Sendable {
         accept: @escaping @Sendable (AuthenticatedPeer, any Channel) throws -> Void
     ) -> EventLoopFuture<NodeID> {
         let dialed = loop.makePromise(of: NodeID.self)
-        ClientBootstrap(group: loop)
-            .connectTimeout(TimeAmount(self.settings.connectTimeout))
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 512 << 10))
-            .channelOption(.recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: 256))
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let handshake = self.handshake(keys[keys.startIndex], isFallback: isFallback)
-                    if let tls = self.settings.tls, !isFallback {
-                        try channel.pipeline.syncOperations.addHandler(
-                            tls.handler(of: .dialer, filling: handshake.binding),
-                            name: PeerTLS.handlerName
-                        )
-                    }
-                    let handler = HandshakeHandler(
-                        handshake,
-                        timeout: self.settings.handshakeTimeout
-                    ) { result, channel in
-                        do {
-                            let peer = try result.get()
-                            if let expected, peer.node != expected {
-                                throw HandshakeError.unexpectedNode(peer.node)
-                            }
-                            try accept(peer, channel)
-                            self.failures.withLock { $0.reset(address, expected: expected) }
-                            self.wasRefused.store(false, ordering: .relaxed)
-                            dialed.succeed(peer.node)
-                        } catch HandshakeError.secretRefused where keys.count > 1 {
-                            self.dial(
-                                address,
-                                on: loop,
-                                keys: keys.dropFirst(),
-                                isFallback: isFallback,
-                                expected: expected,
-                                accept: accept
-                            ).cascade(to: dialed)
-                        } catch HandshakeError.tlsRefused
-                            where self.settings.tls?.isRequired == false
-                        {
-                            self.dial(
-                                address,
-                                on: loop,
-                                keys: keys,
-                                isFallback: true,
-                                expected: expected,
-                                accept: accept
-                            ).cascade(to: dialed)
-                        } catch {
-                            self.failed(address, expected: expected, error: error)
-                            dialed.fail(error)
-                            channel.close(promise: nil)
-                        }
-                    }
-                    try channel.pipeline.syncOperations.addHandler(handler)
+        ClientBootstrap(group: loop).connectTimeout(TimeAmount(self.settings.connectTimeout)).channelOption(
+            .tcpOption(.tcp_nodelay),
+            value: 1
+        ).channelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 512 << 10)).channelOption(
+            .recvAllocator,
+            value: FixedSizeRecvByteBufferAllocator(capacity: 256)
+        ).channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                let handshake = self.handshake(keys[keys.startIndex], isFallback: isFallback)
+                if let tls = self.settings.tls, !isFallback {
+                    try channel.pipeline.syncOperations.addHandler(
+                        tls.handler(of: .dialer, filling: handshake.binding),
+                        name: PeerTLS.handlerName
+                    )
                 }
+                let handler = HandshakeHandler(handshake, timeout: self.settings.handshakeTimeout) { result, channel in
+                    do {
+                        let peer = try result.get()
+                        if let expected, peer.node != expected {
+                            throw HandshakeError.unexpectedNode(peer.node)
+                        }
+                        try accept(peer, channel)
+                        self.failures.withLock { $0.reset(address, expected: expected) }
+                        self.wasRefused.store(false, ordering: .relaxed)
+                        dialed.succeed(peer.node)
+                    } catch HandshakeError.secretRefused where keys.count > 1 {
+                        self.dial(
+                            address,
+                            on: loop,
+                            keys: keys.dropFirst(),
+                            isFallback: isFallback,
+                            expected: expected,
+                            accept: accept
+                        ).cascade(to: dialed)
+                    } catch HandshakeError.tlsRefused where self.settings.tls?.isRequired == false {
+                        self.dial(address, on: loop, keys: keys, isFallback: true, expected: expected, accept: accept)
+                            .cascade(to: dialed)
+                    } catch {
+                        self.failed(address, expected: expected, error: error)
+                        dialed.fail(error)
+                        channel.close(promise: nil)
+                    }
+                }
+                try channel.pipeline.syncOperations.addHandler(handler)
             }
-            .connect(host: address.host, port: address.port)
-            .whenFailure { error in
-                if expected == nil { self.reportSilence(of: address, error: error) }
-                dialed.fail(error)
-            }
+        }.connect(host: address.host, port: address.port).whenFailure { error in
+            if expected == nil { self.reportSilence(of: address, error: error) }
+            dialed.fail(error)
+        }
         return dialed.futureResult
     }
 
@@ -187,10 +174,7 @@ extension PeerDialer {
         guard isNews else { return }
         self.logger.info(
             "peer up",
-            metadata: [
-                "peer": "\(peer.node.short)", "protocol": "\(peer.version)",
-                "tls": "\(peer.isEncrypted)",
-            ]
+            metadata: ["peer": "\(peer.node.short)", "protocol": "\(peer.version)", "tls": "\(peer.isEncrypted)"]
         )
     }
 
@@ -223,26 +207,18 @@ extension PeerDialer {
         case .success:
             self.instruments.replied(after: elapsed)
             guard elapsed > self.slowRequest else { return }
-            self.logger.debug(
-                "slow peer request",
-                metadata: Self.metadata(call, node: node, elapsed: elapsed)
-            )
+            self.logger.debug("slow peer request", metadata: Self.metadata(call, node: node, elapsed: elapsed))
         // The caller no longer needs the reply, often because other replicas were faster.
         case .failure(.cancelled): break
         case .failure(let error):
             self.logger.debug(
                 "peer request failed",
-                metadata: Self.metadata(call, node: node, elapsed: elapsed)
-                    .merging(["error": "\(error)"]) { $1 }
+                metadata: Self.metadata(call, node: node, elapsed: elapsed).merging(["error": "\(error)"]) { $1 }
             )
         }
     }
 
-    private static func metadata(
-        _ call: PendingCall,
-        node: NodeID,
-        elapsed: TimeAmount
-    ) -> Logger.Metadata {
+    private static func metadata(_ call: PendingCall, node: NodeID, elapsed: TimeAmount) -> Logger.Metadata {
         let kind = MessageKind(rawValue: call.request.kind).map { "\($0)" }
         var metadata: Logger.Metadata = [
             "peer": "\(node.short)",

@@ -9,30 +9,17 @@ struct PeerInstruments: Sendable {
     private let errors = Counter(label: "peer_errors_total")
     private let connectedPeers = Gauge(label: "peer_connected")
     private let roundTrip = Metrics.Timer(label: "peer_roundtrip_seconds")
-    private let sentMessages = Counter(
-        label: "peer_messages_total",
-        dimensions: [("direction", "sent")]
-    )
-    private let receivedMessages = Counter(
-        label: "peer_messages_total",
-        dimensions: [("direction", "received")]
-    )
-    private let sentBodyBytes = Counter(
-        label: "peer_body_bytes_total",
-        dimensions: [("direction", "sent")]
-    )
-    private let receivedBodyBytes = Counter(
-        label: "peer_body_bytes_total",
-        dimensions: [("direction", "received")]
-    )
+    private let sentMessages = Counter(label: "peer_messages_total", dimensions: [("direction", "sent")])
+    private let receivedMessages = Counter(label: "peer_messages_total", dimensions: [("direction", "received")])
+    private let sentBodyBytes = Counter(label: "peer_body_bytes_total", dimensions: [("direction", "sent")])
+    private let receivedBodyBytes = Counter(label: "peer_body_bytes_total", dimensions: [("direction", "received")])
 
     /// A connection was refused or broke the protocol.
     func failed() { self.errors.increment() }
 
     /// The local node has opened a connection.
     func opened(isEncrypted: Bool) {
-        Counter(label: "peer_connections_total", dimensions: [("tls", "\(isEncrypted)")])
-            .increment()
+        Counter(label: "peer_connections_total", dimensions: [("tls", "\(isEncrypted)")]).increment()
     }
 
     func sent(bytes: Int) { self.sentBytes.increment(by: bytes) }

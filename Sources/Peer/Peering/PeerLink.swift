@@ -34,12 +34,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
     /// For the next call that expires.
     private var timer: Scheduled<Void>?
 
-    init(
-        to node: NodeID,
-        on loop: any EventLoop,
-        dialer: PeerDialer,
-        address: @escaping @Sendable () -> PeerAddress?
-    ) {
+    init(to node: NodeID, on loop: any EventLoop, dialer: PeerDialer, address: @escaping @Sendable () -> PeerAddress?) {
         self.node = node
         self.loop = loop
         self.dialer = dialer
@@ -49,10 +44,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
 
     // MARK: Calls
 
-    func call(
-        _ request: PeerMessage,
-        within timeout: Duration
-    ) async throws(NetworkError) -> PeerMessage {
+    func call(_ request: PeerMessage, within timeout: Duration) async throws(NetworkError) -> PeerMessage {
         let pending = PendingCall(request, within: timeout)
         let result: CallResult = await withTaskCancellationHandler {
             await suspended { self.submit(Call(pending: pending, receiver: .task($0))) }
@@ -63,11 +55,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
         return try result.get()
     }
 
-    func send(
-        _ request: PeerMessage,
-        within timeout: Duration,
-        completion: @escaping @Sendable (CallResult) -> Void
-    ) {
+    func send(_ request: PeerMessage, within timeout: Duration, completion: @escaping @Sendable (CallResult) -> Void) {
         let pending = PendingCall(request, within: timeout)
         self.submit(Call(pending: pending, receiver: .handler(completion)))
     }
@@ -84,12 +72,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
 
     private func start(_ call: Call) {
         if call.pending.isCancelled { return self.finish(call, result: .failure(.cancelled)) }
-        let start = self.state.start(
-            ObjectIdentifier(call.pending),
-            call,
-            deadline: call.pending.deadline,
-            at: .now()
-        )
+        let start = self.state.start(ObjectIdentifier(call.pending), call, deadline: call.pending.deadline, at: .now())
         self.setTimer()
         switch start {
         case .fail(let error): self.finish(call, result: .failure(error))
@@ -157,8 +140,7 @@ final class PeerLink: ClientConnection.Owner, @unchecked Sendable {
         guard let address = self.address() else { return self.didNotConnect("no address known") }
         self.dialer.dial(address, on: self.loop, expected: self.node) { peer, channel in
             try self.install(peer, on: channel)
-        }
-        .whenFailure { error in self.didNotConnect("\(error)") }
+        }.whenFailure { error in self.didNotConnect("\(error)") }
     }
 
     private func didNotConnect(_ reason: String) {

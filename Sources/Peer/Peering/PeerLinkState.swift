@@ -7,8 +7,8 @@ import Runtime
 ///      ▲            │             │
 ///      └────────────┴─────────────┘ after a failure calls fail at once until the back-off is over
 ///
-/// No sockets, tasks or clock: ``PeerLink`` passes the time in and executes what comes out. `Call`
-/// and `Connection` are its handles, which the machine stores and returns.
+/// No sockets, tasks or clock: ``PeerLink`` passes the time in and executes what comes out. `Call` and `Connection` are
+/// its handles, which the machine stores and returns.
 struct PeerLinkState<Call, Connection: AnyObject> {
     typealias CallID = ObjectIdentifier
 
@@ -62,12 +62,7 @@ struct PeerLinkState<Call, Connection: AnyObject> {
 
     // MARK: Calls
 
-    mutating func start(
-        _ id: CallID,
-        _ call: Call,
-        deadline: NIODeadline,
-        at now: NIODeadline
-    ) -> Start {
+    mutating func start(_ id: CallID, _ call: Call, deadline: NIODeadline, at now: NIODeadline) -> Start {
         if deadline <= now { return .fail(.timedOut) }
         if self.isShutDown { return .fail(.unreachable) }
         if self.entries.count >= self.settings.callsPerPeer { return .fail(.overloaded) }
@@ -193,8 +188,9 @@ struct PeerLinkState<Call, Connection: AnyObject> {
     /// Followed by ``resetTimer()`` once they have ended.
     mutating func expired(at now: NIODeadline) -> [(id: CallID, error: NetworkError)] {
         self.timerAt = nil
-        return self.entries.filter { $0.value.expiry <= now }
-            .map { ($0.key, $0.value.deadline <= now ? .timedOut : .unreachable) }
+        return self.entries.filter { $0.value.expiry <= now }.map {
+            ($0.key, $0.value.deadline <= now ? .timedOut : .unreachable)
+        }
     }
 
     mutating func resetTimer() {

@@ -7,17 +7,16 @@ import Synchronization
 
 /// The network over TCP: a connection to each node for each event loop that calls it.
 ///
-/// So neither a request nor its reply changes loops. There are at most
-/// ``PeeringSettings/connectionsPerPeer``, each made when it is first needed.
+/// So neither a request nor its reply changes loops. There are at most ``PeeringSettings/connectionsPerPeer``, each
+/// made when it is first needed.
 ///
 ///     let network = PeerNetwork(settings, group: group, logger: log) { layouts.address(of: $0) }
 ///     let node = try await network.connect(to: "10.0.0.2:7332")   // before there is a layout
 ///     let reply = try await network.call(node, request, within: .seconds(5))
 ///     await network.shutdown()
 ///
-/// Calls to a node that cannot be reached fail at once, until the back-off has passed or the node
-/// has connected to this one (``met(_:)``). Connections carry requests one way only: the other node
-/// opens its own.
+/// Calls to a node that cannot be reached fail at once, until the back-off has passed or the node has connected to this
+/// one (``met(_:)``). Connections carry requests one way only: the other node opens its own.
 package final class PeerNetwork: Network, SeedConnector {
     private let dialer: PeerDialer
     private let resolve: @Sendable (NodeID) -> String?
@@ -73,10 +72,7 @@ package final class PeerNetwork: Network, SeedConnector {
     }
 
     private func check(_ request: PeerMessage, to node: NodeID) throws(NetworkError) {
-        precondition(
-            node != self.dialer.settings.own,
-            "The own node is not called over the network."
-        )
+        precondition(node != self.dialer.settings.own, "The own node is not called over the network.")
         guard request.head.readableBytes <= PeerMessage.headBytesMax else {
             throw .refused("head of \(request.head.readableBytes) bytes")
         }
@@ -85,11 +81,9 @@ package final class PeerNetwork: Network, SeedConnector {
         }
     }
 
-    /// Connects to an address and returns the node that answers there, which can be called from
-    /// then on.
+    /// Connects to an address and returns the node that answers there, which can be called from then on.
     ///
-    /// - Throws: `refused` if the address is invalid, `unreachable` if no node of the cluster
-    ///   answers.
+    /// - Throws: `refused` if the address is invalid, `unreachable` if no node of the cluster answers.
     package func connect(to address: String) async throws(NetworkError) -> NodeID {
         guard let address = PeerAddress(address) else {
             throw .refused("\(address) is not host:port")
@@ -129,8 +123,7 @@ package final class PeerNetwork: Network, SeedConnector {
 
     /// The caller's lane: that of its event loop, or the first if it is on none.
     private var lane: Int {
-        MultiThreadedEventLoopGroup.currentEventLoop
-            .flatMap { self.laneOfLoop[ObjectIdentifier($0)] } ?? 0
+        MultiThreadedEventLoopGroup.currentEventLoop.flatMap { self.laneOfLoop[ObjectIdentifier($0)] } ?? 0
     }
 
     func link(to node: NodeID, _ lane: Int) -> PeerLink {

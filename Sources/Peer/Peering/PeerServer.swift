@@ -59,8 +59,8 @@ package final class PeerServer: Sendable {
 
     /// Begins to listen.
     ///
-    /// Requests may arrive before this returns. `met` is called with every node that connects, once
-    /// it is authenticated: it is alive.
+    /// Requests may arrive before this returns. `met` is called with every node that connects, once it is
+    /// authenticated: it is alive.
     ///
     /// - Throws: the system's error if the address cannot be bound.
     package static func start(
@@ -71,37 +71,28 @@ package final class PeerServer: Sendable {
         met: @escaping @Sendable (NodeID) -> Void = { _ in }
     ) async throws -> PeerServer {
         settings.checkInvariants()
-        // The server needs the bound port, and connections need the server: those that are accepted
-        // before it exists wait for it on their own loop.
+        // The server needs the bound port, and connections need the server: those that are accepted before it exists
+        // wait for it on their own loop.
         let started = group.next().makePromise(of: PeerServer.self)
-        let bootstrap = ServerBootstrap(group: group)
-            .serverChannelOption(.backlog, value: 256)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .serverChannelInitializer { listener in
-                // Without a free file descriptor every accept fails at once. This handler then
-                // pauses for a second, so that the event loop does not spin.
-                listener.eventLoop.makeCompletedFuture {
-                    try listener.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
-                }
+        let bootstrap = ServerBootstrap(group: group).serverChannelOption(.backlog, value: 256).serverChannelOption(
+            .socketOption(.so_reuseaddr),
+            value: 1
+        ).serverChannelInitializer { listener in
+            // Without a free file descriptor every accept fails at once. This handler then pauses for a second, so that
+            // the event loop does not spin.
+            listener.eventLoop.makeCompletedFuture {
+                try listener.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
             }
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(
-                .recvAllocator,
-                value: FixedSizeRecvByteBufferAllocator(capacity: 256)
-            )
-            .childChannelOption(
-                .writeBufferWaterMark,
-                value: .init(low: 256 << 10, high: 512 << 10)
-            )
+        }.childChannelOption(.tcpOption(.tcp_nodelay), value: 1).childChannelOption(
+            .recvAllocator,
+            value: FixedSizeRecvByteBufferAllocator(capacity: 256)
+        ).childChannelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 512 << 10))
             .childChannelInitializer { channel in
-                started.futureResult.hop(to: channel.eventLoop)
-                    .flatMapThrowing { try $0.accept(channel) }
+                started.futureResult.hop(to: channel.eventLoop).flatMapThrowing { try $0.accept(channel) }
             }
         let channel: any Channel
         do {
-            channel =
-                try await bootstrap
-                .bind(host: settings.listen.host, port: settings.listen.port).get()
+            channel = try await bootstrap.bind(host: settings.listen.host, port: settings.listen.port).get()
         } catch {
             started.fail(error)
             throw error
@@ -175,9 +166,7 @@ package final class PeerServer: Sendable {
         handshake.secondKey = keys.dropFirst().first
         handshake.detector = self.settings.detector
         handshake.acceptsTLS = self.settings.tls != nil
-        let handler = HandshakeHandler(handshake, timeout: self.settings.handshakeTimeout) {
-            result,
-            channel in
+        let handler = HandshakeHandler(handshake, timeout: self.settings.handshakeTimeout) { result, channel in
             self.handshakes.release(entry)
             switch result {
             // Its secret may have been revoked during the handshake.
@@ -199,10 +188,7 @@ package final class PeerServer: Sendable {
         self.logger.log(
             level: isProbe ? .debug : .warning,
             "peer connection refused",
-            metadata: [
-                "reason": "\(error)",
-                "peer.address": "\(channel.remoteAddress?.description ?? "unknown")",
-            ]
+            metadata: ["reason": "\(error)", "peer.address": "\(channel.remoteAddress?.description ?? "unknown")"]
         )
     }
 

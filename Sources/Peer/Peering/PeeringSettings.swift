@@ -3,8 +3,8 @@ package import StoreModel
 
 /// Settings of the connections between nodes.
 ///
-/// The bounds are per process unless they say otherwise. Messages that are being received take at
-/// most `requestBytes` plus `replyBytes`, plus ``FrameLimit/windowBytes`` for each open stream.
+/// The bounds are per process unless they say otherwise. Messages that are being received take at most `requestBytes`
+/// plus `replyBytes`, plus ``FrameLimit/windowBytes`` for each open stream.
 package struct PeeringSettings: Sendable {
     /// Shared by all copies of the settings.
     package let secrets: SecretRing

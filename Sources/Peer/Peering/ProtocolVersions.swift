@@ -4,8 +4,8 @@ import StoreModel
 ///
 ///     lowest u8 | highest u8
 ///
-/// The proofs of the handshake cover the hello, so an attacker cannot lower the version.
-/// Source: docs/protocol/frames.md, "Versions".
+/// The proofs of the handshake cover the hello, so an attacker cannot lower the version. Source:
+/// docs/protocol/frames.md, "Versions".
 struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
     /// What this release supports; versions below 4 were those of development builds.
     static let supported = ProtocolVersions(4...5)
@@ -21,8 +21,7 @@ struct ProtocolVersions: Hashable, Sendable, CustomStringConvertible {
     }
 
     var description: String {
-        self.range.count == 1
-            ? "\(self.range.lowerBound)" : "\(self.range.lowerBound) to \(self.range.upperBound)"
+        self.range.count == 1 ? "\(self.range.lowerBound)" : "\(self.range.lowerBound) to \(self.range.upperBound)"
     }
 }
 

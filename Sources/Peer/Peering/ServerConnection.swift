@@ -8,8 +8,8 @@ import Wire
 ///
 ///     receiving ──► waiting ──► running ──► replying ──► (closed)
 ///
-/// Only a request that the handler cannot answer without blocking is *running*, in a task. A cancel
-/// frame closes a stream in any state. All functions are called on the loop of the connection.
+/// Only a request that the handler cannot answer without blocking is *running*, in a task. A cancel frame closes a
+/// stream in any state. All functions are called on the loop of the connection.
 final class ServerConnection: ConnectionEnd {
     private enum Stream {
         case receiving(IncomingStream)
@@ -125,9 +125,7 @@ final class ServerConnection: ConnectionEnd {
 
     /// Gives a request its reserved memory and its credit; returns false if its stream is closed.
     private func grant(_ stream: UInt64, on connection: FrameConnection) -> Bool {
-        guard case .receiving(var incoming)? = self.streams.removeValue(forKey: stream) else {
-            return false
-        }
+        guard case .receiving(var incoming)? = self.streams.removeValue(forKey: stream) else { return false }
         self.standing.used -= incoming.message.advancedBytes
         let credit = incoming.grant(at: .now())
         self.streams[stream] = .receiving(incoming)
@@ -140,18 +138,13 @@ final class ServerConnection: ConnectionEnd {
     /// Lets the next long requests begin without a round trip, if there is memory to spare.
     private func grantStandingCredit(on connection: FrameConnection) {
         let bytes = self.settings.standingCreditBytes
-        guard self.peer.hasEarlyCredit, self.standing.granted < bytes,
-            self.budget.takeAhead(bytes, upToPercent: 25)
+        guard self.peer.hasEarlyCredit, self.standing.granted < bytes, self.budget.takeAhead(bytes, upToPercent: 25)
         else { return }
         self.standing.granted = bytes
         connection.send(.standingCredit(bytes: bytes))
     }
 
-    private func receive(
-        _ piece: ByteBuffer,
-        of stream: UInt64,
-        on connection: FrameConnection
-    ) throws(FrameError) {
+    private func receive(_ piece: ByteBuffer, of stream: UInt64, on connection: FrameConnection) throws(FrameError) {
         // Taken out while it changes, so that its buffers have one owner and are not copied.
         guard case .receiving(var incoming)? = self.streams.removeValue(forKey: stream) else {
             throw .unknownStream(kind: .data, stream: stream)
@@ -174,11 +167,7 @@ final class ServerConnection: ConnectionEnd {
 
     private func received(_ incoming: IncomingStream, on connection: FrameConnection) {
         let stream = incoming.message.stream
-        self.streams[stream] = .waiting(
-            incoming.message.whole,
-            incoming.context,
-            reservedBytes: incoming.reservedBytes
-        )
+        self.streams[stream] = .waiting(incoming.message.whole, incoming.context, reservedBytes: incoming.reservedBytes)
         self.waiting.append(stream)
         self.beginRequests(on: connection)
     }
@@ -186,12 +175,9 @@ final class ServerConnection: ConnectionEnd {
     /// Begins waiting requests while the bounds of the connection allow it.
     private func beginRequests(on connection: FrameConnection) {
         while self.runningTasks < self.settings.requestsPerConnection,
-            self.unsentReplyBytes < self.settings.unsentReplyBytes,
-            let stream = self.waiting.popFirst()
+            self.unsentReplyBytes < self.settings.unsentReplyBytes, let stream = self.waiting.popFirst()
         {
-            guard case .waiting(let request, let context, let bytes)? = self.streams[stream] else {
-                continue
-            }
+            guard case .waiting(let request, let context, let bytes)? = self.streams[stream] else { continue }
             if let reply = self.handler.tryHandle(request, from: self.peer.node) {
                 self.budget.release(bytes)
                 self.send(reply, of: stream, on: connection)
@@ -292,8 +278,7 @@ final class ServerConnection: ConnectionEnd {
     ///
     /// A cancelled request frees its stream at once, but its task ends later.
     private func setReading(on connection: FrameConnection) {
-        let mayRead =
-            self.runningTasks + self.waiting.count < 2 * self.settings.streamsPerConnection
+        let mayRead = self.runningTasks + self.waiting.count < 2 * self.settings.streamsPerConnection
         guard mayRead != self.isReading else { return }
         self.isReading = mayRead
         // Fails only on a closed channel, from which nothing is read anyway.

@@ -10,14 +10,11 @@ extension Administrator: ConsoleCluster {
         try await self.access.store.signOuts()
     }
 
-    package func signOut(_ session: SignOutsRecord.Entry, at now: UInt64) async throws(ClusterError)
-    {
+    package func signOut(_ session: SignOutsRecord.Entry, at now: UInt64) async throws(ClusterError) {
         try await self.access.store.signOut(session, at: now)
     }
 
-    package func buckets<Row>(as row: (BucketSummary) async -> Row?) async throws(ClusterError)
-        -> [Row]
-    {
+    package func buckets<Row>(as row: (BucketSummary) async -> Row?) async throws(ClusterError) -> [Row] {
         let (rows, skipped) = try await self.access.store.metadata.listing().mapBuckets {
             await row(BucketSummary($0, $1))
         }

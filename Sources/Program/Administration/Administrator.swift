@@ -66,29 +66,21 @@ package struct Administrator: Sendable {
     /// Renews the gauges of disks and of redundancy, whose series come and go.
     private func recordStorage() {
         let disks = self.local.disks().filter { $0.state != .unused }
-        func series(_ disks: [DiskReport], _ value: (DiskReport) -> Double) -> [(
-            labels: [(String, String)], value: Double
-        )] {
+        func series(
+            _ disks: [DiskReport],
+            _ value: (DiskReport) -> Double
+        ) -> [(labels: [(String, String)], value: Double)] {
             disks.map { ([("disk", "\($0.number ?? 0)")], value($0)) }
         }
         let measured = disks.filter { $0.sizeBytes > 0 }
         self.registry.replaceGauge("disk_free_bytes", by: series(measured) { Double($0.freeBytes) })
         self.registry.replaceGauge("disk_size_bytes", by: series(measured) { Double($0.sizeBytes) })
-        self.registry.replaceGauge(
-            "disk_in_service",
-            by: series(disks) { $0.state == .failed ? 0 : 1 }
-        )
+        self.registry.replaceGauge("disk_in_service", by: series(disks) { $0.state == .failed ? 0 : 1 })
         let serving = disks.filter { $0.state != .failed }
         self.registry.replaceGauge("disk_latency_seconds", by: series(serving, \.latencySeconds))
-        self.registry.replaceGauge(
-            "disk_latency_max_seconds",
-            by: series(serving, \.longestLatencySeconds)
-        )
+        self.registry.replaceGauge("disk_latency_max_seconds", by: series(serving, \.longestLatencySeconds))
         self.registry.replaceGauge("disk_slow", by: series(serving) { $0.speed == .normal ? 0 : 1 })
-        self.registry.replaceGauge(
-            "disk_unscanned_bytes",
-            by: series(serving) { Double($0.unscannedBytes ?? 0) }
-        )
+        self.registry.replaceGauge("disk_unscanned_bytes", by: series(serving) { Double($0.unscannedBytes ?? 0) })
         if let redundancy = self.local.redundancy.last {
             self.registry.record(redundancy, on: self.local.node.id)
         }
@@ -111,11 +103,7 @@ package struct Administrator: Sendable {
     /// The routes of all endpoints, and that of their OpenAPI document.
     package var routes: [AdminRoute] {
         let routes = Endpoints.all.map { $0.route(to: self) }
-        let document = OpenAPIDocument(
-            title: "Triolet admin API",
-            version: ProductVersion.text,
-            routes: routes
-        )
+        let document = OpenAPIDocument(title: "Triolet admin API", version: ProductVersion.text, routes: routes)
         let described = AdminRoute(.GET, "/v1/openapi.json", access: .localReads) { _ in
             try document.response()
         }
@@ -124,9 +112,7 @@ package struct Administrator: Sendable {
 
     /// The jobs of administration: the traffic, metrics of the whole cluster, and rollouts.
     package var workers: [any Worker] {
-        let admission = self.local.coordinator.membership.automaticWorker(
-            connector: self.local.connector
-        ) {
+        let admission = self.local.coordinator.membership.automaticWorker(connector: self.local.connector) {
             self.local.introductions.addresses
         }
         return [

@@ -62,23 +62,15 @@ struct ClusterOperations: Sendable {
     }
 
     func traffic() async -> TrafficReport {
-        let replies: [NodeID: [TrafficHistory.Counts]?] =
-            await self.relay.gather(.traffic, from: self.members)
-        return TrafficReport(
-            replies.values.flatMap { $0 ?? [] },
-            now: Int(Date().timeIntervalSince1970)
-        )
+        let replies: [NodeID: [TrafficHistory.Counts]?] = await self.relay.gather(.traffic, from: self.members)
+        return TrafficReport(replies.values.flatMap { $0 ?? [] }, now: Int(Date().timeIntervalSince1970))
     }
 
     func plan(_ request: LayoutChangeRequest) async throws(AdminError) -> PlanReport {
         let (layout, change) = try await self.admin.resolve(request)
         let loss = try await self.loss(by: request)
         do throws(LayoutPlanError) {
-            var plan = PlanReport(
-                Layout(try change.joint(after: layout.record)),
-                after: layout,
-                await self.statuses()
-            )
+            var plan = PlanReport(Layout(try change.joint(after: layout.record)), after: layout, await self.statuses())
             plan.loss = loss
             return plan
         } catch {
@@ -86,25 +78,16 @@ struct ClusterOperations: Sendable {
         }
     }
 
-    func repairs(of node: String, starting work: RepairWork?) async throws(AdminError)
-        -> RepairReport
-    {
+    func repairs(of node: String, starting work: RepairWork?) async throws(AdminError) -> RepairReport {
         try await self.relay.send(.repairs(start: work), to: try self.member(node))
     }
 
     func lost(of node: String, after: String?) async throws(AdminError) -> LostReport {
-        try await self.relay.send(
-            .lost(after: after),
-            to: try self.member(node),
-            within: .seconds(25)
-        )
+        try await self.relay.send(.lost(after: after), to: try self.member(node), within: .seconds(25))
     }
 
     func disks() async -> DiskList {
-        let replies: [NodeID: [DiskReport]?] = await self.relay.gather(
-            .disks(change: nil),
-            from: self.members
-        )
+        let replies: [NodeID: [DiskReport]?] = await self.relay.gather(.disks(change: nil), from: self.members)
         // A new node gets its disks before it joins.
         let isMember = self.members.contains { $0.id == self.admin.node.id }
         let disks = self.members.flatMap { replies[$0.id].flatMap(\.self) ?? [] }
@@ -123,11 +106,7 @@ struct ClusterOperations: Sendable {
     /// What the change may lose: the only copies on a member that is down; nil for nothing.
     func loss(by change: LayoutChangeRequest) async throws(AdminError) -> String? {
         guard let name = change.remove ?? change.replace?.old else { return nil }
-        let node = try LayoutCandidates.find(
-            name,
-            in: self.members.filter { $0.capacityBytes > 0 },
-            kind: "member"
-        )
+        let node = try LayoutCandidates.find(name, in: self.members.filter { $0.capacityBytes > 0 }, kind: "member")
         guard await self.admin.redundancy.check()?.up.contains(node.id) != true else { return nil }
         return await self.lossText().map { "\(node.name) is down, and \($0)" }
     }
@@ -157,17 +136,13 @@ struct ClusterOperations: Sendable {
 
     /// Says how much content the responding nodes lack; nil if they are known to lack none.
     private func lossText() async -> String? {
-        let redundancy = await self.admin.redundancy.check(
-            within: Self.countTimeout,
-            until: \.knowsAllLosses
-        )
+        let redundancy = await self.admin.redundancy.check(within: Self.countTimeout, until: \.knowsAllLosses)
         guard redundancy?.isScanning != true else {
             return "whether it has the only copy of some content is unknown while a disk is being"
                 + " scanned (see triolet disk)"
         }
         guard let redundancy, redundancy.knowsAllLosses else {
-            return "whether it has the only copy of some content is unknown, checking"
-                + " (see triolet status)"
+            return "whether it has the only copy of some content is unknown, checking" + " (see triolet status)"
         }
         let deficit = redundancy.deficit
         guard deficit.lostChunks > 0 else { return nil }
@@ -190,16 +165,13 @@ struct ClusterOperations: Sendable {
     func rotate(_ request: RotationRequest) async throws(AdminError) -> RotationReport {
         let members = self.members
         let challenge = SecretFile.random(32).text
-        func execute(_ step: RotatingSecret.Step, fingerprint: String?, on node: LayoutNode)
-            async throws(AdminError) -> RotatingSecret.State
-        {
+        func execute(
+            _ step: RotatingSecret.Step,
+            fingerprint: String?,
+            on node: LayoutNode
+        ) async throws(AdminError) -> RotatingSecret.State {
             try await self.relay.send(
-                .secret(
-                    kind: request.secret,
-                    step: step,
-                    challenge: challenge,
-                    fingerprint: fingerprint
-                ),
+                .secret(kind: request.secret, step: step, challenge: challenge, fingerprint: fingerprint),
                 to: node
             )
         }
@@ -231,12 +203,10 @@ struct ClusterOperations: Sendable {
         guard groups.count == 1 else {
             throw AdminError(
                 .conflict,
-                "nothing was changed: the files differ between "
-                    + groups.sorted().joined(separator: " and ")
+                "nothing was changed: the files differ between " + groups.sorted().joined(separator: " and ")
             )
         }
-        guard request.secret == .root, request.force != true, states.contains(where: \.revokesUsed)
-        else { return }
+        guard request.secret == .root, request.force != true, states.contains(where: \.revokesUsed) else { return }
         throw AdminError(
             .conflict,
             "nothing was changed: clients may still use the secret that this revokes"

@@ -6,9 +6,7 @@ import StoreModel
 extension NodeAdmin {
     package func copies() async -> CopiesReport {
         let nodes = self.coordinator.layout?.nodes ?? []
-        return CopiesReport(
-            copies: self.coordinator.copyReports.map { CopiesReport.Copy($0, nodes: nodes) }
-        )
+        return CopiesReport(copies: self.coordinator.copyReports.map { CopiesReport.Copy($0, nodes: nodes) })
     }
 }
 

@@ -19,10 +19,7 @@ extension NodeAdmin {
     /// The layout from which a change can start.
     func stableLayout() throws(AdminError) -> Layout {
         guard let layout = self.node.layouts.layout, self.coordinator.membership.isMember else {
-            throw AdminError(
-                .unavailable,
-                "this node is not a member of the cluster (use the admin port of a member)"
-            )
+            throw AdminError(.unavailable, "this node is not a member of the cluster (use the admin port of a member)")
         }
         guard !layout.isJoint else {
             throw AdminError(
@@ -34,9 +31,7 @@ extension NodeAdmin {
     }
 
     /// The change that a request names, and the stable layout that it starts from.
-    func resolve(_ change: LayoutChangeRequest) async throws(AdminError) -> (
-        Layout, MembershipChange
-    ) {
+    func resolve(_ change: LayoutChangeRequest) async throws(AdminError) -> (Layout, MembershipChange) {
         let layout = try self.stableLayout()
         let named = [change.add, change.replace?.new].compactMap(\.self)
         let candidates = LayoutCandidates(
@@ -51,8 +46,7 @@ extension NodeAdmin {
         {
             throw AdminError(
                 .conflict,
-                "\(node.name) does not respond at \(node.address):"
-                    + " start it with that peer.advertise first"
+                "\(node.name) does not respond at \(node.address):" + " start it with that peer.advertise first"
             )
         }
         return (layout, resolved)
@@ -64,10 +58,7 @@ extension NodeAdmin {
     func begin(_ resolved: MembershipChange) async throws(AdminError) -> Bool {
         let done: LayoutRecord?
         do throws(ClusterError) {
-            done = try await self.coordinator.membership.beginLayoutChange(
-                resolved,
-                waiting: Self.changeTimeout
-            )
+            done = try await self.coordinator.membership.beginLayoutChange(resolved, waiting: Self.changeTimeout)
         } catch { throw AdminError(ofLayoutChange: error) }
         return done != nil
     }
@@ -75,8 +66,7 @@ extension NodeAdmin {
     /// Nodes that are not members, at the seeds, the members' addresses and `addresses`.
     private func nonMembers(at addresses: [String]) async -> [LayoutNode] {
         let own = self.node.description.address
-        let known =
-            self.node.layouts.layout?.record.nodes.filter { !$0.isForgotten }.map(\.address) ?? []
+        let known = self.node.layouts.layout?.record.nodes.filter { !$0.isForgotten }.map(\.address) ?? []
         return await self.coordinator.membership.nonMembers(
             at: (self.seeds + known + addresses).filter { $0 != own },
             connector: self.connector
@@ -120,20 +110,13 @@ struct LayoutCandidates {
         case (nil, let name?, nil, nil, nil): return .remove(try self.member(name).id)
         case (nil, nil, let replacement?, nil, nil):
             let old = try self.member(replacement.old)
-            let new = try Self.find(
-                replacement.new ?? old.name,
-                in: self.waiting,
-                kind: "waiting node"
-            )
+            let new = try Self.find(replacement.new ?? old.name, in: self.waiting, kind: "waiting node")
             return .replace(old.id, by: new)
         case (nil, nil, nil, let update?, nil): return .update(try self.updated(by: update))
         case (nil, nil, nil, nil, let name?):
             return .forget(try Self.find(name, in: self.former, kind: "former member").id)
         default:
-            throw AdminError(
-                .invalid,
-                "expected exactly one of add, remove, replace, set and forget"
-            )
+            throw AdminError(.invalid, "expected exactly one of add, remove, replace, set and forget")
         }
     }
 
@@ -164,21 +147,14 @@ struct LayoutCandidates {
     }
 
     /// The only node with this name, id prefix (at least 4 digits) or address.
-    static func find(
-        _ name: String,
-        in nodes: [LayoutNode],
-        kind: String
-    ) throws(AdminError) -> LayoutNode {
+    static func find(_ name: String, in nodes: [LayoutNode], kind: String) throws(AdminError) -> LayoutNode {
         var found = nodes.filter { $0.name == name || $0.address == name }
         if found.isEmpty, name.utf8.count >= 4 {
             found = nodes.filter { "\($0.id)".hasPrefix(name.lowercased()) }
         }
         guard let node = found.first else {
             let all = nodes.map { "\($0.name) (\($0.id.short))" }.joined(separator: ", ")
-            throw AdminError(
-                .unknown,
-                "no such \(kind): \(name) (valid: \(all.isEmpty ? "none" : all))"
-            )
+            throw AdminError(.unknown, "no such \(kind): \(name) (valid: \(all.isEmpty ? "none" : all))")
         }
         guard found.count == 1 else {
             let ids = found.map(\.id.short).joined(separator: ", ")

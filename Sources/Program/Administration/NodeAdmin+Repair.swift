@@ -22,11 +22,7 @@ extension NodeAdmin {
         do throws(ClusterError) {
             let page = try await self.coordinator.maintenance.lostContent.page(after: marker)
             let items = page.items.map { lost in
-                var item = LostReport.Item(
-                    bucket: lost.bucket,
-                    key: "\(lost.key)",
-                    bytes: lost.bytes
-                )
+                var item = LostReport.Item(bucket: lost.bucket, key: "\(lost.key)", bytes: lost.bytes)
                 item.version = lost.version.map { "\($0)" }
                 item.inSnapshots = lost.isInSnapshots
                 item.upload = lost.part.map { "\($0.upload)" }
@@ -41,9 +37,7 @@ extension NodeAdmin {
     }
 
     package func repairs() async -> RepairReport {
-        let deficit = await self.redundancy.check(within: .zero, until: \.isCounted)?.deficit(
-            of: self.node.id
-        )
+        let deficit = await self.redundancy.check(within: .zero, until: \.isCounted)?.deficit(of: self.node.id)
         let repair = self.coordinator.maintenance.repair.status
         let scrub = self.coordinator.maintenance.repair.scrubStatus
         func seconds(_ microseconds: UInt64) -> Double? {

@@ -28,12 +28,7 @@ struct NodeRelay: Sendable {
         case lost(after: String?)
         /// The disks of the receiver, after the change if there is one.
         case disks(change: DiskRequest?)
-        case secret(
-            kind: SecretKind,
-            step: RotatingSecret.Step,
-            challenge: String,
-            fingerprint: String?
-        )
+        case secret(kind: SecretKind, step: RotatingSecret.Step, challenge: String, fingerprint: String?)
     }
 
     /// One of the two is set.
@@ -55,9 +50,7 @@ struct NodeRelay: Sendable {
         _ request: Request,
         to node: LayoutNode,
         within timeout: Duration = Self.timeout
-    ) async throws(AdminError)
-        -> Value
-    {
+    ) async throws(AdminError) -> Value {
         try await Self.send(request, to: node, by: self.monitor.admin.caller, within: timeout)
     }
 
@@ -69,20 +62,13 @@ struct NodeRelay: Sendable {
     ) async throws(AdminError) -> Value {
         let bytes: [UInt8]
         do throws(PeerCallError) {
-            bytes = try await caller.relay(
-                Self.encode(request),
-                to: node.id,
-                within: timeout
-            )
+            bytes = try await caller.relay(Self.encode(request), to: node.id, within: timeout)
         } catch {
             throw AdminError(.unavailable, "\(node.name) does not respond")
         }
         let reply = try? AdminJSON.decode(Reply<Value>.self, from: Data(bytes))
         guard let value = reply?.value else {
-            throw AdminError(
-                .conflict,
-                "\(node.name): \(reply?.error ?? "unexpected reply, from another release?")"
-            )
+            throw AdminError(.conflict, "\(node.name): \(reply?.error ?? "unexpected reply, from another release?")")
         }
         return value
     }
@@ -90,9 +76,7 @@ struct NodeRelay: Sendable {
     /// Sends a request to several members at once.
     ///
     /// - Returns: the reply of each one that responds; nil if this release cannot read it.
-    func gather<Value: Codable & Sendable>(_ request: Request, from nodes: [LayoutNode]) async
-        -> [NodeID: Value?]
-    {
+    func gather<Value: Codable & Sendable>(_ request: Request, from nodes: [LayoutNode]) async -> [NodeID: Value?] {
         await withTaskGroup(of: (NodeID, Value?)?.self) { group in
             for node in nodes {
                 group.addTask {
@@ -119,11 +103,7 @@ struct NodeRelay: Sendable {
             for member in admin.coordinator.layout?.nodes ?? [] where member.capacityBytes > 0 {
                 // Repeated a second later.
                 group.addTask {
-                    _ =
-                        try? await self.send(
-                            .introduce(address: admin.node.description.address),
-                            to: member
-                        ) as Bool
+                    _ = try? await self.send(.introduce(address: admin.node.description.address), to: member) as Bool
                 }
             }
         }
@@ -162,13 +142,7 @@ struct NodeRelay: Sendable {
                     throw AdminError(.conflict, "no cluster secret is set")
                 }
                 return Self.encode(
-                    Reply(
-                        value: try secret.execute(
-                            step,
-                            challenge: challenge,
-                            fingerprint: fingerprint
-                        )
-                    )
+                    Reply(value: try secret.execute(step, challenge: challenge, fingerprint: fingerprint))
                 )
             case nil: throw AdminError(.invalid, "unknown request: upgrade this node")
             }

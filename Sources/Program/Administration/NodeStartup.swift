@@ -25,8 +25,8 @@ package final class NodeStartup: Sendable {
     private let logger = Logger(label: "triolet.node")
     /// Whether the buckets of the settings exist.
     private let hasBuckets = Atomic(false)
-    /// The names of the members with which this node has had no contact in both directions since
-    /// its start; nil before the first check (``ReachabilityCheck``).
+    /// The names of the members with which this node has had no contact in both directions since its start; nil before
+    /// the first check (``ReachabilityCheck``).
     let unconnected = Mutex<[String]?>(nil)
     private let wasReady = Atomic(false)
     private let isStopping = Atomic(false)
@@ -66,10 +66,8 @@ package final class NodeStartup: Sendable {
     }
 
     private func logDifferences() {
-        let options = self.configuration.differences(
-            from: self.node.coordinator.layout,
-            as: self.node.storage.id
-        ).joined(separator: " ")
+        let options = self.configuration.differences(from: self.node.coordinator.layout, as: self.node.storage.id)
+            .joined(separator: " ")
         guard !options.isEmpty else { return }
         let name = self.configuration.node.name
         self.logger.warning(
@@ -100,19 +98,16 @@ package final class NodeStartup: Sendable {
         }
     }
 
-    /// Ready if this node is a member with a usable clock, the others reach it, and a quorum
-    /// replies.
+    /// Ready if this node is a member with a usable clock, the others reach it, and a quorum replies.
     ///
-    /// A quorum read of a bucket that does not exist proves the latter. In a rolling restart the
-    /// next node may stop once this one is ready.
+    /// A quorum read of a bucket that does not exist proves the latter. In a rolling restart the next node may stop
+    /// once this one is ready.
     package func readiness() async -> NodeReadiness {
         guard !self.isStopping.load(ordering: .relaxed) else { return .notReady("stopping") }
         let readiness = await self.localReadiness()
         if readiness == .ready { self.wasReady.store(true, ordering: .relaxed) }
         guard readiness != .ready, self.isSecretRefused() else { return readiness }
-        return .notReady(
-            "the other nodes refuse this node's cluster secret: correct peer.secret_file"
-        )
+        return .notReady("the other nodes refuse this node's cluster secret: correct peer.secret_file")
     }
 
     /// Makes the node not ready for good: it has got a signal to stop.
@@ -120,8 +115,8 @@ package final class NodeStartup: Sendable {
 
     /// Like ``readiness()``, but also ready if the node has lost its quorum and so have all others.
     ///
-    /// If the members that it cannot reach are no majority, no other node serves better. Clients
-    /// then get 503 with the reason from it, instead of refused connections from a load balancer.
+    /// If the members that it cannot reach are no majority, no other node serves better. Clients then get 503 with the
+    /// reason from it, instead of refused connections from a load balancer.
     func serving() async -> NodeReadiness {
         let readiness = await self.readiness()
         guard readiness == Self.noQuorum, self.wasReady.load(ordering: .relaxed),
@@ -165,9 +160,7 @@ package final class NodeStartup: Sendable {
                     + "run timedatectl set-ntp true"
             )
         }
-        guard self.hasBuckets.load(ordering: .relaxed),
-            coordinator.metadata.quotaLedger.isInitialized
-        else {
+        guard self.hasBuckets.load(ordering: .relaxed), coordinator.metadata.quotaLedger.isInitialized else {
             return .notReady("negotiating the cluster format, creating buckets and reading quotas")
         }
         do throws(ClusterError) {
@@ -179,9 +172,7 @@ package final class NodeStartup: Sendable {
             return .notReady("checking that the other nodes reach this one")
         }
         guard names.isEmpty else {
-            return .notReady(
-                "waiting for connections in both directions with \(names.joined(separator: ", "))"
-            )
+            return .notReady("waiting for connections in both directions with \(names.joined(separator: ", "))")
         }
         return .ready
     }

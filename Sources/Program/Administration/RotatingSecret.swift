@@ -65,10 +65,7 @@ package final class RotatingSecret: Sendable {
     ) throws(Failure) {
         let valid: [Secret]
         do throws(AdminError) {
-            valid =
-                try file.map { file throws(AdminError) in try Self.read(file, kind: kind) } ?? [
-                    secret
-                ]
+            valid = try file.map { file throws(AdminError) in try Self.read(file, kind: kind) } ?? [secret]
         } catch {
             throw Failure(error.message, .usage)
         }
@@ -84,15 +81,10 @@ package final class RotatingSecret: Sendable {
     package var valid: [Secret] { self.state.withLock { $0.valid } }
 
     /// Reads the files and executes a step, unless they have changed since they had `fingerprint`.
-    package func execute(_ step: Step, challenge: String, fingerprint: String?) throws(AdminError)
-        -> State
-    {
+    package func execute(_ step: Step, challenge: String, fingerprint: String?) throws(AdminError) -> State {
         guard let file else {
             let setting = self.kind == .cluster ? "peer.secret_file" : "root.secret_key_file"
-            throw AdminError(
-                .conflict,
-                "the secret is given as text: set \(setting) instead, and restart the node"
-            )
+            throw AdminError(.conflict, "the secret is given as text: set \(setting) instead, and restart the node")
         }
         let wanted = try Self.read(file, kind: self.kind)
         let found = Self.fingerprint(of: wanted, challenge)
@@ -102,15 +94,10 @@ package final class RotatingSecret: Sendable {
         return try self.state.withLock { state throws(AdminError) in
             let old = state.valid
             guard wanted.count == 1 || wanted.contains(where: old.contains) else {
-                throw AdminError(
-                    .conflict,
-                    "\(file.path).previous is not the secret in use: correct it"
-                )
+                throw AdminError(.conflict, "\(file.path).previous is not the secret in use: correct it")
             }
             if step != .check {
-                state.valid =
-                    step == .revoke
-                    ? wanted : Array((wanted + old.filter { !wanted.contains($0) }).prefix(2))
+                state.valid = step == .revoke ? wanted : Array((wanted + old.filter { !wanted.contains($0) }).prefix(2))
                 state.hasDropped = state.hasDropped || !old.allSatisfy(state.valid.contains)
                 self.apply(state.valid, step == .revoke && state.hasDropped)
                 if step == .revoke { state.hasDropped = false }
@@ -119,8 +106,7 @@ package final class RotatingSecret: Sendable {
                 fingerprint: found,
                 hasPrevious: wanted.count > 1,
                 isChanged: wanted != old,
-                revokesUsed: !wanted.contains(old[0])
-                    || !old.allSatisfy(wanted.contains) && self.isPreviousUsed()
+                revokesUsed: !wanted.contains(old[0]) || !old.allSatisfy(wanted.contains) && self.isPreviousUsed()
             )
         }
     }
@@ -129,16 +115,11 @@ package final class RotatingSecret: Sendable {
         var secrets: [Secret] = []
         let previous = file.path + ".previous"
         let least = kind == .cluster ? 16 : 8
-        for path in FileManager.default.fileExists(atPath: previous)
-            ? [file.path, previous] : [file.path]
-        {
+        for path in FileManager.default.fileExists(atPath: previous) ? [file.path, previous] : [file.path] {
             let secret: Secret
             do { secret = try file.read(path) } catch { throw AdminError(.conflict, "\(error)") }
             guard secret.text.utf8.count >= least else {
-                throw AdminError(
-                    .conflict,
-                    "the secret in \(path) needs at least \(least) characters"
-                )
+                throw AdminError(.conflict, "the secret in \(path) needs at least \(least) characters")
             }
             if !secrets.contains(secret) { secrets.append(secret) }
         }
@@ -147,9 +128,7 @@ package final class RotatingSecret: Sendable {
 
     private static func fingerprint(of secrets: [Secret], _ challenge: String) -> String {
         secrets.map { secret in
-            let code = AuthenticationKey(Array(secret.text.utf8)).code(
-                for: Array("triolet rotation \(challenge)".utf8)
-            )
+            let code = AuthenticationKey(Array(secret.text.utf8)).code(for: Array("triolet rotation \(challenge)".utf8))
             return Hexadecimal.text(Array(code.prefix(8)))
         }.joined()
     }

@@ -1,8 +1,8 @@
 /// A workload: an operation, the size of its objects, and the number of parallel clients.
 ///
 /// Written `put:1KiB:16`, or `put:1KiB:16:500` for at most 500 operations. A mix has weights:
-/// `mix:1KiB:16:put=1+get=6+copy=1`. For `copy-parts` the size is that of a part and the last
-/// number is the number of parts; for `list` the size is a number of keys.
+/// `mix:1KiB:16:put=1+get=6+copy=1`. For `copy-parts` the size is that of a part and the last number is the number of
+/// parts; for `list` the size is a number of keys.
 package struct BenchWorkload: Hashable, Sendable, CustomStringConvertible {
     package enum Operation: String, CaseIterable, Hashable, Sendable {
         case put
@@ -54,9 +54,9 @@ package struct BenchWorkload: Hashable, Sendable, CustomStringConvertible {
     ///   - bytes: Parses a size such as `64KiB`.
     package init?(_ text: String, bytes: (String) -> UInt64?) {
         var fields = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard fields.count >= 2, let operation = Operation(rawValue: fields[0]),
-            let size = bytes(fields[1])
-        else { return nil }
+        guard fields.count >= 2, let operation = Operation(rawValue: fields[0]), let size = bytes(fields[1]) else {
+            return nil
+        }
         self.operation = operation
         self.size = size
         self.description = text

@@ -114,17 +114,11 @@ final class LoadClient {
     }
 
     func abortUpload(_ path: String, _ upload: String) throws(LoadError) {
-        _ = try self.send(
-            LoadRequest(method: "DELETE", path: path, query: "uploadId=\(upload)")
-        )
+        _ = try self.send(LoadRequest(method: "DELETE", path: path, query: "uploadId=\(upload)"))
     }
 
-    func list(
-        _ bucket: String,
-        prefix: String,
-        isDelimited: Bool,
-        after token: String?
-    ) throws(LoadError) -> ListedPage {
+    func list(_ bucket: String, prefix: String, isDelimited: Bool, after token: String?) throws(LoadError) -> ListedPage
+    {
         var request = LoadRequest(method: "GET", path: bucket)
         if let token { request.query = "continuation-token=\(PercentEncoding.encode(token.utf8))&" }
         if isDelimited { request.query += "delimiter=%2F&" }
@@ -136,8 +130,7 @@ final class LoadClient {
 
     /// Sends a request.
     ///
-    /// - Throws: unless the status is 2xx or `unless`; also for an error in the body of a 200, as
-    ///   copies can have it.
+    /// - Throws: unless the status is 2xx or `unless`; also for an error in the body of a 200, as copies can have it.
     private func send(
         _ request: LoadRequest,
         _ content: Content? = nil,
@@ -153,15 +146,10 @@ final class LoadClient {
         )
         if answer.status == status { return answer }
         guard (200..<300).contains(answer.status) else {
-            throw LoadError(
-                "\(request.method) \(request.path): \(answer.status) \(answer.text.prefix(300))"
-            )
+            throw LoadError("\(request.method) \(request.path): \(answer.status) \(answer.text.prefix(300))")
         }
-        if use == .keep, answer.body.count < 64 << 10, answer.text.utf8.range(of: "<Error>") != nil
-        {
-            throw LoadError(
-                "\(request.method) \(request.path): 200 with an error: \(answer.text.prefix(300))"
-            )
+        if use == .keep, answer.body.count < 64 << 10, answer.text.utf8.range(of: "<Error>") != nil {
+            throw LoadError("\(request.method) \(request.path): 200 with an error: \(answer.text.prefix(300))")
         }
         return answer
     }

@@ -108,11 +108,7 @@ struct LoadConnection {
         var isLast = false
     }
 
-    private mutating func answer(
-        _ socket: Socket,
-        isHead: Bool,
-        use: Use
-    ) throws(LoadError) -> LoadResponse {
+    private mutating func answer(_ socket: Socket, isHead: Bool, use: Use) throws(LoadError) -> LoadResponse {
         var answer = LoadResponse()
         var framing = Framing()
         repeat {
@@ -135,9 +131,9 @@ struct LoadConnection {
     ) throws(LoadError) {
         let line = try self.buffer.line(from: socket)
         let words = line.split(separator: 0x20, maxSplits: 2)
-        guard words.count >= 2, line.starts(with: "HTTP/1.".utf8),
-            let status = ASCII.number(words[1])
-        else { throw LoadError("no HTTP: \(String(decoding: line.prefix(80), as: UTF8.self))") }
+        guard words.count >= 2, line.starts(with: "HTTP/1.".utf8), let status = ASCII.number(words[1]) else {
+            throw LoadError("no HTTP: \(String(decoding: line.prefix(80), as: UTF8.self))")
+        }
         answer.status = Int(status)
         framing.isLast = line.starts(with: "HTTP/1.0".utf8)
         while true {

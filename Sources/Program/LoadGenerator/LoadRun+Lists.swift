@@ -86,12 +86,7 @@ private struct KeyListing: Sendable {
         var last = ""
         repeat {
             let began = ContinuousClock.now
-            let page = try client.list(
-                self.bucket,
-                prefix: prefix,
-                isDelimited: operation != .list,
-                after: token
-            )
+            let page = try client.list(self.bucket, prefix: prefix, isDelimited: operation != .list, after: token)
             times.append(ContinuousClock.now - began)
             for name in operation == .listPrefixes ? page.prefixes : page.keys {
                 guard name > last else { throw LoadError("wrong order: \(name) after \(last)") }

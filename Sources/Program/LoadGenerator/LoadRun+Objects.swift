@@ -10,11 +10,7 @@ extension LoadRun {
             count: 0
         )
         let empty = objects
-        let result = try await self.sampled(
-            &measured,
-            moved: workload.size,
-            stored: workload.size
-        ) {
+        let result = try await self.sampled(&measured, moved: workload.size, stored: workload.size) {
             await self.phase.run(self.limit(workload)) { client, number throws(LoadError) in
                 try client.put(empty.path(number), empty.content(number))
             }
@@ -48,11 +44,7 @@ extension LoadRun {
         let objects = try await self.objects(of: workload.size)
         let isHead = workload.operation == .head
         let checksums = isHead ? [] : objects.checksums(self.phase.pool)
-        let result = try await self.sampled(
-            &measured,
-            moved: isHead ? 0 : workload.size,
-            stored: 0
-        ) {
+        let result = try await self.sampled(&measured, moved: isHead ? 0 : workload.size, stored: 0) {
             await self.phase.run(self.limit(workload)) { client, _ throws(LoadError) in
                 let number = Int.random(in: 0..<objects.count, using: &client.generator)
                 let path = objects.path(number)
@@ -90,21 +82,13 @@ extension LoadRun {
         return outcome
     }
 
-    private func checkCopies(
-        _ count: Int,
-        of sources: ObjectSet,
-        _ prefix: String,
-        _ outcome: inout Outcome
-    ) async {
+    private func checkCopies(_ count: Int, of sources: ObjectSet, _ prefix: String, _ outcome: inout Outcome) async {
         // Of large copies only the last is verified: reading takes as long as the measurement.
         let isLarge = sources.size > 256 << 20
         let chosen: Set = isLarge ? [count - 1] : [0, count / 2, count - 1]
         for number in chosen.sorted() where number >= 0 {
             var copy = ObjectSet(bucket: self.bucket, prefix: prefix, size: sources.size, count: 1)
-            copy.only = (
-                path: "\(prefix)/\(number)",
-                content: sources.content(number % sources.count)
-            )
+            copy.only = (path: "\(prefix)/\(number)", content: sources.content(number % sources.count))
             await self.check(copy, &outcome)
         }
     }

@@ -52,15 +52,8 @@ extension LoadRun {
         }
         let id = upload.withLock { $0 }
         if result.errorCount == 0 {
-            result = await self.phase.run(limit(clients, multipartCopy.parts)) {
-                client,
-                number throws(LoadError) in
-                let etag = try client.copyPart(
-                    number + 1,
-                    of: id,
-                    to: target,
-                    source: (path: path, bytes: bytes)
-                )
+            result = await self.phase.run(limit(clients, multipartCopy.parts)) { client, number throws(LoadError) in
+                let etag = try client.copyPart(number + 1, of: id, to: target, source: (path: path, bytes: bytes))
                 etags.withLock { $0[number] = etag }
             }
         }

@@ -2,8 +2,8 @@ import Synchronization
 
 /// Runs workloads in sequence and measures each.
 ///
-/// Workloads reuse stored objects: in `put:1KiB:16 get:1KiB:16` the second reads those of the
-/// first. Missing objects are stored before the measurement.
+/// Workloads reuse stored objects: in `put:1KiB:16 get:1KiB:16` the second reads those of the first. Missing objects
+/// are stored before the measurement.
 package final class LoadRun {
     /// Objects up to this size are prepared in hundreds.
     private static let smallBytesMax: UInt64 = 64 << 10
@@ -25,8 +25,7 @@ package final class LoadRun {
         self.phase = Phase(
             origins: settings.origins,
             identity: settings.identity,
-            pool: settings.content.map(ContentPool.init(repeating:))
-                ?? ContentPool(seed: settings.seed),
+            pool: settings.content.map(ContentPool.init(repeating:)) ?? ContentPool(seed: settings.seed),
             seed: settings.seed
         )
     }
@@ -39,10 +38,7 @@ package final class LoadRun {
     ///   - workloads: Never empty.
     ///   - report: Receives each result with the first errors of its operations.
     /// - Throws: if the preparation of a workload fails, such as the creation of the bucket.
-    package func run(
-        _ workloads: [BenchWorkload],
-        report: (LoadResult, [LoadError]) -> Void
-    ) async throws {
+    package func run(_ workloads: [BenchWorkload], report: (LoadResult, [LoadError]) -> Void) async throws {
         let bucket = self.bucket
         try await self.prepare(1, clients: 1) { client, _ throws(LoadError) in
             try client.createBucket(bucket)
@@ -107,11 +103,7 @@ package final class LoadRun {
         clients: Int,
         _ operation: @escaping @Sendable (LoadClient, Int) throws(LoadError) -> Void
     ) async throws {
-        let limit = PhaseLimit(
-            clients: max(1, min(clients, count)),
-            operations: count,
-            time: .seconds(3_600)
-        )
+        let limit = PhaseLimit(clients: max(1, min(clients, count)), operations: count, time: .seconds(3_600))
         let result = await self.phase.run(limit, operation)
         if let error = result.errors.first { throw error }
     }
@@ -122,12 +114,7 @@ package final class LoadRun {
         let part: UInt64 = 1 << 30
         if size > part, size % part == 0 { return try await self.composed(size, of: part) }
         let count = size <= Self.smallBytesMax ? 500 : size <= Self.keptBytesMax ? 16 : 1
-        let objects = ObjectSet(
-            bucket: self.bucket,
-            prefix: "objects-\(size)",
-            size: size,
-            count: count
-        )
+        let objects = ObjectSet(bucket: self.bucket, prefix: "objects-\(size)", size: size, count: count)
         try await self.prepare(count, clients: 16) { client, number throws(LoadError) in
             try client.put(objects.path(number), objects.content(number))
         }
@@ -167,11 +154,7 @@ package final class LoadRun {
         let result = await self.phase.run(limit) { client, index throws(LoadError) in
             let number = index * (objects.count / count)
             let content = objects.content(number)
-            try client.get(
-                objects.path(number),
-                bytes: content.bytes,
-                checksum: pool.checksum(of: content)
-            )
+            try client.get(objects.path(number), bytes: content.bytes, checksum: pool.checksum(of: content))
         }
         outcome.0.errors += result.errorCount
         outcome.1 += result.errors

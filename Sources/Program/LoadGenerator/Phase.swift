@@ -22,10 +22,7 @@ struct PhaseResult: Sendable {
     var seconds = 0.0
 
     init() {
-        self.times = Histogram(
-            highestTrackableValue: 600_000_000,
-            numberOfSignificantValueDigits: .three
-        )
+        self.times = Histogram(highestTrackableValue: 600_000_000, numberOfSignificantValueDigits: .three)
     }
 
     var done: Int { Int(self.times.totalCount) }

@@ -45,8 +45,7 @@ package struct ProcessCost: Hashable, Sendable {
         let text = self.text("/proc/\(process)/stat")
         guard let end = text.lastIndex(of: ")") else { return 0 }
         let fields = text[text.index(after: end)...].split(separator: " ")
-        guard fields.count > 12, let user = Double(fields[11]), let system = Double(fields[12])
-        else { return 0 }
+        guard fields.count > 12, let user = Double(fields[11]), let system = Double(fields[12]) else { return 0 }
         return (user + system) / self.ticks
     }
 

@@ -33,8 +33,8 @@ struct LoadRequest {
 
 /// Writes request heads with signature version 4.
 ///
-/// Faster than `RequestSigner`, which derives the signing key for each request: this one caches all
-/// that stays the same within a second. `RequestTextTests` compares the signatures.
+/// Faster than `RequestSigner`, which derives the signing key for each request: this one caches all that stays the same
+/// within a second. `RequestTextTests` compares the signatures.
 struct RequestText {
     private let identity: LoadIdentity
     private let host: String
@@ -81,10 +81,7 @@ struct RequestText {
         if second == self.second, let key = self.key { return key }
         self.second = second
         self.time = CalendarTime(seconds: second).basic
-        let scope = CredentialScope(
-            date: String(self.time.prefix(8)),
-            region: self.identity.region
-        )
+        let scope = CredentialScope(date: String(self.time.prefix(8)), region: self.identity.region)
         if let key = self.key, key.scope == scope { return key }
         self.scope = scope.description
         let key = SigningKey(self.identity.secret, scope)

@@ -11,8 +11,7 @@ final class Socket {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var found: UnsafeMutablePointer<addrinfo>?
-        guard unsafe getaddrinfo(origin.host, String(origin.port), &hints, &found) == 0,
-            let address = unsafe found
+        guard unsafe getaddrinfo(origin.host, String(origin.port), &hints, &found) == 0, let address = unsafe found
         else { throw LoadError("cannot resolve \(origin.host)") }
         defer { unsafe freeaddrinfo(address) }
         let info = unsafe address.pointee
@@ -26,21 +25,9 @@ final class Socket {
         var limit = timeval(tv_sec: idleTimeout, tv_usec: 0)
         let options: [Int32] = [SO_RCVTIMEO, SO_SNDTIMEO]
         for option in options {
-            _ = unsafe setsockopt(
-                descriptor,
-                SOL_SOCKET,
-                option,
-                &limit,
-                socklen_t(MemoryLayout<timeval>.size)
-            )
+            _ = unsafe setsockopt(descriptor, SOL_SOCKET, option, &limit, socklen_t(MemoryLayout<timeval>.size))
         }
-        _ = unsafe setsockopt(
-            descriptor,
-            Int32(IPPROTO_TCP),
-            TCP_NODELAY,
-            &one,
-            socklen_t(MemoryLayout<Int32>.size)
-        )
+        _ = unsafe setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &one, socklen_t(MemoryLayout<Int32>.size))
     }
 
     deinit { _ = close(self.descriptor) }
@@ -49,12 +36,7 @@ final class Socket {
         var rest = unsafe bytes[...]
         while unsafe !rest.isEmpty {
             let part = unsafe UnsafeRawBufferPointer(rebasing: rest)
-            let count = unsafe Glibc.send(
-                self.descriptor,
-                part.baseAddress,
-                part.count,
-                Int32(MSG_NOSIGNAL)
-            )
+            let count = unsafe Glibc.send(self.descriptor, part.baseAddress, part.count, Int32(MSG_NOSIGNAL))
             if count < 0, errno == EINTR { continue }
             guard count > 0 else { throw LoadError("cannot send: errno \(errno)") }
             unsafe rest = rest.dropFirst(count)

@@ -17,8 +17,8 @@ package import StoreModel
 ///                                        │
 ///     other nodes ──────────────────► StorageNode
 ///
-/// `triolet serve`, the simulation and tests compose a node with this type. They differ in the
-/// disk, the network and the environment that they pass.
+/// `triolet serve`, the simulation and tests compose a node with this type. They differ in the disk, the network and
+/// the environment that they pass.
 package struct ClusterNode: Sendable {
     /// Replacements by which tests count requests, and the simulation injects bugs.
     package struct Overrides: Sendable {
@@ -41,8 +41,8 @@ package struct ClusterNode: Sendable {
 
     /// Connects an open storage node to the other nodes, which `remote` reaches.
     ///
-    /// `makeLogger` creates the logger of each part from its label; nothing is logged by default.
-    /// The caller ends with `storage.detach()`, which breaks a reference cycle.
+    /// `makeLogger` creates the logger of each part from its label; nothing is logged by default. The caller ends with
+    /// `storage.detach()`, which breaks a reference cycle.
     package init(
         storage: StorageNode,
         remote: any Network,
@@ -51,11 +51,7 @@ package struct ClusterNode: Sendable {
         overrides: Overrides = Overrides(),
         makeLogger: (String) -> Logger = { .disabled($0) }
     ) {
-        let network = LoopbackNetwork(
-            own: storage.id,
-            handler: overrides.handler ?? storage,
-            remote: remote
-        )
+        let network = LoopbackNetwork(own: storage.id, handler: overrides.handler ?? storage, remote: remote)
         storage.attach(network)
         self.storage = storage
         self.coordinator = Coordinator(
@@ -93,8 +89,7 @@ package struct ClusterNode: Sendable {
     ///   - jobRights: finds the rights of jobs; without it the node runs none.
     ///   - plan: computes the first layout, if this node is the one that forms the cluster.
     ///   - didJoin: runs beside the workers once the node is a member.
-    /// - Throws: `notReady` if the task is cancelled before the node is a member, or if the node is
-    ///   out of service.
+    /// - Throws: `notReady` if the task is cancelled before the node is a member, or if the node is out of service.
     package func run(
         seeds: [String],
         connector: any SeedConnector,
@@ -138,9 +133,7 @@ package struct ClusterNode: Sendable {
         try await membership.waitForMembership()
         self.logger.info(
             "this node is a member of the cluster",
-            metadata: [
-                "node.name": "\(own.name)", "epoch": "\(self.coordinator.layout?.epoch ?? 0)",
-            ]
+            metadata: ["node.name": "\(own.name)", "epoch": "\(self.coordinator.layout?.epoch ?? 0)"]
         )
     }
 
@@ -153,14 +146,12 @@ package struct ClusterNode: Sendable {
             "node.address": "\(own.address)",
         ]
         guard let member else {
-            metadata["hint"] =
-                "run: triolet layout add \(own.address)"
+            metadata["hint"] = "run: triolet layout add \(own.address)"
             return self.logger.warning("not a member of the cluster", metadata: metadata)
         }
         metadata["member.id"] = "\(member.id)"
         metadata["member.name"] = "\(member.name)"
-        metadata["hint"] =
-            "run: triolet layout replace \(member.name)"
+        metadata["hint"] = "run: triolet layout replace \(member.name)"
         self.logger.warning(
             "not a member of the cluster: the member at this address has another data directory",
             metadata: metadata

@@ -4,8 +4,8 @@ import Synchronization
 
 /// A ballast file: disk space that the node keeps for the day when another program fills the disk.
 ///
-/// Deleting objects and starting both need to write. So the file is removed when the disk is nearly
-/// full, and created again once there is room. All functions block.
+/// Deleting objects and starting both need to write. So the file is removed when the disk is nearly full, and created
+/// again once there is room. All functions block.
 /// Source: docs/internals/full-disk.md.
 final class Ballast: Sendable {
     /// Twice the largest flush of the engine (128 MiB).
@@ -55,8 +55,8 @@ final class Ballast: Sendable {
     private func create() throws(SystemError) {
         let file = try PlainFile(self.path, O_WRONLY | O_CREAT | O_TRUNC)
         var status = stat()
-        if posix_fallocate(file.descriptor, 0, off_t(self.bytes)) == 0,
-            unsafe fstat(file.descriptor, &status) == 0, status.st_blocks >= self.bytes / 512
+        if posix_fallocate(file.descriptor, 0, off_t(self.bytes)) == 0, unsafe fstat(file.descriptor, &status) == 0,
+            status.st_blocks >= self.bytes / 512
         {
             return
         }

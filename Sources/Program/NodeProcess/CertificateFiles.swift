@@ -10,9 +10,8 @@ import Synchronization
 
 /// TLS certificate of the S3 port and its private key, reloaded from two PEM files.
 ///
-/// New connections use the last valid pair. If the files cannot be read or do not match, the node
-/// keeps the pair in use, logs a warning, and reads them again after `tls.reload`. It also warns
-/// before the certificate expires.
+/// New connections use the last valid pair. If the files cannot be read or do not match, the node keeps the pair in
+/// use, logs a warning, and reads them again after `tls.reload`. It also warns before the certificate expires.
 final class CertificateFiles: Sendable {
     private struct Pair {
         let chain: [NIOSSLCertificate]
@@ -78,10 +77,7 @@ final class CertificateFiles: Sendable {
         self.expiry.record(pair.expires.timeIntervalSince1970)
         self.logger.info(
             "certificate loaded",
-            metadata: [
-                "certificate": "\(pair.chain[0])",
-                "expires": "\(pair.expires.formatted(.iso8601))",
-            ]
+            metadata: ["certificate": "\(pair.chain[0])", "expires": "\(pair.expires.formatted(.iso8601))"]
         )
     }
 
@@ -91,9 +87,7 @@ final class CertificateFiles: Sendable {
         guard let warning else { return }
         self.logger.warning(
             "\(warning)",
-            metadata: [
-                "file": "\(self.settings.certificate)", "expires": "\(expires.formatted(.iso8601))",
-            ]
+            metadata: ["file": "\(self.settings.certificate)", "expires": "\(expires.formatted(.iso8601))"]
         )
     }
 

@@ -5,8 +5,7 @@ import Platform
 
 /// The data directory of a node, locked while the node runs.
 ///
-/// The lock prevents a second process from acting as the same node. The kernel releases it when the
-/// process exits.
+/// The lock prevents a second process from acting as the same node. The kernel releases it when the process exits.
 struct DataDirectory: Sendable {
     let path: String
     let ballast: Ballast
@@ -19,8 +18,7 @@ struct DataDirectory: Sendable {
 
     /// Creates the directory if it is missing, checks that it is writable, and locks it.
     ///
-    /// - Throws: ``Failure`` with the command that solves the problem, since most first starts in
-    ///   containers fail here.
+    /// - Throws: ``Failure`` with the command that solves the problem, since most first starts in containers fail here.
     static func open(_ path: String, reserveBytes: UInt64) throws -> DataDirectory {
         let path = URL(fileURLWithPath: path).standardizedFileURL.path
         do {
@@ -40,9 +38,7 @@ struct DataDirectory: Sendable {
         guard flock(lock.descriptor, LOCK_EX | LOCK_NB) == 0 else {
             let holder = (try? String(contentsOfFile: lockPath, encoding: .utf8)) ?? ""
             let process = holder.split(separator: "\n").first.map { " (process \($0))" } ?? ""
-            throw Failure(
-                "\(path) is in use by another node\(process); each node needs its own directory"
-            )
+            throw Failure("\(path) is in use by another node\(process); each node needs its own directory")
         }
         let ballast = Ballast(in: path, reserveBytes: reserveBytes)
         ballast.makeRoom()
@@ -64,8 +60,7 @@ struct DataDirectory: Sendable {
             let owner = (try? PlainFile.status(of: path)).map { "\($0.owner)" } ?? "unknown"
             let cure =
                 Kubernetes.isPresent
-                ? "set fsGroup in the pod's securityContext"
-                : "run:\n  chown -R \(getuid()):\(getgid()) \(path)"
+                ? "set fsGroup in the pod's securityContext" : "run:\n  chown -R \(getuid()):\(getgid()) \(path)"
             return Failure(
                 "cannot write to \(path): it belongs to user \(owner), this process runs as user"
                     + " \(getuid()); \(cure)"

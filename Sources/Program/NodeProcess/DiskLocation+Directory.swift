@@ -14,9 +14,7 @@ extension DiskLocation {
             let opened = await threads.run { () -> Result<FileDirectory, DiskError> in
                 let name = isNew ? path : path + "/" + Self.markName
                 guard unsafe access(name, F_OK) == 0 else {
-                    return .failure(
-                        errno == ENOENT ? .notFound(name) : .failed(operation: "open", errno: errno)
-                    )
+                    return .failure(errno == ENOENT ? .notFound(name) : .failed(operation: "open", errno: errno))
                 }
                 do throws(DirectoryError) {
                     return .success(try FileDirectory.open(path, threads: threads))

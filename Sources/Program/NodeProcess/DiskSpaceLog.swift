@@ -9,8 +9,8 @@ struct DiskSpaceLog {
         case full
     }
 
-    /// With less free space there is no room for a chunk above the reserve: 8 MiB hold a chunk of
-    /// 4 MiB with its record.
+    /// With less free space there is no room for a chunk above the reserve: 8 MiB hold a chunk of 4 MiB with its
+    /// record.
     private let fullBytes: UInt64
     private var last = Level.available
 
@@ -19,8 +19,8 @@ struct DiskSpaceLog {
 
     /// The line to log; nil if the state has not changed.
     ///
-    /// Low is less than a tenth of the disk. A state improves only with an eighth more space than
-    /// its bound, so that it does not flap.
+    /// Low is less than a tenth of the disk. A state improves only with an eighth more space than its bound, so that it
+    /// does not flap.
     mutating func next(freeBytes: UInt64, sizeBytes: UInt64) -> LogEntry? {
         func level(_ free: UInt64) -> Level {
             free < self.fullBytes ? .full : free < sizeBytes / 10 ? .low : .available
@@ -29,9 +29,7 @@ struct DiskSpaceLog {
         if now.rawValue < self.last.rawValue { now = level(freeBytes - freeBytes / 8) }
         guard now != self.last else { return nil }
         defer { self.last = now }
-        let metadata: Logger.Metadata = [
-            "free_bytes": "\(freeBytes)", "size_bytes": "\(sizeBytes)",
-        ]
+        let metadata: Logger.Metadata = ["free_bytes": "\(freeBytes)", "size_bytes": "\(sizeBytes)"]
         return switch now {
         case .full:
             .warning("disk full, this node stores no more chunks: add space or nodes", metadata)

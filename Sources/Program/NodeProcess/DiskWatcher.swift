@@ -19,9 +19,7 @@ struct DiskWatcher: Worker {
             ballast.restore()
         }
         if let space = await self.node.heartbeats.diskSpace() {
-            self.log.next(freeBytes: space.freeBytes, sizeBytes: space.sizeBytes)?.write(
-                to: self.logger
-            )
+            self.log.next(freeBytes: space.freeBytes, sizeBytes: space.sizeBytes)?.write(to: self.logger)
         }
         return .after(.seconds(10))
     }

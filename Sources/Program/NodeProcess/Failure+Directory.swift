@@ -28,8 +28,7 @@ extension Failure {
     init(retired path: String) {
         self.init(
             "cannot serve from \(path): it was restored to an earlier state, and lacks writes"
-                + " that it has acknowledged\n"
-                + "To restore all nodes from copies, see: triolet recover --help\n"
+                + " that it has acknowledged\n" + "To restore all nodes from copies, see: triolet recover --help\n"
                 + "Otherwise move the directory away, start the node, and run on another one:"
                 + " triolet layout replace NAME",
             .unusable

@@ -7,8 +7,8 @@ import Logging
 
 /// Bugs that a test injects into a node: `cluster/chaos broken` (docs/internals/testing.md).
 ///
-/// Not a setting: an environment variable whose name states the consequence, with one value, and
-/// only for nodes of one machine.
+/// Not a setting: an environment variable whose name states the consequence, with one value, and only for nodes of one
+/// machine.
 package enum InjectedBugs {
     static let variable = "UNSAFE_TRIOLET_LOSES_DATA"
     static let quorumOfOne = "write-quorum-of-one"
@@ -38,13 +38,9 @@ package enum InjectedBugs {
     ) throws(Failure) -> Set<InjectedBug> {
         guard let value = environment[self.variable] else { return [] }
         guard value == self.quorumOfOne else {
-            throw Failure(
-                "invalid \(self.variable) \"\(value)\" (valid: \(self.quorumOfOne), or unset)",
-                .usage
-            )
+            throw Failure("invalid \(self.variable) \"\(value)\" (valid: \(self.quorumOfOne), or unset)", .usage)
         }
-        for address in [peer.listen, peer.advertise]
-        where !["127.0.0.1", "::1", "localhost"].contains(address.host) {
+        for address in [peer.listen, peer.advertise] where !["127.0.0.1", "::1", "localhost"].contains(address.host) {
             throw Failure(
                 "\(self.variable) injects a bug for tests on one machine, and other machines can"
                     + " reach \(address): unset it",

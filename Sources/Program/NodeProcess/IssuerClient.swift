@@ -18,22 +18,16 @@ struct IssuerClient: IssuerTransport {
         var endpoint = HTTPEndpoint(HTTPOrigin(host: url.host, port: url.port))
         do {
             if url.isSecure {
-                try endpoint.useTLS(
-                    trusting: request.caFile.isEmpty
-                        ? nil : try await self.read(file: request.caFile)
-                )
+                try endpoint.useTLS(trusting: request.caFile.isEmpty ? nil : try await self.read(file: request.caFile))
             }
         } catch { throw Failure("its CA file is unreadable, or has no certificate") }
         // Kubernetes refuses `application/json` for its keys.
-        var headers: HTTPHeaders = [
-            "Accept": "*/*", "User-Agent": "triolet/\(ProductVersion.text)",
-        ]
+        var headers: HTTPHeaders = ["Accept": "*/*", "User-Agent": "triolet/\(ProductVersion.text)"]
         if let proof = request.authorization { headers.add(name: "Authorization", value: proof) }
         if request.form != nil {
             headers.add(name: "Content-Type", value: "application/x-www-form-urlencoded")
         }
-        return try await withThrowingTaskGroup(of: (status: Int, text: String)?.self) {
-            [endpoint, headers] group in
+        return try await withThrowingTaskGroup(of: (status: Int, text: String)?.self) { [endpoint, headers] group in
             group.addTask {
                 try await endpoint.fetch(
                     url.target,

@@ -5,8 +5,8 @@ import Runtime
 /// Trims an idle engine, and returns free memory of the allocator to the system.
 struct MemoryTrimmer: Worker {
     let name = "trim-memory"
-    /// The pause bounds the cost of pages that are soon used again: 16 MiB of them every two
-    /// seconds are two thousand page faults a second.
+    /// The pause bounds the cost of pages that are soon used again: 16 MiB of them every two seconds are two thousand
+    /// page faults a second.
     let firstPause = Duration.seconds(2)
     let engine: RocksEngine
     var memory = FreeMemory()

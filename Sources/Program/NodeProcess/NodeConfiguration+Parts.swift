@@ -25,8 +25,7 @@ extension NodeConfiguration {
         var settings = StorageNodeSettings(
             name: self.node.name,
             zone: self.node.zone,
-            capacityBytes: try self.node.capacityBytes
-                ?? (sizes > 0 ? sizes : directory.space().sizeBytes),
+            capacityBytes: try self.node.capacityBytes ?? (sizes > 0 ? sizes : directory.space().sizeBytes),
             address: self.peer.advertise.description
         )
         settings.chunks.reserveBytes = self.diskReserveBytes
@@ -59,9 +58,7 @@ extension NodeConfiguration {
     }
 
     var adminServer: AdminServer.Settings {
-        let own = [
-            ProcessInfo.processInfo.hostName, self.admin.listen.host, self.peer.advertise.host,
-        ]
+        let own = [ProcessInfo.processInfo.hostName, self.admin.listen.host, self.peer.advertise.host]
         return AdminServer.Settings(
             host: self.admin.listen.host,
             port: self.admin.listen.port,
@@ -102,11 +99,7 @@ extension NodeConfiguration {
                 readKeys: { () async throws(ClusterError) in try await store.accessKeys() }
             ),
             transport: IssuerClient(),
-            audit: try AuditLog(
-                file: self.log.auditFile,
-                node: self.node.name,
-                time: environment.time
-            )
+            audit: try AuditLog(file: self.log.auditFile, node: self.node.name, time: environment.time)
         )
     }
 
@@ -151,12 +144,7 @@ extension NodeConfiguration {
                 logger: logger,
                 requestLog: self.log.requestLog(node: self.node.name)
             ),
-            health: HealthChecks(
-                Self.healthChecks,
-                environment: environment,
-                logger: logger,
-                isReady: isReady
-            ),
+            health: HealthChecks(Self.healthChecks, environment: environment, logger: logger, isReady: isReady),
             group: group,
             logger: logger
         )
@@ -205,18 +193,12 @@ extension NodeConfiguration {
         var emails: [String: String] = [:]
         for user in self.users.users {
             for key in user.keys {
-                credentials[key.accessKey] = Credential(
-                    secret: SecretKey(key.secretKey.text),
-                    owner: user.owner
-                )
+                credentials[key.accessKey] = Credential(secret: SecretKey(key.secretKey.text), owner: user.owner)
             }
             emails[user.id] = user.email
         }
         let owner = S3User(id: root.accessKey, displayName: "root", isRoot: true)
-        credentials[root.accessKey] = Credential(
-            secret: SecretKey(root.secretKey.text),
-            owner: owner
-        )
+        credentials[root.accessKey] = Credential(secret: SecretKey(root.secretKey.text), owner: owner)
         return FixedCredentials(root: owner, credentials, emails: emails)
     }
 }
@@ -224,8 +206,7 @@ extension NodeConfiguration {
 extension NodeConfiguration {
     /// Paths of health checks on the S3 port: our own, and those of MinIO.
     private static let healthChecks: [String: HealthChecks.Kind] = [
-        "/triolet/health/live": .live, "/triolet/health/ready": .ready,
-        "/minio/health/live": .live, "/minio/health/ready": .ready,
-        "/minio/health/cluster": .ready, "/minio/health/cluster/read": .ready,
+        "/triolet/health/live": .live, "/triolet/health/ready": .ready, "/minio/health/live": .live,
+        "/minio/health/ready": .ready, "/minio/health/cluster": .ready, "/minio/health/cluster/read": .ready,
     ]
 }

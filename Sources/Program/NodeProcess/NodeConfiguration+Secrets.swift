@@ -11,9 +11,10 @@ extension NodeConfiguration {
     private static let recentUse = Duration.seconds(300)
 
     /// `reauthenticate` closes the connections that a revoked secret may have opened.
-    func clusterSecret(of peering: PeeringSettings, reauthenticate: @escaping @Sendable () -> Void)
-        throws(Failure) -> RotatingSecret?
-    {
+    func clusterSecret(
+        of peering: PeeringSettings,
+        reauthenticate: @escaping @Sendable () -> Void
+    ) throws(Failure) -> RotatingSecret? {
         guard let secret = self.peer.secret else { return nil }
         return try RotatingSecret(
             .cluster,
@@ -28,11 +29,13 @@ extension NodeConfiguration {
 
     /// The secrets on which all sessions depend: those of the cluster.
     ///
-    /// A single node may have none. It combines a random file with its root secret, so that neither
-    /// a reader of its disk nor a guess of the root secret suffices to forge a token.
-    func sessionSecrets(cluster: RotatingSecret?, root: RootKey, in directory: DataDirectory)
-        -> @Sendable () -> [SecretKey]
-    {
+    /// A single node may have none. It combines a random file with its root secret, so that neither a reader of its
+    /// disk nor a guess of the root secret suffices to forge a token.
+    func sessionSecrets(
+        cluster: RotatingSecret?,
+        root: RootKey,
+        in directory: DataDirectory
+    ) -> @Sendable () -> [SecretKey] {
         if let cluster { return { cluster.valid.map { SecretKey($0.text) } } }
         let path = directory.path + "/session_secret"
         let stored = try? SecretFile.read(path)
@@ -43,9 +46,11 @@ extension NodeConfiguration {
         return { secrets }
     }
 
-    func rootSecret(_ root: RootKey, of keys: KeyDirectory, in directory: DataDirectory)
-        throws(Failure) -> RotatingSecret
-    {
+    func rootSecret(
+        _ root: RootKey,
+        of keys: KeyDirectory,
+        in directory: DataDirectory
+    ) throws(Failure) -> RotatingSecret {
         let generated = RotatingSecret.File(path: directory.path + "/" + RootKeyFile.name) {
             try RootKeyFile.read($0).secretKey
         }

@@ -51,10 +51,7 @@ package enum NodeProcess {
         let group = MultiThreadedEventLoopGroup.singleton
 
         // Storage.
-        let directory = try DataDirectory.open(
-            configuration.node.data,
-            reserveBytes: configuration.diskReserveBytes
-        )
+        let directory = try DataDirectory.open(configuration.node.data, reserveBytes: configuration.diskReserveBytes)
         let root =
             try configuration.root
             ?? RootKeyFile.readOrCreate(in: directory.path, print: configuration.printsNewRootKey)
@@ -115,11 +112,7 @@ package enum NodeProcess {
         let certificate = try configuration.tls.map { try CertificateFiles($0) }
         let tokens = try configuration.tokenService(
             root: root,
-            sessionSecrets: configuration.sessionSecrets(
-                cluster: clusterSecret,
-                root: root,
-                in: directory
-            ),
+            sessionSecrets: configuration.sessionSecrets(cluster: clusterSecret, root: root, in: directory),
             store: coordinator,
             environment: environment
         )
@@ -143,10 +136,9 @@ package enum NodeProcess {
                 diskSpace: { try? directory.space() }
             ),
             access: access,
-            secrets: [
-                clusterSecret, try configuration.rootSecret(root, of: tokens.keys, in: directory),
-            ]
-            .compactMap(\.self),
+            secrets: [clusterSecret, try configuration.rootSecret(root, of: tokens.keys, in: directory)].compactMap(
+                \.self
+            ),
             registry: registry,
             certificateExpiry: { certificate?.expires }
         )
@@ -184,11 +176,7 @@ package enum NodeProcess {
         // Services stop in reverse order: client requests end while the node is still connected.
         var parts: [any Service] = [
             PeerService(server: peers),
-            PortService(
-                service: admin,
-                setting: "admin.listen",
-                address: configuration.admin.listen
-            ),
+            PortService(service: admin, setting: "admin.listen", address: configuration.admin.listen),
             WorkService {
                 await startup.run(jobRights: JobAccessControl(of: gateway.service))
             },
@@ -200,11 +188,7 @@ package enum NodeProcess {
         ]
         if let console { parts.append(console) }
         parts.append(
-            DrainService(
-                delay: configuration.s3.drainDelay,
-                startup: startup,
-                connections: gateway.connections
-            )
+            DrainService(delay: configuration.s3.drainDelay, startup: startup, connections: gateway.connections)
         )
         var services = ServiceGroupConfiguration(
             services: parts,

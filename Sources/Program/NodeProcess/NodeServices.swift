@@ -46,10 +46,7 @@ struct PortService: Service, CustomStringConvertible {
             }
             Logger(label: "triolet.node").info(
                 "a default port is not served",
-                metadata: [
-                    "address": "\(self.address)", "reason": "\(reason)",
-                    "hint": "set \(self.setting)",
-                ]
+                metadata: ["address": "\(self.address)", "reason": "\(reason)", "hint": "set \(self.setting)"]
             )
             try await gracefulShutdown()
         }

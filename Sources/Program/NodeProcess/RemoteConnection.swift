@@ -25,11 +25,7 @@ struct RemoteConnection: RemoteTransport {
 
     /// - Throws: if `authorities` is neither empty nor PEM.
     init(to url: ServerURL, authorities: String) throws {
-        self.endpoint = try HTTPEndpoint(
-            pooledTo: url,
-            authorities: authorities,
-            idleTimeout: Self.timeout
-        )
+        self.endpoint = try HTTPEndpoint(pooledTo: url, authorities: authorities, idleTimeout: Self.timeout)
     }
 
     func send(_ request: RemoteRequest) async throws -> RemoteResponse {

@@ -21,14 +21,8 @@ final class WebhookConnection: EventSink {
 
     /// - Throws: if the URL or the authorities are invalid.
     init(to webhook: WebhookRecord, region: String, time: any TimeSource) throws {
-        guard let url = ServerURL(webhook.url, allowsPlain: true) else {
-            throw Failure("invalid URL")
-        }
-        self.endpoint = try HTTPEndpoint(
-            pooledTo: url,
-            authorities: webhook.authorities,
-            idleTimeout: Self.timeout
-        )
+        guard let url = ServerURL(webhook.url, allowsPlain: true) else { throw Failure("invalid URL") }
+        self.endpoint = try HTTPEndpoint(pooledTo: url, authorities: webhook.authorities, idleTimeout: Self.timeout)
         self.target = url.target
         self.format = WebhookFormat(of: webhook, region: region)
         self.time = time
@@ -47,9 +41,7 @@ final class WebhookConnection: EventSink {
                 within: Self.timeout
             )
         } catch {
-            throw DeliveryFailure(
-                (error as? HTTPFailure)?.description ?? "the connection has failed"
-            )
+            throw DeliveryFailure((error as? HTTPFailure)?.description ?? "the connection has failed")
         }
         guard (200..<300).contains(status) else {
             throw DeliveryFailure("the receiver answers \(status)", isRefusal: true)

@@ -1,9 +1,8 @@
 /// Sizes in bytes as text: "64MiB".
 package enum ByteSize {
     private static let units: [(suffix: String, factor: UInt64)] = [
-        ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40),
-        ("kB", 1_000), ("MB", 1_000_000), ("GB", 1_000_000_000), ("TB", 1_000_000_000_000),
-        ("B", 1),
+        ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40), ("kB", 1_000), ("MB", 1_000_000),
+        ("GB", 1_000_000_000), ("TB", 1_000_000_000_000), ("B", 1),
     ]
 
     /// Parses a size; a number without a unit is in bytes.
@@ -16,10 +15,7 @@ package enum ByteSize {
     /// Parses an argument of the command line.
     package static func argument(_ text: String) throws(Failure) -> UInt64 {
         guard let bytes = self.bytes(text) else {
-            throw Failure(
-                "invalid size \"\(text)\" (expected a whole number of kB to TB, or KiB to TiB)",
-                .usage
-            )
+            throw Failure("invalid size \"\(text)\" (expected a whole number of kB to TB, or KiB to TiB)", .usage)
         }
         return bytes
     }
@@ -36,8 +32,9 @@ package enum ByteSize {
 
     /// For settings: "64MiB", in the largest binary unit that gives an integer.
     package static func setting(bytes: UInt64) -> String {
-        for (suffix, factor) in self.units.prefix(4).reversed()
-        where bytes > 0 && bytes % factor == 0 { return "\(bytes / factor)\(suffix)" }
+        for (suffix, factor) in self.units.prefix(4).reversed() where bytes > 0 && bytes % factor == 0 {
+            return "\(bytes / factor)\(suffix)"
+        }
         return "\(bytes)"
     }
 }
@@ -70,15 +67,13 @@ package enum DurationText {
 
     /// For ages and estimates, rounded down: "40 s", "12 min", "30 h".
     package static func rough(seconds: UInt64) -> String {
-        seconds < 120
-            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+        seconds < 120 ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
     }
 
     /// For settings: "500ms", in the largest unit that gives an integer.
     package static func setting(_ duration: Duration) -> String {
         let milliseconds = UInt64(duration / .milliseconds(1))
-        for (suffix, factor) in self.units.reversed()
-        where milliseconds > 0 && milliseconds % factor == 0 {
+        for (suffix, factor) in self.units.reversed() where milliseconds > 0 && milliseconds % factor == 0 {
             return "\(milliseconds / factor)\(suffix)"
         }
         return "\(milliseconds)ms"

@@ -5,8 +5,8 @@ import StoreModel
 
 /// The file `format` of a data directory: the cluster format with which the directory was created.
 ///
-/// It is read before anything in the directory is opened for writing, so a directory that this
-/// release cannot read stays untouched. Source: docs/operate/upgrade.md.
+/// It is read before anything in the directory is opened for writing, so a directory that this release cannot read
+/// stays untouched. Source: docs/operate/upgrade.md.
 package enum DirectoryFormat {
     /// Checks that this release reads the directory, which may be empty or missing.
     ///
@@ -31,15 +31,11 @@ package enum DirectoryFormat {
                 + "Start the program that wrote it, and copy the objects to a new cluster"
         case let number?:
             reason =
-                "it has format \(number), and this release reads up to \(newest)\n"
-                + "Install the newer release again"
+                "it has format \(number), and this release reads up to \(newest)\n" + "Install the newer release again"
         case nil:
             reason = "its file format is damaged\nCopy that file from another node of the cluster"
         }
-        throw Failure(
-            "cannot use \(directory): \(reason). Nothing in the directory was changed.",
-            .unusable
-        )
+        throw Failure("cannot use \(directory): \(reason). Nothing in the directory was changed.", .unusable)
     }
 
     /// The format in the file; nil if there is none.
@@ -54,8 +50,6 @@ package enum DirectoryFormat {
         let file = try PlainFile(directory + "/format", O_WRONLY | O_CREAT | O_TRUNC)
         try file.write("\(ClusterFormat.newest.number)\n")
         let folder = try PlainFile(directory, O_RDONLY)
-        guard fsync(file.descriptor) == 0, fsync(folder.descriptor) == 0 else {
-            throw SystemError()
-        }
+        guard fsync(file.descriptor) == 0, fsync(folder.descriptor) == 0 else { throw SystemError() }
     }
 }

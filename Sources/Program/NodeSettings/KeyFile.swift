@@ -60,9 +60,7 @@ extension NodeConfiguration {
             URL(filePath: $0).resolvingSymlinksInPath().pathComponents
         }
         if resolved[0].starts(with: resolved[1]) {
-            reader.addError(
-                "encryption.key_file is in node.data: a stolen disk would have its keys"
-            )
+            reader.addError("encryption.key_file is in node.data: a stolen disk would have its keys")
         }
         do throws(SecretFile.Refused) {
             self.coordinator.metadata.clusterKeys = try KeyFile.read(path)
@@ -74,9 +72,7 @@ extension NodeConfiguration {
             reader.addError("encryption.static_key and encryption.key_file exclude each other")
         }
         guard let keys = try? KeyFile.keys(in: text) else {
-            return reader.addError(
-                "invalid encryption.static_key (expected NAME:BASE64 of 32 bytes)"
-            )
+            return reader.addError("invalid encryption.static_key (expected NAME:BASE64 of 32 bytes)")
         }
         self.coordinator.metadata.clusterKeys = keys
     }

@@ -36,8 +36,8 @@ package struct MemoryBudget: Hashable, Sendable {
     /// S3 requests in progress, which get the rest.
     package var requests: Int {
         let buffers =
-            self.rowCacheBytes + 2 * self.memtableBytes + self.uploadBytes + 2 * self.peerBytes
-            + self.readAheadBytes + 3 * self.relayBytes
+            self.rowCacheBytes + 2 * self.memtableBytes + self.uploadBytes + 2 * self.peerBytes + self.readAheadBytes
+            + 3 * self.relayBytes
         return max(8, (self.limitBytes - Self.baseBytes - buffers) / Self.requestBytes)
     }
 
@@ -50,16 +50,15 @@ package struct MemoryBudget: Hashable, Sendable {
 
     /// The lowest memory limit of this process's control group and of those above it; nil for none.
     ///
-    /// Within a container the group's own folder is mounted as the root, so that counts, too.
-    /// Source: Linux, "Control Group v2", `memory.max`; "Memory Resource Controller" for version 1.
+    /// Within a container the group's own folder is mounted as the root, so that counts, too. Source: Linux, "Control
+    /// Group v2", `memory.max`; "Memory Resource Controller" for version 1.
     package static func limitOfControlGroup(root: String = "") -> UInt64? {
         func text(_ path: String) -> String { (try? PlainFile(root + path, O_RDONLY).text()) ?? "" }
         var files: [String] = []
         for line in text("/proc/self/cgroup").split(separator: "\n") {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             let isUnified = line.hasPrefix("0::")
-            guard fields.count == 3, isUnified || fields[1].split(separator: ",").contains("memory")
-            else { continue }
+            guard fields.count == 3, isUnified || fields[1].split(separator: ",").contains("memory") else { continue }
             let folders = fields[2].split(separator: "/")
             files += (0...folders.count).map { depth in
                 let path = folders.prefix(depth).map { $0 + "/" }.joined()

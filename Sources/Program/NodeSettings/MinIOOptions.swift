@@ -5,9 +5,8 @@ import StoreModel
 
 /// Arguments and environment variables of `minio server`, as settings of a node.
 ///
-/// Options that would change what happens to data are errors, others without an equivalent are
-/// ignored with a warning. Source: `minio server --help` and the MinIO documentation, "Environment
-/// variables", 2025.
+/// Options that would change what happens to data are errors, others without an equivalent are ignored with a warning.
+/// Source: `minio server --help` and the MinIO documentation, "Environment variables", 2025.
 package struct MinIOOptions: Hashable, Sendable {
     /// An option with another name here.
     package struct Alias: Hashable, Sendable {
@@ -76,9 +75,7 @@ package struct MinIOOptions: Hashable, Sendable {
     package static func commandFirst(_ arguments: [String]) -> [String] {
         var rest = arguments[...]
         while let word = rest.first, word.hasPrefix("-") {
-            let hasValue =
-                word.contains("=")
-                || Self.flagsWithoutValue.contains(String(word.drop { $0 == "-" }))
+            let hasValue = word.contains("=") || Self.flagsWithoutValue.contains(String(word.drop { $0 == "-" }))
             rest = rest.dropFirst(hasValue ? 1 : 2)
         }
         guard rest.first == "server" else { return arguments }
@@ -100,8 +97,7 @@ package struct MinIOOptions: Hashable, Sendable {
                 self.directories.append(word)
                 continue
             }
-            let parts = word.drop { $0 == "-" }
-                .split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let parts = word.drop { $0 == "-" }.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let name = parts.first.map(String.init) ?? ""
             if Self.flagsWithoutValue.contains(name) {
                 self.ignored.append(word)
@@ -147,8 +143,7 @@ package struct MinIOOptions: Hashable, Sendable {
 
     /// Several directories or hosts would be MinIO's erasure code.
     private mutating func addDirectory() {
-        guard self.directories.count == 1, let path = self.directories.first,
-            !path.contains("{"), !path.contains("://")
+        guard self.directories.count == 1, let path = self.directories.first, !path.contains("{"), !path.contains("://")
         else {
             self.errors.append(
                 self.directories.isEmpty
@@ -187,46 +182,35 @@ package struct MinIOOptions: Hashable, Sendable {
 
     /// The enabled webhooks, sorted by name; as in MinIO, one without a name is called `_`.
     package var webhooks: [(name: String, url: String?, token: String?)] {
-        self.webhookVariables.sortedByName
-            .filter { ["on", "true", "1", "enabled"].contains($0.value["ENABLE"]?.lowercased()) }
-            .map { ($0.key, $0.value["ENDPOINT"], $0.value["AUTH_TOKEN"]) }
+        self.webhookVariables.sortedByName.filter {
+            ["on", "true", "1", "enabled"].contains($0.value["ENABLE"]?.lowercased())
+        }.map { ($0.key, $0.value["ENDPOINT"], $0.value["AUTH_TOKEN"]) }
     }
 
     // MARK: Variables
 
     private static let variables = [
         "MINIO_ROOT_USER": "root.access_key", "MINIO_ACCESS_KEY": "root.access_key",
-        "MINIO_ROOT_PASSWORD": "root.secret_key", "MINIO_SECRET_KEY": "root.secret_key",
-        "MINIO_REGION": "s3.region", "MINIO_REGION_NAME": "s3.region",
-        "MINIO_SITE_REGION": "s3.region", "MINIO_DOMAIN": "s3.domains",
+        "MINIO_ROOT_PASSWORD": "root.secret_key", "MINIO_SECRET_KEY": "root.secret_key", "MINIO_REGION": "s3.region",
+        "MINIO_REGION_NAME": "s3.region", "MINIO_SITE_REGION": "s3.region", "MINIO_DOMAIN": "s3.domains",
         "MINIO_API_CORS_ALLOW_ORIGIN": "s3.cors_origins", "MINIO_SERVER_URL": "console.s3_url",
-        "MINIO_KMS_SECRET_KEY": "encryption.static_key",
-        "MINIO_KMS_AUTO_ENCRYPTION": "encryption.all",
+        "MINIO_KMS_SECRET_KEY": "encryption.static_key", "MINIO_KMS_AUTO_ENCRYPTION": "encryption.all",
     ]
 
     /// Prefixes of variables that change how data is stored.
     private static let dataVariables = [
-        "MINIO_KMS_", "MINIO_STORAGE_CLASS_", "MINIO_ERASURE_", "MINIO_SITE_REPLICATION",
-        "MINIO_REPLICATION_",
+        "MINIO_KMS_", "MINIO_STORAGE_CLASS_", "MINIO_ERASURE_", "MINIO_SITE_REPLICATION", "MINIO_REPLICATION_",
     ]
 
     /// The lines `NAME=value` and `export NAME="value"` of a file; as in MinIO it may be missing.
     private static func variables(inFile path: String) -> [String: String] {
         var variables: [String: String] = [:]
-        for line in ((try? PlainFile(path, O_RDONLY).text()) ?? "").split(
-            whereSeparator: \.isNewline
-        ) {
-            let parts = String(line).trimmed().trimmingPrefix("export ").split(
-                separator: "=",
-                maxSplits: 1
-            )
+        for line in ((try? PlainFile(path, O_RDONLY).text()) ?? "").split(whereSeparator: \.isNewline) {
+            let parts = String(line).trimmed().trimmingPrefix("export ").split(separator: "=", maxSplits: 1)
             guard parts.count == 2, parts[0].hasPrefix("MINIO_") else { continue }
             let isQuoted =
-                parts[1].count > 1 && parts[1].first == parts[1].last
-                && ["\"", "'"].contains(parts[1].prefix(1))
-            variables[String(parts[0])] = String(
-                isQuoted ? parts[1].dropFirst().dropLast() : parts[1]
-            )
+                parts[1].count > 1 && parts[1].first == parts[1].last && ["\"", "'"].contains(parts[1].prefix(1))
+            variables[String(parts[0])] = String(isQuoted ? parts[1].dropFirst().dropLast() : parts[1])
         }
         return variables
     }
@@ -247,9 +231,7 @@ package struct MinIOOptions: Hashable, Sendable {
             }
             self.environment.merge([Setting.variable(of: setting): text]) { own, _ in own }
             self.aliases.append(Alias(name: name, setting: setting))
-        } else if let match = name.wholeMatch(
-            of: /MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN)(?:_(.+))?/
-        ) {
+        } else if let match = name.wholeMatch(of: /MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN)(?:_(.+))?/) {
             self.webhookVariables[String(match.2 ?? "_"), default: [:]][String(match.1)] = value
         } else if Self.dataVariables.contains(where: name.hasPrefix),
             !["off", "false", "ec:0"].contains(value.lowercased())
@@ -259,9 +241,7 @@ package struct MinIOOptions: Hashable, Sendable {
                     ? "\(name) is not supported: use MINIO_KMS_SECRET_KEY or encryption.key_file"
                     : "\(name) is not supported: remove it if data may be stored without it"
             )
-        } else if !["MINIO_ADDRESS", "MINIO_CONSOLE_ADDRESS", "MINIO_VOLUMES", "MINIO_BROWSER"]
-            .contains(name)
-        {
+        } else if !["MINIO_ADDRESS", "MINIO_CONSOLE_ADDRESS", "MINIO_VOLUMES", "MINIO_BROWSER"].contains(name) {
             self.ignored.append(name)
         }
     }

@@ -3,9 +3,7 @@ package enum NearestName {
     /// The nearest of `names`; nil if more than a third of the characters differ.
     package static func of(_ name: String, among names: [String]) -> String? {
         let scored = names.map { (name: $0, distance: self.distance(name, $0)) }
-        guard let best = scored.min(by: { ($0.distance, $0.name) < ($1.distance, $1.name) }) else {
-            return nil
-        }
+        guard let best = scored.min(by: { ($0.distance, $0.name) < ($1.distance, $1.name) }) else { return nil }
         return best.distance <= max(2, name.count / 3) ? best.name : nil
     }
 

@@ -19,20 +19,11 @@ extension NodeConfiguration {
         let url = reader.given("console.s3_url")
         if let url, url.wholeMatch(of: /https?:\/\/[A-Za-z0-9._:\[\]-]+\/?/) == nil {
             reader.addError(
-                "invalid console.s3_url: \"\(url)\" (expected for example https://s3.example.com,"
-                    + " without a path)"
+                "invalid console.s3_url: \"\(url)\" (expected for example https://s3.example.com," + " without a path)"
             )
         }
         let token = reader.secret(inFile: "console.token_file")
-        guard let lifetime = reader.duration("console.session_lifetime"), let listen else {
-            return nil
-        }
-        return Console(
-            listen: listen,
-            isOptional: given == nil,
-            s3URL: url,
-            sessionLifetime: lifetime,
-            token: token
-        )
+        guard let lifetime = reader.duration("console.session_lifetime"), let listen else { return nil }
+        return Console(listen: listen, isOptional: given == nil, s3URL: url, sessionLifetime: lifetime, token: token)
     }
 }

@@ -14,9 +14,7 @@ extension NodeConfiguration {
         let paths = reader.list("node.disks").map(Self.diskPath)
         let data = Self.diskPath(reader.text("node.data"))
         if paths.count > DiskLocation.countMax {
-            reader.addError(
-                "node.disks: \(paths.count) directories (at most \(DiskLocation.countMax))"
-            )
+            reader.addError("node.disks: \(paths.count) directories (at most \(DiskLocation.countMax))")
         }
         for (index, path) in paths.enumerated() {
             if path.first != "/" || path.utf8.count > 1_024 {

@@ -100,8 +100,7 @@ package struct NodeConfiguration: Sendable {
     package var peer: Peer
     /// nil: read from the data directory, generated at the first start.
     package var root: RootKey?
-    /// The files of the cluster secret and of the root user's; nil for one that is not read from a
-    /// file.
+    /// The files of the cluster secret and of the root user's; nil for one that is not read from a file.
     package var secretFiles: (cluster: String?, root: String?)
     package var users: UsersFile
     /// The file of the cluster keys, which are in the settings of ``coordinator``; nil without one.
@@ -233,12 +232,9 @@ package struct NodeConfiguration: Sendable {
         let minIOAdmin = reader.choice("s3.minio_admin")
         let drainDelay = reader.duration("s3.drain_delay")
         let stopTimeout = reader.duration("s3.stop_timeout")
-        guard let listen, let drainDelay, let stopTimeout, let connections, let requests,
-            let copyLimit, let customerKeys,
-            let retries
-        else {
-            return nil
-        }
+        guard let listen, let drainDelay, let stopTimeout, let connections, let requests, let copyLimit,
+            let customerKeys, let retries
+        else { return nil }
         return S3(
             listen: listen,
             region: reader.text("s3.region"),
@@ -268,8 +264,7 @@ package struct NodeConfiguration: Sendable {
                     + "a range without clients such as 10.0.0.8/29)"
             )
         }
-        let header =
-            reader.choice("s3.proxy_header").flatMap(TrustedProxies.Header.init) ?? .xForwardedFor
+        let header = reader.choice("s3.proxy_header").flatMap(TrustedProxies.Header.init) ?? .xForwardedFor
         if texts.isEmpty, header != .xForwardedFor {
             reader.addError("s3.proxy_header needs s3.trusted_proxies")
         }
@@ -281,9 +276,7 @@ package struct NodeConfiguration: Sendable {
         let certificate = reader.given("tls.cert")
         let key = reader.given("tls.key")
         guard (certificate == nil) == (key == nil) else {
-            reader.addError(
-                certificate == nil ? "tls.key needs tls.cert" : "tls.cert needs tls.key"
-            )
+            reader.addError(certificate == nil ? "tls.key needs tls.cert" : "tls.cert needs tls.key")
             return nil
         }
         guard let certificate, let key, let reload else { return nil }
@@ -320,12 +313,9 @@ package struct NodeConfiguration: Sendable {
         guard let listen else { return nil }
         let isAlone = seeds.isEmpty
         if given == nil, listen.isWildcard, !isAlone {
-            reader.addError(
-                "peer.advertise is missing: other nodes cannot connect to \(listen)"
-            )
+            reader.addError("peer.advertise is missing: other nodes cannot connect to \(listen)")
         }
-        let advertise =
-            given ?? (listen.isWildcard ? SocketName(host: "127.0.0.1", port: listen.port) : listen)
+        let advertise = given ?? (listen.isWildcard ? SocketName(host: "127.0.0.1", port: listen.port) : listen)
         seeds.remove(advertise.description)
         if !isAlone, secret == nil {
             reader.addError("a cluster of several nodes needs peer.secret_file or peer.secret")
@@ -345,9 +335,7 @@ package struct NodeConfiguration: Sendable {
         switch (accessKey, secretKey) {
         case (let accessKey?, let secretKey?):
             guard (3...128).contains(accessKey.utf8.count), secretKey.text.utf8.count >= 8 else {
-                reader.addError(
-                    "root.access_key needs 3 to 128 characters and root.secret_key at least 8"
-                )
+                reader.addError("root.access_key needs 3 to 128 characters and root.secret_key at least 8")
                 return nil
             }
             return RootKey(accessKey: accessKey, secretKey: secretKey)
@@ -359,9 +347,7 @@ package struct NodeConfiguration: Sendable {
         case (nil, nil):
             // Each node would generate its own and refuse requests signed with another.
             if !isAlone {
-                reader.addError(
-                    "a cluster of several nodes needs root.access_key, the same on each"
-                )
+                reader.addError("a cluster of several nodes needs root.access_key, the same on each")
             }
         }
         return nil

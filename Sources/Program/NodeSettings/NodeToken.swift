@@ -20,11 +20,7 @@ package struct NodeToken {
     /// Reads the environment, then the YAML file of `TRIOLET_CONFIG` or else `file`.
     ///
     /// Finds nothing for the address of another machine, which must not get the token.
-    package init(
-        for address: SocketName,
-        environment: [String: String],
-        file: String = Self.standardFile
-    ) {
+    package init(for address: SocketName, environment: [String: String], file: String = Self.standardFile) {
         var reader = SettingReader.ofThisMachine(environment, file: file)
         guard address.isLoopback || address == reader.address("admin.listen") else { return }
         self.text = reader.secret("admin.token", file: "admin.token_file")?.text
@@ -39,11 +35,7 @@ extension SettingReader {
         file: String = NodeToken.standardFile
     ) -> SettingReader {
         SettingReader(
-            SettingSources(
-                flags: [],
-                environment: environment,
-                file: NodeToken.settingsFile(environment, else: file)
-            )
+            SettingSources(flags: [], environment: environment, file: NodeToken.settingsFile(environment, else: file))
         )
     }
 }

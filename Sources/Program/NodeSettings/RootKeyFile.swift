@@ -11,10 +11,7 @@ package enum RootKeyFile {
     ///
     /// The file has two lines, access key and secret key, and only its owner can read it.
     /// With `print`, a new key is printed to standard output, for containers.
-    package static func readOrCreate(
-        in directory: String,
-        print: Bool = false
-    ) throws -> NodeConfiguration.RootKey {
+    package static func readOrCreate(in directory: String, print: Bool = false) throws -> NodeConfiguration.RootKey {
         let path = directory + "/" + self.name
         if FileManager.default.fileExists(atPath: path) { return try self.read(path) }
         try SecretFile.create(path, self.newAccessKey() + "\n" + SecretFile.random(40).text)

@@ -38,8 +38,7 @@ package enum SecretFile {
             guard try file.status().mode & 0o007 == 0 else {
                 let cure =
                     Kubernetes.isPresent
-                    ? "mount it with defaultMode: 0440, and set the pod's fsGroup"
-                    : "run: chmod 600 \(path)"
+                    ? "mount it with defaultMode: 0440, and set the pod's fsGroup" : "run: chmod 600 \(path)"
                 throw Refused(description: "\(path) is readable by all users (\(cure))")
             }
             return try file.text()
@@ -57,19 +56,13 @@ package enum SecretFile {
             contents: Data((text + "\n").utf8),
             attributes: [.posixPermissions: 0o600]
         )
-        guard created else {
-            throw Refused(
-                description: "cannot create \(path) (is its folder writable, with space?)"
-            )
-        }
+        guard created else { throw Refused(description: "cannot create \(path) (is its folder writable, with space?)") }
     }
 
     /// `count` letters and digits from the system's random number generator, 5.95 bits each.
     package static func random(_ count: Int) -> Secret {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
         var generator = SystemRandomNumberGenerator()
-        return Secret(
-            String((0..<count).map { _ in alphabet[Int.random(in: 0..<62, using: &generator)] })
-        )
+        return Secret(String((0..<count).map { _ in alphabet[Int.random(in: 0..<62, using: &generator)] }))
     }
 }

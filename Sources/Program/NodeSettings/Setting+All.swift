@@ -12,8 +12,7 @@ import StoreModel
 
 extension Setting {
     /// All settings of a node, by section.
-    static let all: [Setting] =
-        identity + ports + console + tls + encryption + accounts + lifecycle + bounds + logs
+    static let all: [Setting] = identity + ports + console + tls + encryption + accounts + lifecycle + bounds + logs
 
     static let keys = Set(all.map(\.key))
 
@@ -84,8 +83,7 @@ extension Setting {
             .text,
             S3Settings().region,
             "Region reported to clients; signatures for any region are valid. With the name of "
-                + "an AWS region, AWS clients presign with signature version 2: "
-                + "see s3.signature_v2."
+                + "an AWS region, AWS clients presign with signature version 2: " + "see s3.signature_v2."
         ),
         Setting(
             "s3.domains",
@@ -141,8 +139,7 @@ extension Setting {
             "s3.copy_limit",
             .limit(1...(1 << 50)),
             ByteSize.setting(bytes: S3Settings().copyBytesMax),
-            "Largest source of one CopyObject. AWS has 5GiB; copies by reference cost the same "
-                + "at any size."
+            "Largest source of one CopyObject. AWS has 5GiB; copies by reference cost the same " + "at any size."
         ),
         Setting(
             "s3.recognize_retries",
@@ -191,12 +188,7 @@ extension Setting {
             "[none]",
             "Bearer token, required for every change and for clients of other machines."
         ),
-        Setting(
-            "admin.token_file",
-            .path,
-            "[none]",
-            "File whose first line is the admin token."
-        ),
+        Setting("admin.token_file", .path, "[none]", "File whose first line is the admin token."),
         Setting(
             "admin.hosts",
             .list,
@@ -234,12 +226,7 @@ extension Setting {
             "[generated for a node that is alone]",
             "Cluster secret of at least 16 characters, the same on every node."
         ),
-        Setting(
-            "peer.secret_file",
-            .path,
-            "[none]",
-            "File whose first line is the cluster secret."
-        ),
+        Setting("peer.secret_file", .path, "[none]", "File whose first line is the cluster secret."),
         Setting(
             "membership.automatic",
             .choice(["false", "true"]),
@@ -277,18 +264,8 @@ extension Setting {
     ]
 
     private static let tls = [
-        Setting(
-            "tls.cert",
-            .path,
-            "[none: S3 in the clear]",
-            "PEM file with the certificate chain of the S3 port."
-        ),
-        Setting(
-            "tls.key",
-            .path,
-            "[none]",
-            "PEM file with the private key of tls.cert, not readable by all users."
-        ),
+        Setting("tls.cert", .path, "[none: S3 in the clear]", "PEM file with the certificate chain of the S3 port."),
+        Setting("tls.key", .path, "[none]", "PEM file with the private key of tls.cert, not readable by all users."),
         Setting(
             "tls.reload",
             .duration(.seconds(1)...(.seconds(86_400))),
@@ -334,30 +311,15 @@ extension Setting {
             "[generated once for a node that is alone]",
             "Access key id of the root user, who has all permissions; the same on every node."
         ),
-        Setting(
-            "root.secret_key",
-            .secret,
-            "[generated once]",
-            "Secret access key of the root user."
-        ),
-        Setting(
-            "root.secret_key_file",
-            .path,
-            "[none]",
-            "File whose first line is the secret access key."
-        ),
+        Setting("root.secret_key", .secret, "[generated once]", "Secret access key of the root user."),
+        Setting("root.secret_key_file", .path, "[none]", "File whose first line is the secret access key."),
         Setting(
             "users.file",
             .path,
             "[none]",
             "File with further users and their access keys, the same on every node."
         ),
-        Setting(
-            "buckets",
-            .list,
-            "[none]",
-            "Buckets created at start if they do not exist. S3_BUCKET is an alias."
-        ),
+        Setting("buckets", .list, "[none]", "Buckets created at start if they do not exist. S3_BUCKET is an alias."),
         Setting(
             "code",
             .choice(["none", "4+2"]),
@@ -430,8 +392,7 @@ extension Setting {
             "tuning.change_deadline",
             .duration(.seconds(1)...(.seconds(300))),
             DurationText.setting(CoordinatorSettings().metadata.changeDeadline),
-            "Deadline of a contended metadata change (then 503 SlowDown). Below the clients' "
-                + "timeout."
+            "Deadline of a contended metadata change (then 503 SlowDown). Below the clients' " + "timeout."
         ),
         Setting(
             "tuning.release_grace",
@@ -450,8 +411,7 @@ extension Setting {
             "tuning.orphan_interval",
             .duration(.seconds(1)...(.seconds(86_400))),
             DurationText.setting(CoordinatorSettings().maintenance.orphanSearchInterval),
-            "Interval between batches of the search for orphans: data that crashed operations "
-                + "left."
+            "Interval between batches of the search for orphans: data that crashed operations " + "left."
         ),
         Setting(
             "tuning.orphan_rows",

@@ -1,7 +1,7 @@
 /// A setting of a node: its key, its valid values, its default and its help.
 ///
-/// ``all`` is the only list of settings: flags, environment variables, `--help` and
-/// docs/reference/settings.md are derived from it.
+/// ``all`` is the only list of settings: flags, environment variables, `--help` and docs/reference/settings.md are
+/// derived from it.
 struct Setting: Sendable {
     /// The type of a value, with its valid range.
     enum Kind: Sendable, Hashable {
@@ -29,12 +29,7 @@ struct Setting: Sendable {
     /// What it does and how to choose it.
     let help: String
 
-    init(
-        _ key: String,
-        _ kind: Kind,
-        _ standard: String,
-        _ help: String
-    ) {
+    init(_ key: String, _ kind: Kind, _ standard: String, _ help: String) {
         self.key = key
 
         self.kind = kind
@@ -67,14 +62,12 @@ struct Setting: Sendable {
         case .size(let range): Self.text(range)
         case .limit(let range): Self.text(range) + ", or none"
         case .duration(let range):
-            DurationText.setting(range.lowerBound) + " to "
-                + DurationText.setting(range.upperBound)
+            DurationText.setting(range.lowerBound) + " to " + DurationText.setting(range.upperBound)
         case .choice(let choices): choices.joined(separator: ", ")
         }
     }
 
     private static func text(_ range: ClosedRange<UInt64>) -> String {
-        ByteSize.setting(bytes: range.lowerBound) + " to "
-            + ByteSize.setting(bytes: range.upperBound)
+        ByteSize.setting(bytes: range.lowerBound) + " to " + ByteSize.setting(bytes: range.upperBound)
     }
 }

@@ -23,8 +23,7 @@ package struct SettingReader {
     package func list(_ key: String) -> [String] {
         let text = self.text(key)
         if text.hasPrefix("[") { return [] }
-        return text.split(separator: ",").map { $0.trimmed() }
-            .filter { !$0.isEmpty }
+        return text.split(separator: ",").map { $0.trimmed() }.filter { !$0.isEmpty }
     }
 
     package mutating func count(_ key: String) -> Int? {
@@ -104,11 +103,7 @@ package struct SettingReader {
     }
 
     /// - Returns: nil without a given value and a default, or after an error.
-    private mutating func value<Value>(
-        _ key: String,
-        parse: (String) -> Value?,
-        isValid: (Value) -> Bool
-    ) -> Value? {
+    private mutating func value<Value>(_ key: String, parse: (String) -> Value?, isValid: (Value) -> Bool) -> Value? {
         let setting = Self.setting(key)
         guard let given = self.values[key] else {
             guard !setting.standard.hasPrefix("[") else { return nil }

@@ -16,9 +16,8 @@ package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConver
 
     package var description: String {
         let count = self.errors.count
-        return
-            (["invalid configuration (\(count) error\(count == 1 ? "" : "s")):"]
-            + self.errors.map { "  - " + $0 }).joined(separator: "\n")
+        return (["invalid configuration (\(count) error\(count == 1 ? "" : "s")):"] + self.errors.map { "  - " + $0 })
+            .joined(separator: "\n")
     }
 }
 
@@ -39,8 +38,7 @@ struct SettingSources: Sendable {
         self.add(flags: flags)
         self.add(
             environment.filter {
-                $0.key.hasPrefix("TRIOLET_") && $0.key != "TRIOLET_CONFIG"
-                    && !Kubernetes.isServiceLink($0.key)
+                $0.key.hasPrefix("TRIOLET_") && $0.key != "TRIOLET_CONFIG" && !Kubernetes.isServiceLink($0.key)
             },
             from: .environment
         ) { text, _ in text }
@@ -117,10 +115,7 @@ struct SettingSources: Sendable {
     }
 
     /// The values of nested mappings by their joined keys, as in `peer.seeds`.
-    private static func leaves(
-        of entries: [String: YAMLNode],
-        under prefix: String = ""
-    ) -> [String: YAMLNode] {
+    private static func leaves(of entries: [String: YAMLNode], under prefix: String = "") -> [String: YAMLNode] {
         var leaves: [String: YAMLNode] = [:]
         for (name, value) in entries {
             let key = prefix + name
@@ -169,8 +164,7 @@ struct SettingSources: Sendable {
     private mutating func addUnknown(_ name: String, from source: Source) {
         let nearest = NearestName.of(name, among: Setting.all.map { source.name(of: $0.key) })
         self.errors.append(
-            "unknown \(source.kind) \(source.origin(name))"
-                + (nearest.map { " (did you mean \($0)?)" } ?? "")
+            "unknown \(source.kind) \(source.origin(name))" + (nearest.map { " (did you mean \($0)?)" } ?? "")
         )
     }
 }

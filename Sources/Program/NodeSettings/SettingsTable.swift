@@ -12,9 +12,7 @@ package enum SettingsTable {
                 lines += ["| Setting | Values | Default | Description |"]
                 lines += ["|---|---|---|---|"]
             }
-            lines += [
-                "| `\(setting.key)` | \(setting.values) | \(setting.standard) | \(setting.help) |"
-            ]
+            lines += ["| `\(setting.key)` | \(setting.values) | \(setting.standard) | \(setting.help) |"]
         }
         return lines.dropFirst().joined(separator: "\n") + "\n"
     }

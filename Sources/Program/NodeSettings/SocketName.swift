@@ -10,9 +10,8 @@ package struct SocketName: Hashable, Sendable, CustomStringConvertible {
 
     /// Parses "10.0.0.1:7330", "[::1]:7330" or "node1.example:7330".
     package init?(_ text: String) {
-        guard
-            let colon = text.lastIndex(of: ":"),
-            let port = Int(text[text.index(after: colon)...]), (0...65_535).contains(port)
+        guard let colon = text.lastIndex(of: ":"), let port = Int(text[text.index(after: colon)...]),
+            (0...65_535).contains(port)
         else { return nil }
         var host = text[..<colon]
         if host.hasPrefix("["), host.hasSuffix("]") {
@@ -21,9 +20,7 @@ package struct SocketName: Hashable, Sendable, CustomStringConvertible {
             return nil
         }
         // A name in the DNS has at most 253 bytes.
-        guard (1...253).contains(host.utf8.count), !host.contains(where: \.isWhitespace) else {
-            return nil
-        }
+        guard (1...253).contains(host.utf8.count), !host.contains(where: \.isWhitespace) else { return nil }
         self.init(host: String(host), port: port)
     }
 

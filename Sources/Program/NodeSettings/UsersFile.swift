@@ -12,8 +12,8 @@ import StoreModel
 ///         keys:
 ///           - { access_key: AKIAALICE, secret_key: ... }
 ///
-/// Name and keys are required. Canonical id and account are derived from the name by default; they
-/// must not change while the user owns buckets or objects (docs/reference/settings.md).
+/// Name and keys are required. Canonical id and account are derived from the name by default; they must not change
+/// while the user owns buckets or objects (docs/reference/settings.md).
 package struct UsersFile: Hashable, Sendable {
     package struct User: Hashable, Sendable {
         package var name: String
@@ -55,8 +55,7 @@ package struct UsersFile: Hashable, Sendable {
         }
         for user in users { self.users.append(try Self.checked(user, path)) }
         for (what, values) in [
-            ("name", self.users.map(\.name)), ("id", self.users.map(\.id)),
-            ("email", self.users.compactMap(\.email)),
+            ("name", self.users.map(\.name)), ("id", self.users.map(\.id)), ("email", self.users.compactMap(\.email)),
             ("access key", self.users.flatMap { $0.keys.map(\.accessKey) }),
         ] {
             var seen: Set<String> = []
@@ -71,22 +70,14 @@ package struct UsersFile: Hashable, Sendable {
         let digest = Digest.sha256(of: Array("triolet user \(name)".utf8))
         let number = digest.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } % 1_000_000_000_000
         let digits = String(number)
-        return (
-            Hexadecimal.text(digest), String(repeating: "0", count: 12 - digits.count) + digits
-        )
+        return (Hexadecimal.text(digest), String(repeating: "0", count: 12 - digits.count) + digits)
     }
 
-    private static func checked(
-        _ user: UserEntry,
-        _ path: String
-    ) throws(SecretFile.Refused) -> User {
+    private static func checked(_ user: UserEntry, _ path: String) throws(SecretFile.Refused) -> User {
         func check(_ isValid: Bool, _ error: String) throws(SecretFile.Refused) {
             if !isValid { throw .init(description: "\(path): user \(user.name): \(error)") }
         }
-        try check(
-            KeyUser.isName(user.name),
-            "invalid name (expected 1 to 64 bytes without control characters)"
-        )
+        try check(KeyUser.isName(user.name), "invalid name (expected 1 to 64 bytes without control characters)")
         let made = Self.identity(of: user.name)
         let id = user.id ?? made.id
         try check(
@@ -105,13 +96,7 @@ package struct UsersFile: Hashable, Sendable {
                 "invalid key (access_key: 3 to 128 characters, secret_key: at least 8)"
             )
         }
-        return User(
-            name: user.name,
-            id: id,
-            account: account,
-            email: user.email,
-            keys: user.keys
-        )
+        return User(name: user.name, id: id, account: account, email: user.email, keys: user.keys)
     }
 }
 
@@ -172,10 +157,7 @@ private struct UserEntry {
     }
 
     /// Nil if the key is missing or its value is null.
-    private static func optionalText(
-        _ key: String,
-        of node: YAMLNode
-    ) throws(Wrong) -> String? {
+    private static func optionalText(_ key: String, of node: YAMLNode) throws(Wrong) -> String? {
         guard let value = node.entries?[key] else { return nil }
         guard let text = value.text else { throw self.wrongType(key) }
         return ["", "~", "null"].contains(text) ? nil : text

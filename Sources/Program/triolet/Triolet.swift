@@ -12,8 +12,8 @@ enum Program {
     static func main() async {
         ProcessMemory.boundAllocator()
         let code = await Triolet.execute()
-        // Not `exit`: it runs RocksDB's static destructors, and another thread that still uses or
-        // closes a database would abort the process.
+        // Not `exit`: it runs RocksDB's static destructors, and another thread that still uses or closes a database
+        // would abort the process.
         LogOutput.standardError.flush()
         fflush(nil)
         _exit(code)
@@ -22,8 +22,8 @@ enum Program {
 
 /// The root command: one program for nodes, local clusters and administration.
 ///
-/// Every command states its `commandName`. ArgumentParser would otherwise derive the names by
-/// reflection, which slows down each start.
+/// Every command states its `commandName`. ArgumentParser would otherwise derive the names by reflection, which slows
+/// down each start.
 struct Triolet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "triolet",
@@ -33,23 +33,20 @@ struct Triolet: AsyncParsableCommand {
             CommandGroup(
                 name: "Starter",
                 subcommands: [
-                    DemoCommand.self, ClusterCommand.self, EnvCommand.self, BenchCommand.self,
-                    VersionCommand.self,
+                    DemoCommand.self, ClusterCommand.self, EnvCommand.self, BenchCommand.self, VersionCommand.self,
                 ]
             ),
             CommandGroup(
                 name: "Object",
                 subcommands: [
-                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self,
-                    JobCommand.self,
+                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self, JobCommand.self,
                 ]
             ),
             CommandGroup(
                 name: "Bucket",
                 subcommands: [
-                    BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self,
-                    RemoteCommand.self, ImportCommand.self, WebhookCommand.self, EventsCommand.self,
-                    ReplicationCommand.self,
+                    BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self, RemoteCommand.self,
+                    ImportCommand.self, WebhookCommand.self, EventsCommand.self, ReplicationCommand.self,
                 ]
             ),
             CommandGroup(
@@ -64,15 +61,14 @@ struct Triolet: AsyncParsableCommand {
             CommandGroup(
                 name: "Node",
                 subcommands: [
-                    ServeCommand.self, ServerCommand.self, ConfigCommand.self, LayoutCommand.self,
-                    DiskCommand.self, CodeCommand.self, MayStopCommand.self, RolloutCommand.self,
+                    ServeCommand.self, ServerCommand.self, ConfigCommand.self, LayoutCommand.self, DiskCommand.self,
+                    CodeCommand.self, MayStopCommand.self, RolloutCommand.self,
                 ]
             ),
             CommandGroup(
                 name: "Health",
-                subcommands: [
-                    StatusCommand.self, HealthCommand.self, RepairCommand.self, ScrubCommand.self,
-                ] + Endpoints.reports.map { $0.commandType }
+                subcommands: [StatusCommand.self, HealthCommand.self, RepairCommand.self, ScrubCommand.self]
+                    + Endpoints.reports.map { $0.commandType }
             ),
             CommandGroup(
                 name: "Recovery",

@@ -1,4 +1,5 @@
 package import NIOCore
+
 extension ByteBuffer {
     /// Pseudorandom content, determined by the seed.
     package init(randomBytes count: Int, seed: UInt64) {

@@ -2,8 +2,7 @@ import NIOCore
 
 /// The bytes of one simulated file: what reads return, and what survives a crash.
 ///
-/// Kept in sectors of 4 KiB. A sector that was never written, or was punched out, is absent and
-/// reads as zeroes.
+/// Kept in sectors of 4 KiB. A sector that was never written, or was punched out, is absent and reads as zeroes.
 struct FileContent {
     static let sectorBytes = 4_096
 
@@ -55,8 +54,7 @@ struct FileContent {
             let start = position % Self.sectorBytes
             let count = min(Self.sectorBytes - start, left.readableBytes)
             guard let piece = left.readSlice(length: count) else { break }
-            let sector =
-                count == Self.sectorBytes ? piece : self.sector(index, with: piece, at: start)
+            let sector = count == Self.sectorBytes ? piece : self.sector(index, with: piece, at: start)
             self.volatile[index] = Sector(number: self.number, bytes: sector)
             self.holes.remove(index)
             position += count

@@ -3,9 +3,8 @@ import Synchronization
 
 /// Executor of the tasks of one machine from its start to its crash.
 ///
-/// All jobs of these tasks go to the simulator's one queue. After the crash none of them runs again
-/// during the run: a task never returns from its last suspension. While the life is paused its jobs
-/// wait, though time passes.
+/// All jobs of these tasks go to the simulator's one queue. After the crash none of them runs again during the run: a
+/// task never returns from its last suspension. While the life is paused its jobs wait, though time passes.
 package final class Life: TaskExecutor, Background {
     private struct State {
         var isAlive = true
@@ -61,9 +60,7 @@ package final class Life: TaskExecutor, Background {
     func countJob() -> (isAlive: Bool, due: (@Sendable () -> Void)?) {
         self.state.withLock { state in
             state.jobs += 1
-            guard let next = state.interruption, next.job <= state.jobs else {
-                return (state.isAlive, nil)
-            }
+            guard let next = state.interruption, next.job <= state.jobs else { return (state.isAlive, nil) }
             state.interruption = nil
             return (state.isAlive, next.action)
         }

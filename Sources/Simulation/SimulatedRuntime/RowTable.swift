@@ -3,8 +3,7 @@ import Runtime
 /// Rows of all column families, in byte order of their keys.
 struct RowTable {
     /// Sorted by key, one array for each family.
-    private var families: [[(key: [UInt8], value: [UInt8])]] =
-        Array(repeating: [], count: ColumnFamily.allCases.count)
+    private var families: [[(key: [UInt8], value: [UInt8])]] = Array(repeating: [], count: ColumnFamily.allCases.count)
     /// Batches that were applied.
     private(set) var sequence: UInt64 = 0
 
@@ -63,9 +62,7 @@ struct RowTable {
 
     private mutating func delete(_ family: Int, _ key: [UInt8]) {
         let index = Self.position(of: key, in: self.families[family])
-        guard index < self.families[family].count, self.families[family][index].key == key else {
-            return
-        }
+        guard index < self.families[family].count, self.families[family][index].key == key else { return }
         self.families[family].remove(at: index)
     }
 
@@ -75,19 +72,14 @@ struct RowTable {
     mutating func flip(_ family: ColumnFamily, _ key: [UInt8], _ byte: UInt64, _ bit: Int) {
         let family = Int(family.rawValue)
         let index = Self.position(of: key, in: self.families[family])
-        guard index < self.families[family].count, self.families[family][index].key == key else {
-            return
-        }
+        guard index < self.families[family].count, self.families[family][index].key == key else { return }
         let count = UInt64(self.families[family][index].value.count)
         guard count > 0 else { return }
         self.families[family][index].value[Int(byte % count)] ^= UInt8(1) << UInt8(bit)
     }
 
     /// Index of the first row that does not precede `key`.
-    private static func position(
-        of key: [UInt8],
-        in rows: [(key: [UInt8], value: [UInt8])]
-    ) -> Int {
+    private static func position(of key: [UInt8], in rows: [(key: [UInt8], value: [UInt8])]) -> Int {
         var low = 0
         var high = rows.count
         while low < high {

@@ -4,8 +4,8 @@ import Synchronization
 
 /// A simulated directory of files, which guarantees no more than ``Disk`` does.
 ///
-/// Writes are volatile until they are synced. A crash keeps any subset of the unsynced sectors of
-/// 4 KiB. Creating and removing files is durable at once. Each operation takes some virtual time.
+/// Writes are volatile until they are synced. A crash keeps any subset of the unsynced sectors of 4 KiB. Creating and
+/// removing files is durable at once. Each operation takes some virtual time.
 package final class SimulatedDisk: Disk {
     package struct Settings: Sendable {
         package var sizeBytes: UInt64 = 1 << 40
@@ -68,8 +68,8 @@ package final class SimulatedDisk: Disk {
 
     /// Waits for the virtual time of one operation.
     ///
-    /// Operations on a file of an older generation never return during the run: its machine has
-    /// crashed. After the end of the run all operations fail.
+    /// Operations on a file of an older generation never return during the run: its machine has crashed. After the end
+    /// of the run all operations fail.
     func wait(_ operation: Operation, _ generation: Int?) async throws(DiskError) {
         let microseconds = self.state.withLock { $0.settings.microseconds(operation) }
         await self.simulator.randomDelay(microseconds: microseconds)

@@ -3,8 +3,8 @@ import Synchronization
 
 /// A simulated key-value engine, which guarantees no more than ``KeyValueEngine`` does.
 ///
-/// One writer takes all queued batches (group commit), applies them in order, and syncs if one of
-/// them is durable. All synced batches survive a crash, and the first few after them, by the seed.
+/// One writer takes all queued batches (group commit), applies them in order, and syncs if one of them is durable. All
+/// synced batches survive a crash, and the first few after them, by the seed.
 package final class SimulatedEngine: KeyValueEngine {
     private struct Commit: Sendable {
         let batch: RowBatch
@@ -81,10 +81,7 @@ package final class SimulatedEngine: KeyValueEngine {
         }
     }
 
-    package func get(
-        _ family: ColumnFamily,
-        _ key: [UInt8]
-    ) async throws(EngineError) -> [UInt8]? {
+    package func get(_ family: ColumnFamily, _ key: [UInt8]) async throws(EngineError) -> [UInt8]? {
         await self.simulator.randomDelay(microseconds: Self.readMicroseconds)
         guard !self.simulator.isOver else { throw Self.afterTheEnd }
         let (failure, value) = self.state.withLock { ($0.failure, $0.rows.get(family, key)) }
@@ -197,8 +194,7 @@ package final class SimulatedEngine: KeyValueEngine {
         let survivors = self.simulator.draw { $0.number(in: 0...count) }
         let lost = self.state.withLock { state in
             let lost = (state.inFlight + state.waiting).map(\.wakeup)
-            for batch in (state.unsynced + state.inFlight.map(\.batch)).prefix(survivors)
-            where !state.forgets(batch) {
+            for batch in (state.unsynced + state.inFlight.map(\.batch)).prefix(survivors) where !state.forgets(batch) {
                 state.durable.apply(batch)
             }
             state.rows = state.durable
@@ -224,20 +220,17 @@ package final class SimulatedEngine: KeyValueEngine {
         self.state.withLock { $0.forgets = batches }
     }
 
-    /// Flips one bit of the value of a durable row, which the seed picks: of a register, of a
-    /// detached segment list, or of the index.
+    /// Flips one bit of the value of a durable row, which the seed picks: of a register, of a detached segment list, or
+    /// of the index.
     ///
     /// - Returns: the family; nil if there is no such row.
     package func flipBit() -> ColumnFamily? {
         let random = self.simulator.draw { SplitMix64(seed: $0.next()) }
         return self.state.withLock { state in
             var random = random
-            let families: [[ColumnFamily]] = [
-                [.rows, .detachedLists], [.rows, .detachedLists], [.partitions],
-            ]
+            let families: [[ColumnFamily]] = [[.rows, .detachedLists], [.rows, .detachedLists], [.partitions]]
             let rows = random.pick(families).flatMap { family in
-                state.durable.rows(of: family)
-                    .filter { !$0.value.isEmpty }.map { (family: family, key: $0.key) }
+                state.durable.rows(of: family).filter { !$0.value.isEmpty }.map { (family: family, key: $0.key) }
             }
             guard !rows.isEmpty else { return nil }
             let (family, key) = random.pick(rows)
@@ -274,9 +267,7 @@ package final class SimulatedEngine: KeyValueEngine {
     package func flipBitOfNewestRow() -> Bool {
         let (index, bit) = self.simulator.draw { ($0.next(), $0.number(in: 0...7)) }
         return self.state.withLock { state in
-            guard let key = state.newestRow, state.durable.get(.rows, key)?.isEmpty == false else {
-                return false
-            }
+            guard let key = state.newestRow, state.durable.get(.rows, key)?.isEmpty == false else { return false }
             state.durable.flip(.rows, key, index, bit)
             state.rows.flip(.rows, key, index, bit)
             return true

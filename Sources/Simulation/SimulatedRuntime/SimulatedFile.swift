@@ -9,9 +9,7 @@ struct SimulatedFile: DiskFile {
     let generation: Int
 
     /// Calls `body` with the content; fails if the file was removed.
-    private func content<Value>(
-        _ body: (inout FileContent) -> Value
-    ) throws(DiskError) -> Value {
+    private func content<Value>(_ body: (inout FileContent) -> Value) throws(DiskError) -> Value {
         let value: Value? = self.disk.state.withLock { state in
             guard var content = state.files.removeValue(forKey: self.name) else { return nil }
             defer { state.files[self.name] = content }
@@ -32,11 +30,7 @@ struct SimulatedFile: DiskFile {
         try self.content { $0.preallocate(to: size) }
     }
 
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) {
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError) {
         var whole = ByteBuffer()
         whole.reserveCapacity(buffers.reduce(0) { $0 + $1.readableBytes })
         for var buffer in buffers { whole.writeBuffer(&buffer) }
@@ -56,11 +50,7 @@ struct SimulatedFile: DiskFile {
         guard growth <= free else { throw .full }
     }
 
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer {
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer {
         try await self.disk.wait(.read, self.generation)
         let extent = offset..<(offset + UInt64(count))
         let bad = self.disk.state.withLock { state in

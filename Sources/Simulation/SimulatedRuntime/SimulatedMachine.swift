@@ -60,8 +60,8 @@ package final class SimulatedMachine: Sendable {
 
     /// Crashes the machine, as if its power failed.
     ///
-    /// No task of this life ever resumes, and an arbitrary part of the unsynced writes survives, by
-    /// the seed. Does nothing if the machine is down.
+    /// No task of this life ever resumes, and an arbitrary part of the unsynced writes survives, by the seed. Does
+    /// nothing if the machine is down.
     package func crash() {
         guard self.isUp else { return }
         let visitors = self.state.withLock { state in
@@ -113,9 +113,7 @@ package final class SimulatedMachine: Sendable {
     /// Runs `work` on the machine.
     ///
     /// - Returns: nil if it is down or crashes before the work is done.
-    package func perform<Value: Sendable>(
-        _ work: @escaping @Sendable () async -> Value
-    ) async -> Value? {
+    package func perform<Value: Sendable>(_ work: @escaping @Sendable () async -> Value) async -> Value? {
         guard self.isUp else { return nil }
         let life = self.life
         return await suspended { (wakeup: Wakeup<Value?>) in
@@ -136,8 +134,8 @@ package final class SimulatedMachine: Sendable {
 
 /// Passes failpoints to the current handler.
 ///
-/// Tasks keep the environment of their machine, and the handler keeps the whole run: removing it
-/// here breaks the reference cycle.
+/// Tasks keep the environment of their machine, and the handler keeps the whole run: removing it here breaks the
+/// reference cycle.
 private final class Failpoints: Sendable {
     /// A struct, since each read of a bare function in a `Mutex` would wrap it once more.
     struct Handler {

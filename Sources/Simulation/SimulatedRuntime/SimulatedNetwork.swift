@@ -5,10 +5,9 @@ import Synchronization
 
 /// The network between simulated machines.
 ///
-/// Each request and each reply is a message of its own, which is delayed, lost, duplicated or
-/// reordered according to ``LinkFaults``. A link is one direction between two machines; it can be
-/// cut (messages are lost) or clogged (messages wait). Late requests may reach a machine after it
-/// has crashed and restarted.
+/// Each request and each reply is a message of its own, which is delayed, lost, duplicated or reordered according to
+/// ``LinkFaults``. A link is one direction between two machines; it can be cut (messages are lost) or clogged (messages
+/// wait). Late requests may reach a machine after it has crashed and restarted.
 package final class SimulatedNetwork: Sendable {
     private struct Host {
         let node: NodeID
@@ -62,13 +61,7 @@ package final class SimulatedNetwork: Sendable {
         address: String,
         handler: any PeerHandler
     ) -> SimulatedPeers {
-        let host = Host(
-            node: node,
-            address: address,
-            machine: machine,
-            life: machine.life,
-            handler: handler
-        )
+        let host = Host(node: node, address: address, machine: machine, life: machine.life, handler: handler)
         self.state.withLock { state in
             state.hosts.removeAll { $0.address == address || $0.node == node }
             state.hosts.append(host)
@@ -89,11 +82,7 @@ package final class SimulatedNetwork: Sendable {
     }
 
     /// Delays all messages from one machine to another until `duration` has passed.
-    package func clog(
-        from source: SimulatedMachine,
-        to target: SimulatedMachine,
-        for duration: Duration
-    ) {
+    package func clog(from source: SimulatedMachine, to target: SimulatedMachine, for duration: Duration) {
         let until = self.simulator.nanoseconds + duration.wholeNanoseconds
         self.state.withLock { $0.clogs[Link(source: source.name, target: target.name)] = until }
     }
@@ -218,26 +207,15 @@ extension SimulatedNetwork {
         guard let dialer else { return true }
         // The request of a node that has crashed since was sent on a connection that is gone.
         guard dialer.isUp else { return false }
-        guard
-            listener.handler.confirm(
-                dialer.handler.progress(of: listener.node),
-                rememberedBy: source
-            ),
-            dialer.handler.confirm(
-                listener.handler.progress(of: source),
-                rememberedBy: listener.node
-            )
+        guard listener.handler.confirm(dialer.handler.progress(of: listener.node), rememberedBy: source),
+            dialer.handler.confirm(listener.handler.progress(of: source), rememberedBy: listener.node)
         else { return false }
         self.state.withLock { _ = $0.connections[source, default: []].insert(listener.node) }
         return true
     }
 
     /// Delivers a message: never, once or twice.
-    private func send(
-        from source: String,
-        to target: String,
-        _ deliver: @escaping @Sendable () -> Void
-    ) {
+    private func send(from source: String, to target: String, _ deliver: @escaping @Sendable () -> Void) {
         let link = Link(source: source, target: target)
         let (faults, isCut, clog, distance) = self.state.withLock { state in
             state.statistics.sent += 1
@@ -250,8 +228,7 @@ extension SimulatedNetwork {
             let count = random.chance(permille: faults.duplicatePermille) ? 2 : 1
             let delays = (0..<count).map { _ in
                 let range =
-                    random.chance(permille: faults.latePermille)
-                    ? faults.lateMicroseconds : faults.delayMicroseconds
+                    random.chance(permille: faults.latePermille) ? faults.lateMicroseconds : faults.delayMicroseconds
                 let wait = clog > now ? clog - now : 0
                 return wait + distance + UInt64(random.number(in: range)) * 1_000
             }
@@ -273,15 +250,10 @@ extension SimulatedNetwork {
     }
 
     /// Finds the node at an address.
-    func connect(
-        to address: String,
-        from machine: SimulatedMachine
-    ) async throws(NetworkError) -> NodeID {
+    func connect(to address: String, from machine: SimulatedMachine) async throws(NetworkError) -> NodeID {
         await self.simulator.randomDelay(microseconds: 100...1_000)
         let node: NodeID? = self.state.withLock { state in
-            guard let host = state.hosts.first(where: { $0.address == address }), host.isUp else {
-                return nil
-            }
+            guard let host = state.hosts.first(where: { $0.address == address }), host.isUp else { return nil }
             let there = Link(source: machine.name, target: host.machine.name)
             let back = Link(source: host.machine.name, target: machine.name)
             return state.cuts.contains(there) || state.cuts.contains(back) ? nil : host.node
@@ -302,13 +274,7 @@ package struct SimulatedPeers: Network, SeedConnector {
         _ request: PeerMessage,
         within timeout: Duration
     ) async throws(NetworkError) -> PeerMessage {
-        try await self.network.call(
-            node,
-            request,
-            within: timeout,
-            from: self.node,
-            at: self.machine
-        )
+        try await self.network.call(node, request, within: timeout, from: self.node, at: self.machine)
     }
 
     package func send(

@@ -7,8 +7,8 @@ extension Simulator {
 
     /// Ends all tasks, also those that a crash has stopped.
     ///
-    /// Cancels and resumes them; from now on disks and engines fail, calls are cancelled, and time
-    /// passes. This is not part of the run: read its result before.
+    /// Cancels and resumes them; from now on disks and engines fail, calls are cancelled, and time passes. This is not
+    /// part of the run: read its result before.
     ///
     /// - Parameter stepsMax: gives up after this many steps, since some tasks may never end.
     /// - Returns: how many tasks have not ended. Their memory is not released.

@@ -9,19 +9,16 @@ package enum SimulationError: Error, Hashable, Sendable {
     case tooManySteps(UInt64, atNanoseconds: UInt64)
 }
 
-/// Deterministic simulator: runs tasks on one thread, in an order drawn from a seed, in virtual
-/// time.
+/// Deterministic simulator: runs tasks on one thread, in an order drawn from a seed, in virtual time.
 ///
-/// The seed picks the next of all ready jobs; if none is ready, time jumps to the next timer. The
-/// same seed and the same code give the same run, step by step, unless the code depends on the
-/// order of a `Set` or `Dictionary` or on real time, or starts tasks other than through
-/// ``Environment``.
+/// The seed picks the next of all ready jobs; if none is ready, time jumps to the next timer. The same seed and the
+/// same code give the same run, step by step, unless the code depends on the order of a `Set` or `Dictionary` or on
+/// real time, or starts tasks other than through ``Environment``.
 ///
 /// For tests of all code that reaches the system only through `Runtime`:
 ///
-/// ```swift
-/// @Test("What was written is there after a crash", arguments: UInt64(0)..<20)
-/// func survives(seed: UInt64) throws {
+/// ```swift @Test("What was written is there after a crash", arguments: UInt64(0)..<20) func survives(seed: UInt64)
+/// throws {
 ///     try Simulator.run(seed: seed) { simulator in
 ///         let machine = simulator.machine("a")
 ///         let store = try await ChunkStore.open(
@@ -33,15 +30,13 @@ package enum SimulationError: Error, Hashable, Sendable {
 ///             disk: machine.disk, engine: machine.engine, environment: machine.environment)
 ///         #expect(try await again.chunk(name).header == chunk.header)
 ///     }
-/// }
-/// ```
+/// } ```
 ///
-/// Only tasks of the machine end with its crash: start them by `machine.environment.background.run
-/// { ... }`, or by ``SimulatedMachine/perform(_:)``, which returns nil if the machine crashes
-/// meanwhile.
+/// Only tasks of the machine end with its crash: start them by `machine.environment.background.run { ...
+/// }`, or by ``SimulatedMachine/perform(_:)``, which returns nil if the machine crashes meanwhile.
 ///
-/// The compiler does not see a `try` inside `#expect`: a body in which there is no other does not
-/// count as throwing, so write `let rows = try await ...` before the `#expect`.
+/// The compiler does not see a `try` inside `#expect`: a body in which there is no other does not count as throwing, so
+/// write `let rows = try await ...` before the `#expect`.
 package final class Simulator: Sendable {
     struct State {
         var random: SplitMix64
@@ -55,8 +50,7 @@ package final class Simulator: Sendable {
         /// Tasks that have not ended, by number.
         var tasks: [UInt64: Task<Void, Never>] = [:]
         var tasksStarted: UInt64 = 0
-        /// What crashes have stopped: jobs that never run, and resumptions of tasks that wait
-        /// forever.
+        /// What crashes have stopped: jobs that never run, and resumptions of tasks that wait forever.
         var cutJobs: [(job: UnownedJob, life: Life)] = []
         var cutWaits: [@Sendable () -> Void] = []
         /// Whether the run has its result, and its tasks are to end.
@@ -74,8 +68,8 @@ package final class Simulator: Sendable {
 
     /// Runs `body` to its end and returns what it returns.
     ///
-    /// ``machine(_:)`` creates machines; ``environment()`` returns an environment that never
-    /// crashes. Tasks that still run when `body` ends never resume, and keep their memory.
+    /// ``machine(_:)`` creates machines; ``environment()`` returns an environment that never crashes. Tasks that still
+    /// run when `body` ends never resume, and keep their memory.
     ///
     /// - Throws: the errors of `body`, and ``SimulationError``.
     package static func run<Value: Sendable>(
@@ -278,10 +272,7 @@ extension Simulator {
     }
 
     /// A machine with an empty disk, which runs.
-    package func machine(
-        _ name: String,
-        disk: SimulatedDisk.Settings = .init()
-    ) -> SimulatedMachine {
+    package func machine(_ name: String, disk: SimulatedDisk.Settings = .init()) -> SimulatedMachine {
         SimulatedMachine(name: name, simulator: self, disk: disk)
     }
 }

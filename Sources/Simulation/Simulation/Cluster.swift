@@ -120,8 +120,7 @@ final class Cluster: Sendable {
         var settings = self.settings
         settings.metadata.clusterKeys = self.keyFile.withLock { $0 }
         let isOdd = !(member.name.utf8.last ?? 0).isMultiple(of: 2)
-        settings.metadata.encryptsAll =
-            !settings.metadata.clusterKeys.isEmpty && (isOdd || !self.mixesEncryption)
+        settings.metadata.encryptsAll = !settings.metadata.clusterKeys.isEmpty && (isOdd || !self.mixesEncryption)
         member.start(
             in: self.network,
             seeds: self.all.map(\.address),

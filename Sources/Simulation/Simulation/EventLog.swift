@@ -14,8 +14,7 @@ final class EventLog: Sendable {
 
     func record(_ line: String) {
         let microseconds = self.simulator.nanoseconds / 1_000
-        let whole =
-            "\(Self.padded(microseconds / 1_000, 7)).\(Self.zeroes(microseconds % 1_000)) ms  "
+        let whole = "\(Self.padded(microseconds / 1_000, 7)).\(Self.zeroes(microseconds % 1_000)) ms  "
         self.simulator.note(whole + line)
         self.kept.withLock { $0.append(whole + line) }
     }

@@ -146,12 +146,7 @@ final class Member: Sendable {
                 let handler = BuggyNode(node: node, settings: settings) { [weak self] in
                     self?.corruptsReplies == true
                 }
-                let peers = network.join(
-                    self.machine,
-                    as: node.id,
-                    address: self.address,
-                    handler: handler
-                )
+                let peers = network.join(self.machine, as: node.id, address: self.address, handler: handler)
                 var overrides = ClusterNode.Overrides()
                 overrides.handler = handler
                 #if INJECTED_BUGS
@@ -177,11 +172,9 @@ final class Member: Sendable {
                 ) {
                     self.state.withLock { $0.isReady = true }
                     log.record("\(self.name) is ready, incarnation \(node.incarnation)")
-                    // This starts the count of sizes beside the clients' writes; the run checks it
-                    // at its end.
+                    // This starts the count of sizes beside the clients' writes; the run checks it at its end.
                     _ = try? await running.coordinator.metadata.usage(of: [])
-                    let admission = running.coordinator.membership.automaticWorker(connector: peers)
-                    {
+                    let admission = running.coordinator.membership.automaticWorker(connector: peers) {
                         waiting().filter { $0 != self.address }
                     }
                     if let admission { await running.runner.run([admission]) }
@@ -193,10 +186,7 @@ final class Member: Sendable {
         }
     }
 
-    private func open(
-        _ environment: Environment,
-        _ coordinator: CoordinatorSettings
-    ) async throws -> StorageNode {
+    private func open(_ environment: Environment, _ coordinator: CoordinatorSettings) async throws -> StorageNode {
         var settings = StorageNodeSettings(
             name: self.name,
             zone: self.zone,

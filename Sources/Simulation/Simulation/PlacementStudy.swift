@@ -3,8 +3,8 @@ import StoreModel
 
 /// Measures the placement of equal nodes: balance, moved replicas, and repair time.
 ///
-/// Computes and compares layouts; stores nothing. Counts are replicas of partitions: each has the
-/// same share of the data.
+/// Computes and compares layouts; stores nothing. Counts are replicas of partitions: each has the same share of the
+/// data.
 package struct PlacementStudy: Hashable, Sendable {
     /// Minimum, mean and maximum over several cases.
     package struct Spread: Hashable, Sendable {
@@ -43,8 +43,7 @@ package struct PlacementStudy: Hashable, Sendable {
     package let adding: Moves
     package let removing: Moves
     package let repair: Repair
-    /// Share of node triples that are a whole replica set: the probability that losing three nodes
-    /// at once loses data.
+    /// Share of node triples that are a whole replica set: the probability that losing three nodes at once loses data.
     package let fatalTriples: Double
 
     /// Number of replicas of all partitions.
@@ -69,10 +68,7 @@ package struct PlacementStudy: Hashable, Sendable {
         // The node with most replicas: its removal moves most.
         let heaviest = loads.indices.max { loads[$0] < loads[$1] } ?? 0
         let smaller = try Self.without(heaviest, members, after: layout)
-        self.removing = Moves(
-            moved: smaller.replicasMoved,
-            least: loads[heaviest]
-        )
+        self.removing = Moves(moved: smaller.replicasMoved, least: loads[heaviest])
         let step = max(1, nodes / Self.lossesMax)
         var repairs: [(senders: Int, receivers: Int, busiest: Int)] = []
         for lost in stride(from: 0, to: nodes, by: step) where loads[lost] > 0 {
@@ -141,9 +137,7 @@ package struct PlacementStudy: Hashable, Sendable {
             let sources = old.filter { !change.leaving.contains($0) }
             for joining in change.joining {
                 received[joining, default: 0] += 1
-                guard let source = sources.min(by: { sent[$0] ?? 0 < sent[$1] ?? 0 }) else {
-                    continue
-                }
+                guard let source = sources.min(by: { sent[$0] ?? 0 < sent[$1] ?? 0 }) else { continue }
                 sent[source, default: 0] += 1
             }
         }

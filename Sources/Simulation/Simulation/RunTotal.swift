@@ -48,8 +48,7 @@ package struct RunTotal: Hashable, Sendable, CustomStringConvertible {
 
     /// The runs of the pair of features that has the fewest.
     package var runsOfRarestPair: Int {
-        Feature.allCases.flatMap { first in Feature.allCases.map { self.pairs[[first, $0]] ?? 0 } }
-            .min() ?? 0
+        Feature.allCases.flatMap { first in Feature.allCases.map { self.pairs[[first, $0]] ?? 0 } }.min() ?? 0
     }
 
     /// The lines of a table with the runs of each pair of features.
@@ -66,11 +65,9 @@ package struct RunTotal: Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         "\(self.runs) runs, \(self.virtualSeconds) virtual seconds, \(self.crashes) crashes, "
             + "\(self.layoutChanges) layout changes in \(self.changingRuns) runs, "
-            + "\(self.operations) operations (\(self.copies) copies; "
-            + "\(self.unknown) of unknown outcome), "
+            + "\(self.operations) operations (\(self.copies) copies; " + "\(self.unknown) of unknown outcome), "
             + "\(self.checked) checked for linearizability (gave up on \(self.gaveUp) keys), "
             + "changes combined in \(self.combining) runs, forwarded in \(self.forwarding), "
-            + "\(self.drills) failures that status allowed, "
-            + "\(self.steps) steps, \(self.violations) violations"
+            + "\(self.drills) failures that status allowed, " + "\(self.steps) steps, \(self.violations) violations"
     }
 }

@@ -12,9 +12,9 @@ import Synchronization
 
 /// Runs a simulated cluster with clients and faults, and checks its guarantees.
 ///
-/// A run has three phases of equal length: light faults, heavy faults, and recovery without faults.
-/// Then all operations must finish and every object must be readable through every node. After
-/// garbage collection and repair, each chunk must be on exactly its primary replicas.
+/// A run has three phases of equal length: light faults, heavy faults, and recovery without faults. Then all operations
+/// must finish and every object must be readable through every node. After garbage collection and repair, each chunk
+/// must be on exactly its primary replicas.
 package struct World: Sendable {
     /// Timeout for everything after the faults have ended, in virtual time.
     private static let timeout = Duration.seconds(60)
@@ -58,13 +58,7 @@ package struct World: Sendable {
         let secondSite =
             scenario.hasPoints
             ? ClusterTarget(
-                PointClient.secondSite(
-                    simulator,
-                    scenario,
-                    settings: settings,
-                    thirdSite: thirdSite,
-                    log: log
-                ),
+                PointClient.secondSite(simulator, scenario, settings: settings, thirdSite: thirdSite, log: log),
                 others: target
             ) : nil
         if scenario.replicates || scenario.hasPoints {
@@ -72,62 +66,31 @@ package struct World: Sendable {
             settings.replicator.retryPauseMax = .seconds(10)
             settings.replicator.pageEntries = 10
         }
-        let cluster = Cluster(
-            simulator,
-            scenario,
-            settings: settings,
-            log: log
-        )
+        let cluster = Cluster(simulator, scenario, settings: settings, log: log)
         let history = History(keys: scenario.workload.allKeys)
         let large = LargeBodyBudget(scenario.workload.largeBodies)
         let uploads = KnownUploads()
         self.scenario = scenario
         self.cluster = cluster
         self.history = history
-        self.faults = FaultInjector(
-            scenario.faults,
-            simulator,
-            cluster.network,
-            cluster.all,
-            log
-        ) { cluster.start($0) }
-        cluster.setInjectedDelays(
-            InjectedDelays(faults: self.faults, plan: scenario.injectedDelays)
-        )
+        self.faults = FaultInjector(scenario.faults, simulator, cluster.network, cluster.all, log) { cluster.start($0) }
+        cluster.setInjectedDelays(InjectedDelays(faults: self.faults, plan: scenario.injectedDelays))
         if scenario.faults.has(.resettingClocks) { simulator.clockTick = 100_000 }
-        self.jobs =
-            scenario.hasJobs ? JobClient(cluster, history: history, scenario: scenario) : nil
+        self.jobs = scenario.hasJobs ? JobClient(cluster, history: history, scenario: scenario) : nil
         self.imports =
-            scenario.hasImports
-            ? ImportClient(cluster, history: history, scenario: scenario, remote: remote) : nil
+            scenario.hasImports ? ImportClient(cluster, history: history, scenario: scenario, remote: remote) : nil
         self.events =
-            scenario.hasEvents
-            ? EventClient(cluster, history: history, seed: scenario.seed, receivers: receivers)
-            : nil
+            scenario.hasEvents ? EventClient(cluster, history: history, seed: scenario.seed, receivers: receivers) : nil
         self.replication =
-            scenario.replicates
-            ? ReplicationClient(cluster, history: history, scenario: scenario, target: target) : nil
+            scenario.replicates ? ReplicationClient(cluster, history: history, scenario: scenario, target: target) : nil
         self.points = secondSite.map {
-            PointClient(
-                cluster,
-                target: $0,
-                thirdSite: thirdSite,
-                history: history,
-                seed: scenario.seed
-            )
+            PointClient(cluster, target: $0, thirdSite: thirdSite, history: history, seed: scenario.seed)
         }
-        self.locks =
-            scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
-        self.snapshots =
-            scenario.hasSnapshots
-            ? SnapshotClient(cluster, history: history, scenario: scenario) : nil
+        self.locks = scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
+        self.snapshots = scenario.hasSnapshots ? SnapshotClient(cluster, history: history, scenario: scenario) : nil
         self.expiry =
             scenario.expiresObjects
-            ? ExpiryClient(
-                cluster,
-                history: history,
-                areClocksExact: scenario.hasExactClocks
-            ) : nil
+            ? ExpiryClient(cluster, history: history, areClocksExact: scenario.hasExactClocks) : nil
         self.remote = remote
         self.drill = Drill(cluster, history: history, scenario: scenario)
         self.changer = scenario.layoutChanges.map { LayoutChanger($0, cluster, history) }
@@ -274,10 +237,8 @@ package struct World: Sendable {
     var workload: Workload { self.scenario.workload }
 
     private var inspection: Inspection {
-        Inspection(
-            cluster: self.cluster,
-            history: self.history
-        ) { [damages = self.scenario.faults.damagesReplicas, changer = self.changer] in
+        Inspection(cluster: self.cluster, history: self.history) {
+            [damages = self.scenario.faults.damagesReplicas, changer = self.changer] in
             damages || changer?.lacksReplicas == true ? 1 : 0
         }
     }
@@ -380,9 +341,7 @@ package struct World: Sendable {
     private func checkUninterrupted() {
         let counts = self.history.counts
         guard self.scenario.expectsNoFailure, counts.failed + counts.unknown > 0 else { return }
-        self.history.report(
-            Violation(.noProgress, "\(counts.failed + counts.unknown) operations have failed")
-        )
+        self.history.report(Violation(.noProgress, "\(counts.failed + counts.unknown) operations have failed"))
     }
 
     /// Waits for the last layout change and reads everything again.
@@ -439,8 +398,8 @@ package struct World: Sendable {
         let finished = CompletionCount(
             self.workload.clients + self.workload.versions.clients
                 + [
-                    self.jobs != nil, self.imports != nil, self.snapshots != nil,
-                    self.events != nil, self.replication != nil, self.points != nil,
+                    self.jobs != nil, self.imports != nil, self.snapshots != nil, self.events != nil,
+                    self.replication != nil, self.points != nil,
                 ].count { $0 }
         )
         if let imports = self.imports {
@@ -558,11 +517,7 @@ package struct World: Sendable {
         // All nodes are up, and results of the heavy phase are not overwritten yet.
         _ = await self.cluster.waitUntilReady(within: Self.timeout)
         for key in 0..<self.scenario.workload.allKeys {
-            await self.finalClient.get(
-                key,
-                at: self.simulator.draw { $0.pick(self.cluster.members) },
-                isWhole: true
-            )
+            await self.finalClient.get(key, at: self.simulator.draw { $0.pick(self.cluster.members) }, isWhole: true)
         }
         await self.inspection.checkReferences(keys: self.scenario.workload.allKeys)
         await self.inspection.checkContent(keys: self.scenario.workload.allKeys)
@@ -577,8 +532,7 @@ package struct World: Sendable {
         }
     }
 
-    /// Runs a maintenance task on all nodes, more often than their own schedule, until `end`, in
-    /// virtual nanoseconds.
+    /// Runs a maintenance task on all nodes, more often than their own schedule, until `end`, in virtual nanoseconds.
     private func runMaintenance(
         every pause: Duration,
         until end: UInt64,
@@ -602,13 +556,9 @@ package struct World: Sendable {
     ///
     /// Clients would rarely notice: anti-entropy soon fetches the row from another replica.
     private func checkReplays() {
-        guard !self.scenario.faults.has(.bitFlips), !self.scenario.faults.has(.lostDisks) else {
-            return
-        }
+        guard !self.scenario.faults.has(.bitFlips), !self.scenario.faults.has(.lostDisks) else { return }
         for member in self.cluster.all where !member.isRetired {
-            guard let row = member.forgottenRows.first, let key = try? RegisterKey(row: row) else {
-                continue
-            }
+            guard let row = member.forgottenRows.first, let key = try? RegisterKey(row: row) else { continue }
             self.history.report(Violation(.forgottenAccept, "\(member.name) has lost \(key)"))
         }
     }
@@ -619,9 +569,7 @@ package struct World: Sendable {
     private func waitForNodes() async -> Bool {
         if await self.cluster.waitUntilReady(within: Self.timeout) { return true }
         for member in self.cluster.members where member.coordinator == nil {
-            self.history.report(
-                Violation(.cannotOpen, "\(member.name): \(member.failure ?? "still starting")")
-            )
+            self.history.report(Violation(.cannotOpen, "\(member.name): \(member.failure ?? "still starting")"))
         }
         return false
     }
@@ -634,16 +582,12 @@ package struct World: Sendable {
         for member in self.cluster.members {
             for key in 0..<self.scenario.workload.allKeys {
                 guard await !self.finalClient.get(key, at: member, isWhole: true) else { continue }
-                self.history.report(
-                    Violation(.contentAtRisk, "k\(key) cannot be read through \(member.name)")
-                )
+                self.history.report(Violation(.contentAtRisk, "k\(key) cannot be read through \(member.name)"))
             }
             let failed = self.history.counts.failed
             await self.finalClient.listAll(at: member)
             if self.history.counts.failed > failed {
-                self.history.report(
-                    Violation(.noProgress, "the bucket cannot be listed through \(member.name)")
-                )
+                self.history.report(Violation(.noProgress, "the bucket cannot be listed through \(member.name)"))
             }
         }
     }
@@ -660,9 +604,9 @@ package struct World: Sendable {
 
     /// Puts and copies through every node; each must succeed, with one retry.
     ///
-    /// A retry is needed if a replica is being replaced and an old promise leaves one write
-    /// uncertain (seed 67732147058). Through a node with a slow clock more may be needed: until the
-    /// clock has caught up, its manifests are below the floor that others have raised.
+    /// A retry is needed if a replica is being replaced and an old promise leaves one write uncertain (seed
+    /// 67732147058). Through a node with a slow clock more may be needed: until the clock has caught up, its manifests
+    /// are below the floor that others have raised.
     private func writeEverywhere() async {
         for (number, member) in self.cluster.members.enumerated() {
             var isDone = false
@@ -671,12 +615,7 @@ package struct World: Sendable {
                 isDone = await self.write(number % self.scenario.workload.keys, at: member)
             }
             guard !isDone else { continue }
-            self.history.report(
-                Violation(
-                    .noProgress,
-                    "\(member.name) cannot write although the cluster is healthy"
-                )
-            )
+            self.history.report(Violation(.noProgress, "\(member.name) cannot write although the cluster is healthy"))
         }
     }
 

@@ -31,8 +31,7 @@ extension TrioletSim {
 
     /// Injects every bug, one at a time, and prints which run detected it.
     ///
-    /// - Returns: True if one is not detected, or if the run that detected it also fails without
-    ///   the bug.
+    /// - Returns: True if one is not detected, or if the run that detected it also fails without the bug.
     func detectAll() async -> Bool {
         let start = ContinuousClock().now
         let bugs = InjectedBug.simulated.filter { !self.quick || $0.isQuick }
@@ -77,12 +76,7 @@ extension TrioletSim {
     }
 
     private func firstDetection(of bug: InjectedBug) async -> Detection? {
-        let runner = SeedRunner(
-            jobs: self.jobs,
-            from: self.from ?? 1,
-            seeds: self.seeds,
-            minutes: self.minutes
-        )
+        let runner = SeedRunner(jobs: self.jobs, from: self.from ?? 1, seeds: self.seeds, minutes: self.minutes)
         let first = Shared<Detection?>(nil)
         await runner.run { seed in
             guard let found = Self.detection(of: bug, seed: seed) else { return true }
@@ -106,8 +100,7 @@ extension TrioletSim {
         if let other {
             return "\(bug): seed \(found.seed) also fails without it: \(other)"
         }
-        return "\(bug): detected after \(self.count(found)), by seed \(found.seed): "
-            + found.violation.kind.rawValue
+        return "\(bug): detected after \(self.count(found)), by seed \(found.seed): " + found.violation.kind.rawValue
     }
 
     /// Formats the result for one bug as a row of a Markdown table.
@@ -115,8 +108,7 @@ extension TrioletSim {
         guard let found else { return "| \(bug.rawValue) | | **not detected** | |" }
         let result = other == nil ? self.count(found) : "**also fails without it**"
         let command = "triolet-sim --seed \(found.seed) --inject \(bug)"
-        return
-            "| \(bug.rawValue) | \(found.violation.kind.consequence) | \(result) | `\(command)` |"
+        return "| \(bug.rawValue) | \(found.violation.kind.consequence) | \(result) | `\(command)` |"
     }
 }
 

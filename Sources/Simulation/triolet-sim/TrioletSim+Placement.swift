@@ -18,9 +18,7 @@ extension TrioletSim {
             """
         )
         self.printNow("|---|---|---|---|---|---|---|---|---|")
-        for (nodes, zones) in [
-            (10, 10), (10, 5), (100, 100), (100, 10), (1_000, 1_000), (1_000, 20),
-        ] {
+        for (nodes, zones) in [(10, 10), (10, 5), (100, 100), (100, 10), (1_000, 1_000), (1_000, 20)] {
             self.printNow(self.row(try PlacementStudy(nodes: nodes, zones: zones)))
         }
     }
@@ -28,10 +26,7 @@ extension TrioletSim {
     private func row(_ study: PlacementStudy) -> String {
         let load = study.load
         let repair = study.repair
-        let seconds = study.repairSeconds(
-            bytesPerNode: Self.bytesPerNode,
-            bytesPerSecond: Self.bytesPerSecond
-        )
+        let seconds = study.repairSeconds(bytesPerNode: Self.bytesPerNode, bytesPerSecond: Self.bytesPerSecond)
         let cells = [
             "\(study.nodes), \(study.zones)",
             "\(Int(load.least)), \(Self.text(load.mean)), \(Int(load.most))",

@@ -24,104 +24,72 @@ struct TrioletSim: AsyncParsableCommand {
     /// From this many runs on, the summary counts each pair of features, and none may lack a run.
     private static let runsForAllPairs = 100
 
-    @Option(help: "Run this seed and print its events.")
-    var seed: UInt64?
+    @Option(help: "Run this seed and print its events.") var seed: UInt64?
 
-    @Option(help: "Number of runs; with --mutations, the maximum for each bug (default 2000).")
-    var seeds: UInt64?
+    @Option(help: "Number of runs; with --mutations, the maximum for each bug (default 2000).") var seeds: UInt64?
 
-    @Option(help: "First seed (default 1).")
-    var from: UInt64?
+    @Option(help: "First seed (default 1).") var from: UInt64?
 
-    @Flag(help: "Start at a random seed and print it.")
-    var fresh = false
+    @Flag(help: "Start at a random seed and print it.") var fresh = false
 
-    @Option(help: "Start runs for this many minutes.")
-    var minutes: Double?
+    @Option(help: "Start runs for this many minutes.") var minutes: Double?
 
-    @Option(help: "Number of concurrent runs.")
-    var jobs = 1
+    @Option(help: "Number of concurrent runs.") var jobs = 1
 
-    @Option(help: "Inject the bug with this name; an unknown name lists all.")
-    var inject: String?
+    @Option(help: "Inject the bug with this name; an unknown name lists all.") var inject: String?
 
-    @Flag(help: "With --inject: the same runs without the bug; there must be no violations.")
-    var kept = false
+    @Flag(help: "With --inject: the same runs without the bug; there must be no violations.") var kept = false
 
-    @Flag(help: "Change the layout in every run.")
-    var layoutChanges = false
+    @Flag(help: "Change the layout in every run.") var layoutChanges = false
 
-    @Flag(help: "Enable and suspend versioning in every run.")
-    var versions = false
+    @Flag(help: "Enable and suspend versioning in every run.") var versions = false
 
-    @Flag(help: "Jobs on folders in every run.")
-    var folderJobs = false
+    @Flag(help: "Jobs on folders in every run.") var folderJobs = false
 
-    @Flag(help: "A move from another store in every run.")
-    var imports = false
+    @Flag(help: "A move from another store in every run.") var imports = false
 
-    @Flag(help: "Subscriptions to webhooks in every run.")
-    var events = false
+    @Flag(help: "Subscriptions to webhooks in every run.") var events = false
 
-    @Flag(help: "Replication to a second site in every run.")
-    var replication = false
+    @Flag(help: "Replication to a second site in every run.") var replication = false
 
-    @Flag(help: "Add a bucket that sends recovery points to a second cluster, and promote that.")
-    var points = false
+    @Flag(help: "Add a bucket that sends recovery points to a second cluster, and promote that.") var points = false
 
-    @Flag(help: "Attacks on object lock in every run.")
-    var locks = false
+    @Flag(help: "Attacks on object lock in every run.") var locks = false
 
-    @Flag(help: "Encryption, with a rotation of the cluster key, in every run.")
-    var encryption = false
+    @Flag(help: "Encryption, with a rotation of the cluster key, in every run.") var encryption = false
 
-    @Flag(help: "Snapshots, rollbacks and forks in every run.")
-    var snapshots = false
+    @Flag(help: "Snapshots, rollbacks and forks in every run.") var snapshots = false
 
-    @Flag(help: "Coded content in every run.")
-    var coded = false
+    @Flag(help: "Coded content in every run.") var coded = false
 
-    @Flag(help: "Further disks in every run, one of which fails in most.")
-    var disks = false
+    @Flag(help: "Further disks in every run, one of which fails in most.") var disks = false
 
-    @Flag(help: "Three zones with several nodes in every run.")
-    var zones = false
+    @Flag(help: "Three zones with several nodes in every run.") var zones = false
 
-    @Flag(help: "In every run, fail what the cluster allows, during long uploads and downloads.")
-    var drills = false
+    @Flag(help: "In every run, fail what the cluster allows, during long uploads and downloads.") var drills = false
 
-    @Flag(help: "In every run, freeze the runner of each kind of job until after the job's end.")
-    var frozenRunners = false
+    @Flag(help: "In every run, freeze the runner of each kind of job until after the job's end.") var frozenRunners =
+        false
 
-    @Flag(help: "Mostly renames in every run.")
-    var renames = false
+    @Flag(help: "Mostly renames in every run.") var renames = false
 
-    @Flag(help: "Lost answers in every run: most writes are retried, through other nodes.")
-    var retries = false
+    @Flag(help: "Lost answers in every run: most writes are retried, through other nodes.") var retries = false
 
-    @Flag(help: "Inject every bug, one at a time, and search for a run that detects it.")
-    var mutations = false
+    @Flag(help: "Inject every bug, one at a time, and search for a run that detects it.") var mutations = false
 
-    @Flag(help: "With --mutations: only bugs that a few runs detect.")
-    var quick = false
+    @Flag(help: "With --mutations: only bugs that a few runs detect.") var quick = false
 
-    @Flag(help: "With --mutations: print a Markdown table with the command to replay each run.")
-    var markdown = false
+    @Flag(help: "With --mutations: print a Markdown table with the command to replay each run.") var markdown = false
 
-    @Flag(help: "With --seed: reduce a failing run to a simpler one.")
-    var shrink = false
+    @Flag(help: "With --seed: reduce a failing run to a simpler one.") var shrink = false
 
-    @Flag(help: "Mostly copies, under continuous crashes, in longer runs.")
-    var storm = false
+    @Flag(help: "Mostly copies, under continuous crashes, in longer runs.") var storm = false
 
-    @Flag(help: "With --seeds and --minutes: print each seed before its run.")
-    var verbose = false
+    @Flag(help: "With --seeds and --minutes: print each seed before its run.") var verbose = false
 
-    @Flag(help: "With --seed: print only violations and the summary.")
-    var quiet = false
+    @Flag(help: "With --seed: print only violations and the summary.") var quiet = false
 
-    @Flag(help: "Print balance and repair time of the placement for 10, 100 and 1,000 nodes.")
-    var placement = false
+    @Flag(help: "Print balance and repair time of the placement for 10, 100 and 1,000 nodes.") var placement = false
 
     func validate() throws {
         #if INJECTED_BUGS
@@ -132,9 +100,7 @@ struct TrioletSim: AsyncParsableCommand {
         #endif
         #if !INJECTED_BUGS
         guard self.inject == nil, !self.mutations else {
-            throw ValidationError(
-                "this build has no injected bugs: build with TRIOLET_BUILD=simulation"
-            )
+            throw ValidationError("this build has no injected bugs: build with TRIOLET_BUILD=simulation")
         }
         #endif
         if self.placement { return }
@@ -227,12 +193,7 @@ struct TrioletSim: AsyncParsableCommand {
     private func runMany() async -> Bool {
         let total = Shared(RunTotal())
         let start = ContinuousClock().now
-        let runner = SeedRunner(
-            jobs: self.jobs,
-            from: self.firstSeed(),
-            seeds: self.seeds,
-            minutes: self.minutes
-        )
+        let runner = SeedRunner(jobs: self.jobs, from: self.firstSeed(), seeds: self.seeds, minutes: self.minutes)
         await runner.run { seed in
             if self.verbose { self.printNow("seed \(seed)") }
             let report = World.run(self.scenario(seed))
@@ -242,9 +203,7 @@ struct TrioletSim: AsyncParsableCommand {
             }
             for violation in report.violations { self.printNow("seed \(seed): \(violation)") }
             if !report.leakedObjects.isEmpty {
-                self.printNow(
-                    "seed \(seed) leaks memory: \(report.leakedObjects.joined(separator: ", "))"
-                )
+                self.printNow("seed \(seed) leaks memory: \(report.leakedObjects.joined(separator: ", "))")
             }
             if sum.runs % 100 == 0 { self.printNow("so far \(sum)") }
             return true

@@ -4,8 +4,8 @@ import Wire
 
 /// The chunk index in the engine: places of chunks, checkpoints of volumes, tombstones of records.
 ///
-/// The engine keeps batches in order: a durable batch makes all earlier ones durable. So a
-/// checkpoint or a drop, which are durable, also make all earlier index rows durable.
+/// The engine keeps batches in order: a durable batch makes all earlier ones durable. So a checkpoint or a drop, which
+/// are durable, also make all earlier index rows durable.
 struct ChunkIndex: Sendable {
     enum Found: Hashable, Sendable {
         case absent
@@ -54,20 +54,13 @@ struct ChunkIndex: Sendable {
         return name.manifest
     }
 
-    func page(
-        from start: [UInt8],
-        to end: [UInt8]?,
-        limit: Int
-    ) async throws(ChunkStoreError) -> Page {
+    func page(from start: [UInt8], to end: [UInt8]?, limit: Int) async throws(ChunkStoreError) -> Page {
         let rows = try await onEngine { () async throws(EngineError) in
             try await self.engine.scan(.chunks, from: start, to: end, limit: limit)
         }
         var page = Page(last: rows.last?.key)
         for (key, value) in rows {
-            guard
-                let name = try? ChunkName(decoding: key),
-                let row = try? IndexRow(sealed: value, under: key)
-            else {
+            guard let name = try? ChunkName(decoding: key), let row = try? IndexRow(sealed: value, under: key) else {
                 page.damaged.append(key)
                 continue
             }
@@ -77,9 +70,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// Inserts the row of a new chunk, in one batch with the rows of its attachment.
-    func insert(_ name: ChunkName, _ row: IndexRow, with attachment: RecordAttachment?)
-        async throws(ChunkStoreError)
-    {
+    func insert(_ name: ChunkName, _ row: IndexRow, with attachment: RecordAttachment?) async throws(ChunkStoreError) {
         guard let attachment else { return try await self.insert(name, row, replacing: nil) }
         var batch = RowBatch()
         batch.put(name, row)
@@ -87,11 +78,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// Inserts the row of a chunk, with a tombstone for the record that it replaces.
-    func insert(
-        _ name: ChunkName,
-        _ row: IndexRow,
-        replacing old: IndexRow?
-    ) async throws(ChunkStoreError) {
+    func insert(_ name: ChunkName, _ row: IndexRow, replacing old: IndexRow?) async throws(ChunkStoreError) {
         var batch = RowBatch()
         batch.put(name, row)
         if let old { batch.writeTombstone(old) }
@@ -130,9 +117,7 @@ struct ChunkIndex: Sendable {
         to end: [UInt8],
         pagesMax: Int = .max,
         _ body: (RecordPlace, UInt64) -> Void
-    )
-        async throws(ChunkStoreError)
-    {
+    ) async throws(ChunkStoreError) {
         var start = first
         for _ in 0..<pagesMax {
             guard start.lexicographicallyPrecedes(end) else { return }

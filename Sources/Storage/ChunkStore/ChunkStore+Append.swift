@@ -54,9 +54,11 @@ extension ChunkStore {
     /// Writes a record durably; tries the next disk if one is full, fails or stalls.
     ///
     /// The caller must release the result or give it up, and end the record's placement.
-    func write(_ pending: PendingRecord, _ cache: CacheUse, _ priority: IOPriority)
-        async throws(ChunkStoreError) -> Written
-    {
+    func write(
+        _ pending: PendingRecord,
+        _ cache: CacheUse,
+        _ priority: IOPriority
+    ) async throws(ChunkStoreError) -> Written {
         var tried: [UInt8] = []
         var refusal = ChunkStoreError.full
         while let disk = try await self.diskSet.place(pending, excluding: tried) {
@@ -102,14 +104,14 @@ extension ChunkStore {
 
     /// Undoes the allocation of records, and frees the space of those that the index cannot have.
     ///
-    /// An error here is ignored: the next recovery may then find a whole record, which is
-    /// harmless, since it is what was to be written.
+    /// An error here is ignored: the next recovery may then find a whole record, which is harmless, since it is what
+    /// was to be written.
     func giveUp(_ written: Written) async {
         let volume = written.volume
         var hasHoles = false
         for record in written.records {
-            guard let row = record.row(in: volume),
-                let found = try? await self.index.row(record.name), found != .row(row)
+            guard let row = record.row(in: volume), let found = try? await self.index.row(record.name),
+                found != .row(row)
             else { continue }
             try? await volume.file.erase(row.extent)
             hasHoles = true
@@ -120,8 +122,7 @@ extension ChunkStore {
     }
 
     /// Inserts a single record into the index and the statistics.
-    private func insert(_ written: Written, replacing old: IndexRow?) async throws(ChunkStoreError)
-    {
+    private func insert(_ written: Written, replacing old: IndexRow?) async throws(ChunkStoreError) {
         let (name, row) = written.rows[0]
         guard let old else {
             try await self.index.insert(name, row, with: written.records[0].attachment)
@@ -153,9 +154,7 @@ extension ChunkStore {
     }
 
     /// Writes records durably.
-    private func write(_ records: [PendingRecord], to volume: Volume, _ cache: CacheUse)
-        async throws(ChunkStoreError)
-    {
+    private func write(_ records: [PendingRecord], to volume: Volume, _ cache: CacheUse) async throws(ChunkStoreError) {
         if records.count == 1, records[0].isCoalesced {
             return try await self.sync(volume, records[0])
         }
@@ -189,23 +188,19 @@ extension ChunkStore {
         try await self.checkpoint(volume, after: self.settings.checkpointBytes)
     }
 
-    /// Records how far the index is durable, if that is at least `bytes` beyond the last
-    /// checkpoint.
-    func checkpoint(
-        _ volume: Volume,
-        after bytes: UInt64
-    ) async throws(ChunkStoreError) {
-        guard let checkpoint = volume.dueCheckpoint(after: bytes), volume.disk.isInService else {
-            return
-        }
+    /// Records how far the index is durable, if that is at least `bytes` beyond the last checkpoint.
+    func checkpoint(_ volume: Volume, after bytes: UInt64) async throws(ChunkStoreError) {
+        guard let checkpoint = volume.dueCheckpoint(after: bytes), volume.disk.isInService else { return }
         volume.didCheckpoint(at: checkpoint)
         try await self.index.checkpoint([volume.number: VolumeRow(volume, checkpoint: checkpoint)])
     }
 
     /// Allocates space for records; the caller must leave the returned volume's ``Volume/users``.
-    private func allocate(for records: [PendingRecord], on disk: VolumeDisk, _ priority: IOPriority)
-        async throws(ChunkStoreError) -> Volume
-    {
+    private func allocate(
+        for records: [PendingRecord],
+        on disk: VolumeDisk,
+        _ priority: IOPriority
+    ) async throws(ChunkStoreError) -> Volume {
         let bytes = UInt64(records.reduce(0) { $0 + $1.shape.recordBytes })
         precondition(bytes + UInt64(VolumeHeader.byteCount) <= self.settings.volumeBytes)
         return try await disk.allocation.run { () async throws(ChunkStoreError) in
@@ -226,8 +221,8 @@ extension ChunkStore {
 
     /// Writes zeroes ahead of a series of short records on a disk whose syncs are slow.
     ///
-    /// A sync of space that is only preallocated also commits the journal of the file system, which
-    /// costs a spinning disk four times as long as the sync of space that was written before.
+    /// A sync of space that is only preallocated also commits the journal of the file system, which costs a spinning
+    /// disk four times as long as the sync of space that was written before.
     ///
     /// - Precondition: the caller holds the disk's allocation, so no record lies in that space.
     private func zeroAhead(of bytes: UInt64, in volume: Volume, isShort: Bool) async {
@@ -256,16 +251,10 @@ extension ChunkStore {
     }
 
     /// Preallocates the file up to `needed` at least, and further while the disk has space.
-    private func preallocate(
-        _ needed: UInt64,
-        in volume: Volume
-    ) async throws(ChunkStoreError) {
+    private func preallocate(_ needed: UInt64, in volume: Volume) async throws(ChunkStoreError) {
         let present = volume.preallocated
         guard needed > present else { return }
-        let ahead = min(
-            max(needed, present + self.settings.preallocationBytes),
-            volume.disk.volumeBytes
-        )
+        let ahead = min(max(needed, present + self.settings.preallocationBytes), volume.disk.volumeBytes)
         let space = try await volume.disk.space()
         // The metadata rows need free space too, and cannot use what a volume has preallocated.
         let hasPlenty = space.freeBytes >= self.settings.reserveBytes + 2 * (ahead - present)
@@ -323,10 +312,7 @@ extension ChunkStore {
         try await self.checkpoint(volume, after: 0)
         self.logger.debug(
             "volume sealed",
-            metadata: [
-                "volume.file": "\(VolumeHeader.fileName(volume.number))",
-                "volume.bytes": "\(volume.end)",
-            ]
+            metadata: ["volume.file": "\(VolumeHeader.fileName(volume.number))", "volume.bytes": "\(volume.end)"]
         )
     }
 }

@@ -11,16 +11,13 @@ extension ChunkStore {
 
     /// Drops the chunks of a manifest that are in none of the runs; durable on return.
     ///
-    /// Waits for writes of the manifest's chunks in flight. Their space is free on return, but for
-    /// pages that they share with other chunks, slow or busy disks, and unscanned volumes.
+    /// Waits for writes of the manifest's chunks in flight. Their space is free on return, but for pages that they
+    /// share with other chunks, slow or busy disks, and unscanned volumes.
     ///
     /// Concurrent calls share their syncs (group commit).
     ///
     /// - Returns: the number of chunks dropped; 0 if there were none.
-    package func drop(
-        _ manifest: ManifestID,
-        keeping kept: [SegmentRun] = []
-    ) async throws(ChunkStoreError) -> Int {
+    package func drop(_ manifest: ManifestID, keeping kept: [SegmentRun] = []) async throws(ChunkStoreError) -> Int {
         try self.checkService()
         await self.waitForWriters(of: manifest)
         let drop = ManifestDrop(manifest: manifest, kept: SegmentRunIndex(kept, self.settings))

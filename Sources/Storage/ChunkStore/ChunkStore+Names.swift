@@ -20,10 +20,7 @@ extension ChunkStore {
     /// The chunks of the node, in order.
     ///
     /// - Returns: at most `limit`, all after `after`; fewer only if there are no more.
-    package func names(
-        after: ChunkName?,
-        limit: Int
-    ) async throws(ChunkStoreError) -> [ChunkName] {
+    package func names(after: ChunkName?, limit: Int) async throws(ChunkStoreError) -> [ChunkName] {
         try self.checkService()
         var names: [ChunkName] = []
         var start = after.map { $0.encoded + [0] } ?? []
@@ -39,9 +36,7 @@ extension ChunkStore {
     }
 
     /// Whether the node has the chunk, and header and blocks are as written.
-    package func isIntact(_ name: ChunkName, priority: IOPriority = .client)
-        async throws(ChunkStoreError) -> Bool
-    {
+    package func isIntact(_ name: ChunkName, priority: IOPriority = .client) async throws(ChunkStoreError) -> Bool {
         try self.checkService()
         guard let row = try await self.row(name) else { return false }
         return try await self.isWorthKeeping(name, row: row, priority, .short)

@@ -5,15 +5,14 @@ import Synchronization
 extension ChunkStore {
     /// Opens the store of a directory, or creates it.
     ///
-    /// Recovery inserts into the index what the last process had written but not yet made durable
-    /// there, erases unfinished writes, and punches dropped records again. Volumes that have to be
-    /// read whole are left to ``NodeDisks/scan(_:)``.
+    /// Recovery inserts into the index what the last process had written but not yet made durable there, erases
+    /// unfinished writes, and punches dropped records again. Volumes that have to be read whole are left to
+    /// ``NodeDisks/scan(_:)``.
     ///
     /// - Parameters:
     ///   - disk: the directory of the volumes, on the disk of the engine.
     ///   - further: further disks; one that is missing or fails is left out.
-    ///   - engine: only the chunk store uses its column family `chunks`, and keys from 0x80 on in
-    ///     `node`.
+    ///   - engine: only the chunk store uses its column family `chunks`, and keys from 0x80 on in `node`.
     ///   - incarnation: grows with each opening; it numbers the losses of chunks.
     ///   - environment: clock, randomness, background tasks and workers.
     ///   - settings: sizes and bounds.
@@ -22,8 +21,8 @@ extension ChunkStore {
     ///   - onSync: called after each sync of a volume with the number of writers that it served.
     /// - Returns: the store, recovered.
     /// - Throws: ``ChunkStoreError`` if the directory cannot be used.
-    /// - Complexity: reads the ends of the volumes, at most ``ChunkStoreSettings/checkpointBytes``
-    ///   and the preallocated space of each; without a ``CleanStop`` also the whole index.
+    /// - Complexity: reads the ends of the volumes, at most ``ChunkStoreSettings/checkpointBytes`` and the preallocated
+    ///   space of each; without a ``CleanStop`` also the whole index.
     package static func open(
         disk: any Disk,
         further: FurtherDisks = .none,
@@ -81,11 +80,7 @@ extension ChunkStore {
 }
 
 extension ChunkStore.State {
-    fileprivate init(
-        _ recovery: Recovery,
-        _ background: any Background,
-        sync: (any DiskFile) -> GroupCommit
-    ) {
+    fileprivate init(_ recovery: Recovery, _ background: any Background, sync: (any DiskFile) -> GroupCommit) {
         self.init()
         self.statistics = recovery.statistics
         for number in recovery.volumes.keys.sorted() {
@@ -102,8 +97,7 @@ extension ChunkStore.State {
             if recovered.isScanning { volume.scanPosition = recovered.checkpoint }
             self.volumes[number] = volume
             // The last volume of a disk stays active while it has space for a small record.
-            let hasSpace =
-                recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
+            let hasSpace = recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
             recovered.disk.state.withLock { disk in
                 disk.nextNumber = number + 1
                 disk.shrunk.insert(number)

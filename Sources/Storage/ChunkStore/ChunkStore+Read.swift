@@ -8,8 +8,8 @@ package import Wire
 extension ChunkStore {
     /// Maximum bytes verified on the caller's thread; 256 KiB take 40 us, as long as a thread hop.
     private static let inlineBytes = 256 << 10
-    /// Size below which reads and writes always stay in the page cache, because the cost of reading
-    /// them again is disk latency, not bandwidth.
+    /// Size below which reads and writes always stay in the page cache, because the cost of reading them again is disk
+    /// latency, not bandwidth.
     private static let passingBytes = 1 << 20
     /// Maximum index lookups per read; a read retries if its record is moved or dropped meanwhile.
     private static let readAttempts = 3
@@ -37,9 +37,7 @@ extension ChunkStore {
             seen = row
             let all = 0..<row.chunk.table.count
             let blocks = blocks ?? all
-            guard !blocks.isEmpty, blocks.clamped(to: all) == blocks else {
-                throw .noSuchBlocks(blocks)
-            }
+            guard !blocks.isEmpty, blocks.clamped(to: all) == blocks else { throw .noSuchBlocks(blocks) }
             let slice = try await self.slice(row, blocks: blocks, cache: cache, priority, patience)
             if let slice { return slice }
             // The record is damaged, or was just dropped or replaced; the next lookup tells which.
@@ -133,8 +131,8 @@ extension ChunkStore {
 
     /// Whether the record is on disk as written: its header and all blocks.
     ///
-    /// Reading a chunk does not need the header, but rebuilding a lost index does. A parity chunk
-    /// must also agree with its stripe table (rule E11).
+    /// Reading a chunk does not need the header, but rebuilding a lost index does. A parity chunk must also agree with
+    /// its stripe table (rule E11).
     func isIntact(
         _ name: ChunkName,
         row: IndexRow,
@@ -144,21 +142,12 @@ extension ChunkStore {
         guard let volume = self.acquire(row.place.volume) else { return false }
         defer { volume.users.leave() }
         let bytes = row.shape.headerBytes
-        guard
-            let header = try await self.read(
-                bytes,
-                at: row.place.offset,
-                of: volume,
-                .kept,
-                priority,
-                patience
-            ),
+        guard let header = try await self.read(bytes, at: row.place.offset, of: volume, .kept, priority, patience),
             let found = try? RecordHeader(
                 Array(header.readableBytesView),
                 nonce: volume.nonce,
                 offset: row.place.offset
-            ),
-            found.name == name, found.shape == row.shape
+            ), found.name == name, found.shape == row.shape
         else { return false }
         let blocks = 0..<row.chunk.table.count
         let slice = try await self.slice(row, blocks: blocks, cache: .passing, priority, patience)
@@ -169,8 +158,8 @@ extension ChunkStore {
 
     /// Whether a record is intact, so that it needs no new copy.
     ///
-    /// A bad sector may stall its disk with each read. So a record that is known to be damaged is
-    /// not read again once the disk has not answered for it.
+    /// A bad sector may stall its disk with each read. So a record that is known to be damaged is not read again once
+    /// the disk has not answered for it.
     func isWorthKeeping(
         _ name: ChunkName,
         row: IndexRow,

@@ -6,11 +6,10 @@ package import Wire
 
 /// The chunks of one node, in append-only volume files.
 ///
-/// The volumes are the source of truth: a record is written and synced, then inserted into the
-/// index, then acknowledged. The index is not synced; after a crash, recovery completes it from the
-/// ends of the volumes. Drops free space by punching holes, so live chunks are copied only when a
-/// nearly empty volume is compacted. Source: docs/format/volumes.md;
-/// docs/decisions/0004-volumes.md.
+/// The volumes are the source of truth: a record is written and synced, then inserted into the index, then
+/// acknowledged. The index is not synced; after a crash, recovery completes it from the ends of the volumes. Drops free
+/// space by punching holes, so live chunks are copied only when a nearly empty volume is compacted. Source:
+/// docs/format/volumes.md; docs/decisions/0004-volumes.md.
 package final class ChunkStore: Sendable {
     struct State {
         var volumes: [UInt32: Volume] = [:]
@@ -85,8 +84,7 @@ package final class ChunkStore: Sendable {
                 statistics.chunks += chunks
                 statistics.recordBytes += bytes
             }
-            statistics.syncs =
-                state.removedVolumeSyncs + state.volumes.values.reduce(0) { $0 + $1.sync.count }
+            statistics.syncs = state.removedVolumeSyncs + state.volumes.values.reduce(0) { $0 + $1.sync.count }
             return statistics
         }
     }
@@ -103,13 +101,12 @@ package final class ChunkStore: Sendable {
 
     /// Writes a chunk; it is durable on return.
     ///
-    /// Every block is verified first. Writing the same chunk again is harmless, and replaces a
-    /// damaged copy. A write that overlaps a drop of its manifest may outlive it: drop again.
-    /// `cache` applies to chunks of 1 MiB and more only.
+    /// Every block is verified first. Writing the same chunk again is harmless, and replaces a damaged copy. A write
+    /// that overlaps a drop of its manifest may outlive it: drop again. `cache` applies to chunks of 1 MiB and more
+    /// only.
     ///
-    /// - Returns: whether the attachment is durable too. If false, its rows were not committed,
-    ///   because the chunk already existed, the chunk or the attachment is too long, or the store
-    ///   has further disks.
+    /// - Returns: whether the attachment is durable too. If false, its rows were not committed, because the chunk
+    ///   already existed, the chunk or the attachment is too long, or the store has further disks.
     @discardableResult
     package func write(
         _ name: ChunkName,
@@ -126,8 +123,7 @@ package final class ChunkStore: Sendable {
         }
         await self.beginWriting(name)
         defer { self.endWriting(name) }
-        // The row of a lost chunk counts, too: a drop may have read it, and must not delete the new
-        // one in its place.
+        // The row of a lost chunk counts, too: a drop may have read it, and must not delete the new one in its place.
         let existing = try await self.storedRow(name)
         if let existing, !self.diskSet.isLost(existing),
             try await self.isWorthKeeping(name, row: existing, priority, .long)
@@ -143,10 +139,7 @@ package final class ChunkStore: Sendable {
     /// Manifests that have chunks here, in order.
     ///
     /// - Returns: at most `limit`, all after `after`; fewer only if there are no more.
-    package func manifests(
-        after: ManifestID?,
-        limit: Int
-    ) async throws(ChunkStoreError) -> [ManifestID] {
+    package func manifests(after: ManifestID?, limit: Int) async throws(ChunkStoreError) -> [ManifestID] {
         try self.checkService()
         var manifests: [ManifestID] = []
         var last = after
@@ -174,8 +167,7 @@ extension ChunkStore {
 
     /// The index row of a chunk; nil also if its disk is out of service.
     ///
-    /// A damaged row takes the store out of service: the next opening rebuilds the index from the
-    /// volumes.
+    /// A damaged row takes the store out of service: the next opening rebuilds the index from the volumes.
     func row(_ name: ChunkName) async throws(ChunkStoreError) -> IndexRow? {
         try await self.storedRow(name).flatMap { self.diskSet.isLost($0) ? nil : $0 }
     }
@@ -221,8 +213,7 @@ extension ChunkStore {
     func checkFiles(of disk: VolumeDisk) async {
         let volumes = self.volumes(on: disk)
         // The next request meets the error of a disk, and reports it.
-        guard let names = try? await disk.run({ disk throws(DiskError) in try await disk.list() })
-        else { return }
+        guard let names = try? await disk.run({ disk throws(DiskError) in try await disk.list() }) else { return }
         let listed = Set(names)
         // The store removes a volume from its state before it deletes the file.
         let gone = volumes.first { volume in
@@ -264,8 +255,8 @@ extension ChunkStore {
         return values
     }
 
-    /// A volume whose file stays open until the caller leaves ``Volume/users``; nil if it has been
-    /// removed, or its disk is out of service.
+    /// A volume whose file stays open until the caller leaves ``Volume/users``; nil if it has been removed, or its disk
+    /// is out of service.
     func acquire(_ number: UInt32) -> Volume? {
         self.state.withLock { state in
             guard let volume = state.volumes[number], volume.disk.isInService else { return nil }

@@ -44,9 +44,7 @@ package enum ChunkStoreError: Error, Hashable, Sendable {
 }
 
 /// Calls the engine and maps its errors.
-func onEngine<Value>(
-    _ body: () async throws(EngineError) -> Value
-) async throws(ChunkStoreError) -> Value {
+func onEngine<Value>(_ body: () async throws(EngineError) -> Value) async throws(ChunkStoreError) -> Value {
     do throws(EngineError) {
         return try await body()
     } catch {
@@ -55,9 +53,7 @@ func onEngine<Value>(
 }
 
 /// Calls the disk and maps its errors.
-func onDisk<Value>(
-    _ body: () async throws(DiskError) -> Value
-) async throws(ChunkStoreError) -> Value {
+func onDisk<Value>(_ body: () async throws(DiskError) -> Value) async throws(ChunkStoreError) -> Value {
     do throws(DiskError) {
         return try await body()
     } catch {

@@ -5,9 +5,7 @@ package import Runtime
 /// Sizes of volumes, and bounds of the store.
 package struct ChunkStoreSettings: Hashable, Sendable {
     /// Smallest ``volumeBytes`` that fits the largest chunk, in bytes.
-    package static let volumeBytesMin = UInt64(
-        VolumeHeader.byteCount + RecordShape.recordBytesMax
-    )
+    package static let volumeBytesMin = UInt64(VolumeHeader.byteCount + RecordShape.recordBytesMax)
 
     /// Largest volume file, in bytes, at least ``volumeBytesMin``.
     package var volumeBytes: UInt64

@@ -9,8 +9,8 @@ import Wire
 ///     incarnation u32 | list of (volume u32 | records u32 | bytes u64 | end u64)
 ///     | list of (volume u32 | offset u64 | bytes u32 | CRC32C u32)
 ///
-/// It lies in the column family `node` under 0x86, sealed. Only the very next incarnation uses it,
-/// and only if it finds the same volumes. Format: docs/format/volumes.md, "Clean stop".
+/// It lies in the column family `node` under 0x86, sealed. Only the very next incarnation uses it, and only if it finds
+/// the same volumes. Format: docs/format/volumes.md, "Clean stop".
 struct CleanStop: Hashable, Sendable, BinaryRecord {
     /// The live records of a volume, and a length that its file has at least.
     struct Count: Hashable, Sendable {
@@ -50,11 +50,7 @@ struct CleanStop: Hashable, Sendable, BinaryRecord {
             )
         }
         self.tails = try reader.readList(limit: 256) { reader throws(RecordError) in
-            Tail(
-                place: try RecordPlace(from: &reader),
-                bytes: try reader.read(),
-                checksum: try reader.read()
-            )
+            Tail(place: try RecordPlace(from: &reader), bytes: try reader.read(), checksum: try reader.read())
         }
         guard self.tails.allSatisfy({ $0.bytes <= Tail.bytesMax }) else {
             throw .invalid("length of a tail")
@@ -87,10 +83,7 @@ struct CleanStop: Hashable, Sendable, BinaryRecord {
         else { return false }
         for tail in self.tails {
             // After a read error the index decides.
-            let bytes = try? await volumes[tail.place.volume]?.file.read(
-                Int(tail.bytes),
-                at: tail.place.offset
-            )
+            let bytes = try? await volumes[tail.place.volume]?.file.read(Int(tail.bytes), at: tail.place.offset)
             guard bytes.map(CRC32C.checksum(of:)) == tail.checksum else { return false }
         }
         return true
@@ -103,8 +96,7 @@ extension ChunkStore {
 
     /// Makes the whole index durable, so that the next opening has nothing to recover.
     ///
-    /// Calls that follow fail. If one is still in flight, or a disk hangs, the next opening reads
-    /// the whole index.
+    /// Calls that follow fail. If one is still in flight, or a disk hangs, the next opening reads the whole index.
     package func close() async throws(ChunkStoreError) {
         try self.checkService()
         let isLocked = self.dropping.tryAcquire()
@@ -132,14 +124,7 @@ extension ChunkStore {
         for volume in volumes {
             let (records, bytes) = volume.live
             guard let records = UInt32(exactly: records) else { return nil }
-            stop.counts.append(
-                CleanStop.Count(
-                    volume: volume.number,
-                    records: records,
-                    bytes: bytes,
-                    end: volume.end
-                )
-            )
+            stop.counts.append(CleanStop.Count(volume: volume.number, records: records, bytes: bytes, end: volume.end))
             if records > 0 { newest[volume.disk.number] = volume }
         }
         for (_, volume) in newest.sorted(by: { $0.key < $1.key }) {
@@ -160,9 +145,9 @@ extension ChunkStore {
         }
         var end = volume.end
         while true {
-            guard volume.end - end < Self.tailSearchBytes,
-                let window = await read(before: end, bytes: 1 << 20)
-            else { return nil }
+            guard volume.end - end < Self.tailSearchBytes, let window = await read(before: end, bytes: 1 << 20) else {
+                return nil
+            }
             guard window.bytes.isBlank else { break }
             end = window.start
         }

@@ -4,13 +4,12 @@ import Runtime
 extension DiskFile {
     /// Zeroes an extent, and frees each page of it that has no other bytes left.
     ///
-    /// A file system frees only pages that one hole covers entirely, and packed records share their
-    /// first and last page. The last record of a page frees it.
+    /// A file system frees only pages that one hole covers entirely, and packed records share their first and last
+    /// page. The last record of a page frees it.
     func erase(_ extent: Volume.Extent) async throws(DiskError) {
         let pageStart = extent.lowerBound - extent.lowerBound % UInt64(RecordShape.pageBytes)
         let pageEnd = RecordShape.wholePages(extent.upperBound)
-        let start =
-            await self.isVoid(pageStart..<extent.lowerBound) ? pageStart : extent.lowerBound
+        let start = await self.isVoid(pageStart..<extent.lowerBound) ? pageStart : extent.lowerBound
         let end = await self.isVoid(extent.upperBound..<pageEnd) ? pageEnd : extent.upperBound
         try await self.punchHole(at: start, count: end - start)
     }

@@ -2,8 +2,7 @@
 ///
 ///     enough ── less than 10 % free ──► low ── a chunk is refused ──► full
 ///
-/// Each way back needs some space more than the way there, so that a disk at a limit does not fill
-/// the log.
+/// Each way back needs some space more than the way there, so that a disk at a limit does not fill the log.
 struct DiskSpaceMonitor: Sendable {
     enum Level: Hashable, Sendable {
         case enough, low, full

@@ -3,11 +3,11 @@ import Synchronization
 
 /// Group commit for a file: writers that wait at the same time share one sync.
 ///
-/// One sync runs at a time; writers that arrive meanwhile share the next. They may leave their
-/// records to the group's leader, which writes them in one call (write coalescing).
+/// One sync runs at a time; writers that arrive meanwhile share the next. They may leave their records to the group's
+/// leader, which writes them in one call (write coalescing).
 ///
-/// A failed sync is final and fails all later ones, because the kernel may drop the pages that it
-/// could not write and report success the next time.
+/// A failed sync is final and fails all later ones, because the kernel may drop the pages that it could not write and
+/// report success the next time.
 final class GroupCommit: Sendable {
     /// Writes the records of a group.
     typealias Write = ([PendingRecord]) async -> DiskError?
@@ -105,8 +105,8 @@ final class GroupCommit: Sendable {
 
     /// Ends a sync.
     ///
-    /// - Returns: the first waiting writer as the next leader; after a failure no leader, and all
-    ///   waiting writers as `lost`.
+    /// - Returns: the first waiting writer as the next leader; after a failure no leader, and all waiting writers as
+    ///   `lost`.
     private func finish(_ failure: DiskError?) -> (next: Waiter?, lost: [Waiter]) {
         self.state.withLock { state in
             if let failure {

@@ -30,8 +30,8 @@ struct RecordPlace: Hashable, Comparable, Sendable, BinaryRecord {
 ///
 ///     volume u32 | offset u64 | chunk header | of a packed record: bytes of the attachment u16
 ///
-/// It repeats the chunk header, so that reading some blocks takes one read of the volume.
-/// Format: docs/format/volumes.md, "Index".
+/// It repeats the chunk header, so that reading some blocks takes one read of the volume. Format:
+/// docs/format/volumes.md, "Index".
 struct IndexRow: Hashable, Sendable, BinaryRecord {
     let place: RecordPlace
     let shape: RecordShape
@@ -94,8 +94,7 @@ struct VolumeRow: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// Tombstone of a record that may still be on disk, in the column family `node` under 0x81 and its
-/// place; sealed.
+/// Tombstone of a record that may still be on disk, in the column family `node` under 0x81 and its place; sealed.
 ///
 ///     bytes u64
 ///

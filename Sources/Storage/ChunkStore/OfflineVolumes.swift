@@ -5,8 +5,8 @@ package import Wire
 
 /// Reads the chunks in the volumes of a node that is not running; writes nothing.
 ///
-/// Needs no index: it finds records by their headers, and keeps about 100 bytes for each in memory.
-/// Whatever cannot be read is skipped, and named in ``unreadable``.
+/// Needs no index: it finds records by their headers, and keeps about 100 bytes for each in memory. Whatever cannot be
+/// read is skipped, and named in ``unreadable``.
 package struct OfflineVolumes: Sendable {
     private struct Place {
         let volume: UInt32
@@ -56,17 +56,10 @@ package struct OfflineVolumes: Sendable {
         return chunk
     }
 
-    private static func chunk(at offset: UInt64, of file: any DiskFile, nonce: UInt64)
-        async throws -> StoredChunk?
-    {
-        guard
-            let header = try await RecordHeader(
-                at: offset,
-                of: file,
-                size: file.size(),
-                nonce: nonce
-            )
-        else { return nil }
+    private static func chunk(at offset: UInt64, of file: any DiskFile, nonce: UInt64) async throws -> StoredChunk? {
+        guard let header = try await RecordHeader(at: offset, of: file, size: file.size(), nonce: nonce) else {
+            return nil
+        }
         let start = offset + UInt64(header.shape.headerBytes)
         let blocks = try await file.read(header.chunk.storedBytes, at: start, .passing)
         let chunk = try StoredChunk(header: header.chunk, blocks: blocks)
@@ -103,12 +96,7 @@ package struct OfflineVolumes: Sendable {
             }
             while let window, position < start + UInt64(window.readableBytes) {
                 guard RecordHeader.mayBegin(in: window, at: Int(position - start)),
-                    let header = try? await RecordHeader(
-                        at: position,
-                        of: file,
-                        size: size,
-                        nonce: nonce
-                    )
+                    let header = try? await RecordHeader(at: position, of: file, size: size, nonce: nonce)
                 else {
                     position += UInt64(RecordShape.sectorBytes)
                     continue

@@ -25,10 +25,7 @@ final class PendingRecord: Sendable {
         self.name = name
         self.chunk = chunk
         self.attachment = fits ? attachment : nil
-        self.shape = RecordShape(
-            chunk: chunk.header,
-            attachmentBytes: self.attachment?.entry.count ?? 0
-        )
+        self.shape = RecordShape(chunk: chunk.header, attachmentBytes: self.attachment?.entry.count ?? 0)
     }
 
     /// The same record without an offset, for an attempt on another disk.

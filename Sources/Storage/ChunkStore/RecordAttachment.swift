@@ -3,8 +3,8 @@ package import StoreModel
 
 /// A change of rows that becomes durable with the sync of a chunk: the record is its redo log.
 ///
-/// The rows are committed with the chunk's index row, without a sync of the engine. If a crash
-/// loses both, recovery finds the record and replays the change.
+/// The rows are committed with the chunk's index row, without a sync of the engine. If a crash loses both, recovery
+/// finds the record and replays the change.
 /// Source: docs/format/volumes.md, "Attachments".
 package struct RecordAttachment: Sendable {
     /// Repeats the change of an entry durably, at recovery.

@@ -9,8 +9,8 @@ import Wire
 ///     | chunk name (28 bytes) | chunk header | in version 2: length u16, attachment
 ///     | CRC32C u32 of all before
 ///
-/// Nonce and offset bind a record to its position, so that neither client content nor remains of an
-/// earlier file can be mistaken for a record. Format: docs/format/volumes.md, "Records".
+/// Nonce and offset bind a record to its position, so that neither client content nor remains of an earlier file can be
+/// mistaken for a record. Format: docs/format/volumes.md, "Records".
 struct RecordHeader: Hashable, Sendable {
     static let magic: UInt32 = 0x5452_4C52  // "TRLR"
     /// Bytes without chunk header and attachment.
@@ -25,13 +25,7 @@ struct RecordHeader: Hashable, Sendable {
     /// See ``RecordAttachment``; empty if there is none.
     let attachment: [UInt8]
 
-    init(
-        nonce: UInt64,
-        offset: UInt64,
-        name: ChunkName,
-        chunk: ChunkHeader,
-        attachment: [UInt8] = []
-    ) {
+    init(nonce: UInt64, offset: UInt64, name: ChunkName, chunk: ChunkHeader, attachment: [UInt8] = []) {
         self.nonce = nonce
         self.offset = offset
         self.name = name
@@ -65,9 +59,7 @@ struct RecordHeader: Hashable, Sendable {
     }
 
     /// Reads the header at an offset of a file of `size` bytes; nil if there is none.
-    init?(at offset: UInt64, of file: any DiskFile, size: UInt64, nonce: UInt64)
-        async throws(DiskError)
-    {
+    init?(at offset: UInt64, of file: any DiskFile, size: UInt64, nonce: UInt64) async throws(DiskError) {
         func header(upTo end: UInt64) async throws(DiskError) -> Self? {
             let bytes = try await file.read(Int(min(end, size) - offset), at: offset)
             return try? Self(Array(bytes.readableBytesView), nonce: nonce, offset: offset)

@@ -12,9 +12,7 @@ struct RecordShape: Hashable, Sendable {
     /// Longest attachment, in bytes: a header is shorter than a page.
     static let attachmentBytesMax = 2 << 10
     /// The largest record, in bytes.
-    static let recordBytesMax = Self.wholePages(
-        RecordHeader.fixedBytes + ChunkHeader.byteCountMax + Limit.chunkBytes
-    )
+    static let recordBytesMax = Self.wholePages(RecordHeader.fixedBytes + ChunkHeader.byteCountMax + Limit.chunkBytes)
 
     let chunk: ChunkHeader
     /// 0 without an attachment.
@@ -25,8 +23,7 @@ struct RecordShape: Hashable, Sendable {
 
     /// Bytes before the blocks.
     var headerBytes: Int {
-        RecordHeader.fixedBytes + self.chunk.byteCount
-            + (self.isPacked ? 2 + self.attachmentBytes : 0)
+        RecordHeader.fixedBytes + self.chunk.byteCount + (self.isPacked ? 2 + self.attachmentBytes : 0)
     }
 
     /// Bytes from the record's start to where the next one may start.

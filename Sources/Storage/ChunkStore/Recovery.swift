@@ -6,8 +6,8 @@ import Wire
 
 /// Crash recovery: completes the index from the ends of the volumes, and erases torn writes.
 ///
-/// A ``BackgroundScan`` reads the volumes that have to be read from their beginning, and the ends
-/// of those on a further disk that is slow.
+/// A ``BackgroundScan`` reads the volumes that have to be read from their beginning, and the ends of those on a further
+/// disk that is slow.
 struct Recovery {
     struct RecoveredVolume {
         let header: VolumeHeader
@@ -30,11 +30,7 @@ struct Recovery {
         var newest: [(name: ChunkName, row: IndexRow)] = []
 
         var row: VolumeRow {
-            VolumeRow(
-                nonce: self.header.nonce,
-                checkpoint: self.checkpoint,
-                isScanning: self.isScanning
-            )
+            VolumeRow(nonce: self.header.nonce, checkpoint: self.checkpoint, isScanning: self.isScanning)
         }
     }
 
@@ -73,13 +69,7 @@ struct Recovery {
         replay: @escaping RecordAttachment.Replay
     ) async throws(ChunkStoreError) -> Recovery {
         while true {
-            var recovery = Recovery(
-                disks: disks,
-                index: index,
-                settings: settings,
-                logger: logger,
-                replay: replay
-            )
+            var recovery = Recovery(disks: disks, index: index, settings: settings, logger: logger, replay: replay)
             do throws(ChunkStoreError) {
                 try await recovery.run()
                 return recovery
@@ -154,8 +144,7 @@ struct Recovery {
         for disk in self.disks {
             self.current = disk
             for name in try await disk.run({ disk throws(DiskError) in try await disk.list() }) {
-                guard let number = VolumeHeader.number(ofFile: name),
-                    VolumeDisk.number(ofVolume: number) == disk.number
+                guard let number = VolumeHeader.number(ofFile: name), VolumeDisk.number(ofVolume: number) == disk.number
                 else { continue }
                 self.volumes[number] = try await self.open(
                     name,
@@ -190,12 +179,7 @@ struct Recovery {
         var start = ChunkKey.volumes
         while true {
             let page = try await onEngine { () async throws(EngineError) in
-                try await self.index.engine.scan(
-                    .node,
-                    from: start,
-                    to: ChunkKey.tombstones,
-                    limit: Self.pageRows
-                )
+                try await self.index.engine.scan(.node, from: start, to: ChunkKey.tombstones, limit: Self.pageRows)
             }
             for (key, value) in page {
                 // These rows are derived from the volumes: a damaged one counts as missing.
@@ -264,12 +248,9 @@ struct Recovery {
 
     /// Marks dropped records as known, and to be punched again.
     private mutating func readTombstones() async throws(ChunkStoreError) {
-        try await self.index.forEachTombstone(from: ChunkKey.tombstones, to: ChunkKey.tombstonesEnd)
-        { place, bytes in
+        try await self.index.forEachTombstone(from: ChunkKey.tombstones, to: ChunkKey.tombstonesEnd) { place, bytes in
             // The background scan needs the tombstones behind its position.
-            if let volume = self.volumes[place.volume], volume.isScanning,
-                place.offset >= volume.checkpoint
-            {
+            if let volume = self.volumes[place.volume], volume.isScanning, place.offset >= volume.checkpoint {
                 return
             }
             self.addHole(place, bytes: bytes)
@@ -289,9 +270,7 @@ struct Recovery {
         let value = try await onEngine { () async throws(EngineError) in
             try await self.index.engine.get(.node, CleanStop.key)
         }
-        guard let value, let stop = try? CleanStop(sealed: value, under: CleanStop.key) else {
-            return false
-        }
+        guard let value, let stop = try? CleanStop(sealed: value, under: CleanStop.key) else { return false }
         // Any start in between may have changed the store, also one of an older release.
         var isLast = stop.incarnation &+ 1 == self.losses.incarnation
         var needsProof = true
@@ -317,8 +296,7 @@ struct Recovery {
         while true {
             let page = try await self.index.page(from: start, to: nil, limit: Self.pageRows)
             if page.isDamaged { isIntact = false }
-            // Rows of missing volumes go at once: a scan may find their chunks on a disk that is
-            // back.
+            // Rows of missing volumes go at once: a scan may find their chunks on a disk that is back.
             var missing = RowBatch()
             for (name, row) in page.rows where !self.add(name, row) {
                 missing.delete(.chunks, name.encoded)
@@ -342,10 +320,7 @@ struct Recovery {
         self.count(row)
         var newest = volume.newest
         if newest.count < Self.provingRecords || newest[0].row.place < place {
-            newest.insert(
-                (name, row),
-                at: newest.firstIndex { place < $0.row.place } ?? newest.count
-            )
+            newest.insert((name, row), at: newest.firstIndex { place < $0.row.place } ?? newest.count)
             self.volumes[place.volume]?.newest = newest.suffix(Self.provingRecords)
         }
         if place.offset >= volume.checkpoint, !volume.isScanning {
@@ -363,8 +338,8 @@ struct Recovery {
 
     /// Leaves volumes to the background scan, and deletes the index rows that cannot be trusted.
     ///
-    /// A damaged row may have named any volume. A volume lacks acknowledged records if its disk
-    /// has returned in an earlier state, for example from a snapshot.
+    /// A damaged row may have named any volume. A volume lacks acknowledged records if its disk has returned in an
+    /// earlier state, for example from a snapshot.
     private mutating func resetVolumes(isIndexIntact: Bool) async throws(ChunkStoreError) {
         var older = await self.olderVolumes()
         #if INJECTED_BUGS
@@ -401,18 +376,18 @@ struct Recovery {
         guard !older.isEmpty else { return }
         self.logger.warning(
             "volumes lack chunks that they had: these are replaced from other nodes",
-            metadata: [
-                "volume.files": "\(older.prefix(Self.loggedVolumes).map(VolumeHeader.fileName))"
-            ]
+            metadata: ["volume.files": "\(older.prefix(Self.loggedVolumes).map(VolumeHeader.fileName))"]
         )
     }
 
     /// Has the whole volume scanned in the background, which replays nothing.
     ///
     /// So the redo logs behind its checkpoint are replayed first, before the node votes.
-    private mutating func reset(_ number: UInt32, keepingRows: Bool, into batch: inout RowBatch)
-        async throws(ChunkStoreError)
-    {
+    private mutating func reset(
+        _ number: UInt32,
+        keepingRows: Bool,
+        into batch: inout RowBatch
+    ) async throws(ChunkStoreError) {
         guard var volume = self.volumes[number] else { return }
         self.current = volume.disk
         var hasRedoLog = volume.disk.number == 0 && !volume.isScanning
@@ -438,8 +413,8 @@ struct Recovery {
 
     /// The volumes that lack one of their newest records, sorted.
     ///
-    /// A disk appends to one volume at a time. So below a volume that has its newest records only
-    /// the lengths of the files are compared, and a start reads a few sectors of each disk.
+    /// A disk appends to one volume at a time. So below a volume that has its newest records only the lengths of the
+    /// files are compared, and a start reads a few sectors of each disk.
     private func olderVolumes() async -> [UInt32] {
         var older: [UInt32] = []
         var proven: Set<UInt8> = []
@@ -456,9 +431,7 @@ struct Recovery {
     }
 
     /// False if neither the header nor the blocks of a record are there; damage hits only one.
-    private static func mayHave(_ name: ChunkName, _ row: IndexRow, in volume: RecoveredVolume)
-        async -> Bool
-    {
+    private static func mayHave(_ name: ChunkName, _ row: IndexRow, in volume: RecoveredVolume) async -> Bool {
         do throws(DiskError) {
             let header = try await RecordHeader(
                 at: row.place.offset,
@@ -479,9 +452,7 @@ struct Recovery {
     // MARK: Scans
 
     /// - Returns: nil if a further disk is slow; it has no redo logs, so the node need not wait.
-    private static func scanEnd(of volume: RecoveredVolume) async throws(ChunkStoreError)
-        -> VolumeScan?
-    {
+    private static func scanEnd(of volume: RecoveredVolume) async throws(ChunkStoreError) -> VolumeScan? {
         var scan = VolumeScan(
             file: volume.file,
             header: volume.header,
@@ -522,16 +493,11 @@ struct Recovery {
             let end = min(page + Self.pageRows, scan.found.count)
             try await self.insert(scan.found[page..<end])
         }
-        self.changes.put(
-            number,
-            VolumeRow(nonce: volume.header.nonce, checkpoint: volume.end)
-        )
+        self.changes.put(number, VolumeRow(nonce: volume.header.nonce, checkpoint: volume.end))
     }
 
     /// Inserts records into the index; a second record of the same chunk is erased.
-    private mutating func insert(
-        _ found: ArraySlice<VolumeScan.Found>
-    ) async throws(ChunkStoreError) {
+    private mutating func insert(_ found: ArraySlice<VolumeScan.Found>) async throws(ChunkStoreError) {
         var batch = RowBatch()
         var entered: Set<ChunkName> = []
         for record in found {

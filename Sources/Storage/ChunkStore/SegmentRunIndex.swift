@@ -21,9 +21,9 @@ struct SegmentRunIndex: Sendable {
             #if INJECTED_BUGS
             if settings.injectedBugs.contains(.parityNotKept) { continue }
             #endif
-            guard let start = run.chunk(0).coded?.stripe,
-                let end = run.chunk(run.count - 1).coded?.stripe
-            else { continue }
+            guard let start = run.chunk(0).coded?.stripe, let end = run.chunk(run.count - 1).coded?.stripe else {
+                continue
+            }
             let lower = start.chunk(at: start.code.data)
             let upper = max(lower.index, end.chunk(at: end.code.width - 1).index)
             indices[

@@ -59,9 +59,7 @@ final class Volume: Sendable {
         self.disk = disk
         self.sync = sync
         self.users = WaitGroup { background.run { await sync.file.close() } }
-        self.state = Mutex(
-            State(end: end, preallocated: max(preallocated, end), checkpoint: end)
-        )
+        self.state = Mutex(State(end: end, preallocated: max(preallocated, end), checkpoint: end))
     }
 
     var file: any DiskFile { self.sync.file }
@@ -99,8 +97,8 @@ final class Volume: Sendable {
 
     /// Whether compaction is worthwhile.
     ///
-    /// That is so if less than 1 / `divisor` of the volume is live, no record is being written, and
-    /// the last compaction did not fail on the same records. A divisor of 0 accepts any share.
+    /// That is so if less than 1 / `divisor` of the volume is live, no record is being written, and the last compaction
+    /// did not fail on the same records. A divisor of 0 accepts any share.
     func isSparse(divisor: UInt64) -> Bool {
         self.state.withLock { state in
             state.liveRecords > 0 && !state.isWriting && state.scanPosition == nil
@@ -135,10 +133,7 @@ final class Volume: Sendable {
         self.state.withLock { state in
             precondition(state.scanPosition == nil, "An unscanned volume gets no records.")
             state.reserved += UInt64(record.shape.recordBytes)
-            precondition(
-                state.end + state.reserved <= state.preallocated,
-                "Space is preallocated first."
-            )
+            precondition(state.end + state.reserved <= state.preallocated, "Space is preallocated first.")
         }
     }
 
@@ -224,14 +219,9 @@ final class Volume: Sendable {
     func countUnpunched(_ records: Int) { self.state.withLock { $0.unpunched += records } }
 
     /// Changes the state of the scrub, which begins with `stored` or else at the first record.
-    func scrubbing<Value: Sendable>(
-        from stored: VolumeScrub?,
-        _ change: (inout VolumeScrub) -> Value
-    ) -> Value {
+    func scrubbing<Value: Sendable>(from stored: VolumeScrub?, _ change: (inout VolumeScrub) -> Value) -> Value {
         self.state.withLock { state in
-            var scrub =
-                state.scrub.take() ?? stored
-                ?? VolumeScrub(end: state.end, liveRecords: state.liveRecords)
+            var scrub = state.scrub.take() ?? stored ?? VolumeScrub(end: state.end, liveRecords: state.liveRecords)
             defer { state.scrub = scrub }
             return change(&scrub)
         }

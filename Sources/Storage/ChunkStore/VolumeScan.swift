@@ -5,9 +5,8 @@ import Wire
 
 /// Reads a volume in order and finds its records, for recovery, compaction and the scrub.
 ///
-/// Writers run in parallel, so that complete records may follow a torn one: the scan checks every
-/// sector. Bytes that are neither known nor a complete record are remains of writes that were never
-/// acknowledged.
+/// Writers run in parallel, so that complete records may follow a torn one: the scan checks every sector. Bytes that
+/// are neither known nor a complete record are remains of writes that were never acknowledged.
 struct VolumeScan {
     /// A complete record: header and all blocks.
     struct Found: Sendable {
@@ -72,10 +71,7 @@ struct VolumeScan {
             let extent = self.position..<self.windowEnd(after: self.position + 1)
             let window: ByteBuffer
             if let (offset, bytes) = self.ahead, offset <= self.position,
-                let slice = bytes.getSlice(
-                    at: bytes.readerIndex + Int(self.position - offset),
-                    length: extent.count
-                )
+                let slice = bytes.getSlice(at: bytes.readerIndex + Int(self.position - offset), length: extent.count)
             {
                 window = slice
             } else {
@@ -126,25 +122,22 @@ struct VolumeScan {
             return try await self.file.read(extent.count, at: extent.lowerBound, cache)
         } catch {
             self.mediaErrors += 1
-            guard error.isMediaError, self.mediaErrors <= self.mediaErrorsMax
-            else { throw error }
+            guard error.isMediaError, self.mediaErrors <= self.mediaErrorsMax else { throw error }
             self.mediaError = self.mediaError ?? (error, extent.lowerBound)
             return nil
         }
     }
 
     private func hasKnown(in extent: Volume.Extent) -> Bool {
-        stride(from: extent.lowerBound, to: extent.upperBound, by: RecordShape.sectorBytes)
-            .contains { self.known[$0] != nil }
+        stride(from: extent.lowerBound, to: extent.upperBound, by: RecordShape.sectorBytes).contains {
+            self.known[$0] != nil
+        }
     }
 
     /// Scans the sectors of a window.
     ///
     /// - Returns: the next position: the window's end, or that of a record that reaches beyond it.
-    private mutating func scan(
-        _ window: ByteBuffer,
-        at start: UInt64
-    ) async throws(DiskError) -> UInt64 {
+    private mutating func scan(_ window: ByteBuffer, at start: UInt64) async throws(DiskError) -> UInt64 {
         let end = start + UInt64(window.readableBytes)
         var position = start
         while position < end {
@@ -163,9 +156,7 @@ struct VolumeScan {
                 continue
             }
             let count = min(RecordShape.sectorBytes, window.readableBytes - offset)
-            if !self.keepsChunks,
-                window.getSlice(at: window.readerIndex + offset, length: count)?.isBlank == false
-            {
+            if !self.keepsChunks, window.getSlice(at: window.readerIndex + offset, length: count)?.isBlank == false {
                 self.addTorn(position..<(position + UInt64(count)))
             }
             position += UInt64(count)
@@ -176,9 +167,11 @@ struct VolumeScan {
     /// Reads the record that begins `offset` bytes into a window, and may reach beyond it.
     ///
     /// - Returns: nil unless a complete record begins here.
-    private mutating func record(at position: UInt64, in window: ByteBuffer, from offset: Int)
-        async throws(DiskError) -> Found?
-    {
+    private mutating func record(
+        at position: UInt64,
+        in window: ByteBuffer,
+        from offset: Int
+    ) async throws(DiskError) -> Found? {
         var bytes = window
         bytes.moveReaderIndex(forwardBy: offset)
         func decodeHeader() -> RecordHeader? {
@@ -202,9 +195,7 @@ struct VolumeScan {
             let blocks = bytes.getSlice(
                 at: bytes.readerIndex + header.shape.headerBytes,
                 length: header.chunk.storedBytes
-            ),
-            let chunk = try? StoredChunk(header: header.chunk, blocks: blocks),
-            (try? chunk.verify()) != nil
+            ), let chunk = try? StoredChunk(header: header.chunk, blocks: blocks), (try? chunk.verify()) != nil
         else {
             self.broken.append(record)
             return nil
@@ -214,15 +205,12 @@ struct VolumeScan {
     }
 
     /// Makes the bytes that begin at a position at least `count` long.
-    private mutating func extend(_ bytes: inout ByteBuffer, at position: UInt64, to count: Int)
-        async throws(DiskError)
+    private mutating func extend(_ bytes: inout ByteBuffer, at position: UInt64, to count: Int) async throws(DiskError)
     {
         guard bytes.readableBytes < count else { return }
         let start = position + UInt64(bytes.readableBytes)
         let end = position + UInt64(count)
-        let rest = try await self.window(
-            start..<(self.keepsChunks ? self.windowEnd(after: end) : end)
-        )
+        let rest = try await self.window(start..<(self.keepsChunks ? self.windowEnd(after: end) : end))
         self.ahead = (start, rest)
         var joined = ByteBuffer()
         joined.reserveCapacity(count)
@@ -230,9 +218,7 @@ struct VolumeScan {
         let missing = count - bytes.readableBytes
         // After a header the blocks are still needed, so all that was read for it is kept.
         let isHeader = count <= RecordShape.pageBytes
-        joined.writeImmutableBuffer(
-            isHeader ? rest : rest.getSlice(at: rest.readerIndex, length: missing) ?? rest
-        )
+        joined.writeImmutableBuffer(isHeader ? rest : rest.getSlice(at: rest.readerIndex, length: missing) ?? rest)
         bytes = joined
     }
 

@@ -4,8 +4,8 @@ import Wire
 
 /// The newest incarnations of a node's own directory.
 ///
-/// Each other node remembers one incarnation of this node. If it is not in this history, the
-/// directory was restored to an earlier state.
+/// Each other node remembers one incarnation of this node. If it is not in this history, the directory was restored to
+/// an earlier state.
 struct IncarnationHistory: Sendable {
     /// Incarnations kept; 12 bytes each, and a row.
     static let startsMax = 1_024
@@ -28,15 +28,12 @@ struct IncarnationHistory: Sendable {
 
     /// Whether the directory has everything that an earlier incarnation had synced at this mark.
     func contains(_ progress: NodeProgress) -> Bool {
-        self.contains(progress.start)
-            && progress.sequence <= self.lastSequences[progress.start.incarnation] ?? .max
+        self.contains(progress.start) && progress.sequence <= self.lastSequences[progress.start.incarnation] ?? .max
     }
 
     /// Appends the next row while opening.
     mutating func add(_ incarnation: Incarnation, _ number: StartNumber) {
-        self.starts.append(
-            NodeIncarnation(incarnation: incarnation.value, number: number.value)
-        )
+        self.starts.append(NodeIncarnation(incarnation: incarnation.value, number: number.value))
         self.lastSequences[incarnation.value &- 1] = number.sequenceAtStart
     }
 

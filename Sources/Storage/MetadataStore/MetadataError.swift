@@ -21,9 +21,7 @@ package enum MetadataError: Error, Hashable, Sendable {
 }
 
 /// Calls the engine and maps its errors.
-func onEngine<Value>(
-    _ body: () async throws(EngineError) -> Value
-) async throws(MetadataError) -> Value {
+func onEngine<Value>(_ body: () async throws(EngineError) -> Value) async throws(MetadataError) -> Value {
     do throws(EngineError) {
         return try await body()
     } catch {

@@ -25,8 +25,7 @@ private struct Checkpoint: BinaryRecord {
     init(from reader: inout ByteReader) throws(RecordError) {
         self.incarnation = try reader.read()
         self.scrubbed = try reader.readOptional(HybridTime.init(from:))
-        self.digests = try reader.readList(limit: PartitionID.all.count) {
-            reader throws(RecordError) in
+        self.digests = try reader.readList(limit: PartitionID.all.count) { reader throws(RecordError) in
             let partition = try PartitionID(from: &reader)
             var ranges = [RowDigest](repeating: .none, count: RowDigest.ranges)
             _ = try reader.readList(limit: RowDigest.ranges) { reader throws(RecordError) in

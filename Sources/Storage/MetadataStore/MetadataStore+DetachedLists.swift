@@ -37,43 +37,30 @@ struct DetachedListRow: Hashable, Sendable, BinaryRecord {
 
 /// Detached segment lists: the long, constant part of a manifest is stored once and named in rows.
 ///
-/// The acceptor compares names: equal names stand for equal lists. A list is written in the batch
-/// of the first row that names it, and deleted in the batch of the first row that does not. A row
-/// whose list is missing or damaged is damaged.
+/// The acceptor compares names: equal names stand for equal lists. A list is written in the batch of the first row that
+/// names it, and deleted in the batch of the first row that does not. A row whose list is missing or damaged is
+/// damaged.
 /// Source: docs/protocol/registers.md.
 extension MetadataStore {
     /// Repeated reads of a row that changes before its detached segment list is read.
     private static let rereadsMax = 1_000
 
     /// The request with its segment list detached, and that list, if the request has one.
-    func split(
-        _ request: RegisterRequest,
-        of key: RegisterKey
-    ) -> (request: RegisterRequest, detachedList: [UInt8]?) {
+    func split(_ request: RegisterRequest, of key: RegisterKey) -> (request: RegisterRequest, detachedList: [UInt8]?) {
         switch request {
         case .accept(let ballot, let value, let generation, let next):
-            guard let split = value.split(key, from: self.settings.detachedListBytes) else {
-                return (request, nil)
-            }
-            return (
-                .accept(ballot, split.head, generation: generation, next: next), split.detachedList
-            )
+            guard let split = value.split(key, from: self.settings.detachedListBytes) else { return (request, nil) }
+            return (.accept(ballot, split.head, generation: generation, next: next), split.detachedList)
         case .repair(let ballot, let value):
-            guard let split = value.split(key, from: self.settings.detachedListBytes) else {
-                return (request, nil)
-            }
+            guard let split = value.split(key, from: self.settings.detachedListBytes) else { return (request, nil) }
             return (.repair(ballot, split.head), split.detachedList)
         case .prepare, .read, .readIfChanged, .erase: return (request, nil)
         }
     }
 
     /// Whether the row's detached segment list is stored already, or was sent.
-    func hasDetachedList(of row: AcceptorRow, before: AcceptorRow, sent detachedList: [UInt8]?)
-        -> Bool
-    {
-        guard let name = row.value?.detachedList, name != before.value?.detachedList else {
-            return true
-        }
+    func hasDetachedList(of row: AcceptorRow, before: AcceptorRow, sent detachedList: [UInt8]?) -> Bool {
+        guard let name = row.value?.detachedList, name != before.value?.detachedList else { return true }
         return detachedList != nil
     }
 
@@ -110,9 +97,7 @@ extension MetadataStore {
         of key: RegisterKey,
         _ row: AcceptorRow
     ) async throws(MetadataError) -> RegisterReply? {
-        guard case .promised(let accepted, let value?) = reply, value.detachedList != nil else {
-            return reply
-        }
+        guard case .promised(let accepted, let value?) = reply, value.detachedList != nil else { return reply }
         guard let whole = try await self.joined(row, key: key.row) else { return nil }
         return .promised(accepted: accepted, value: whole.value)
     }
@@ -129,21 +114,16 @@ extension MetadataStore {
 
     /// The complete row of the bytes `value`; nil if it is damaged.
     ///
-    /// The row is not locked and may change before its detached segment list is read. A list that
-    /// does not match proves damage only if the row is unchanged afterwards.
-    func wholeRow(
-        _ key: [UInt8],
-        value: [UInt8]
-    ) async throws(MetadataError) -> AcceptorRow? {
+    /// The row is not locked and may change before its detached segment list is read. A list that does not match proves
+    /// damage only if the row is unchanged afterwards.
+    func wholeRow(_ key: [UInt8], value: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
         var value = value
         for _ in 0..<Self.rereadsMax {
             guard let row = try? AcceptorRow(sealed: value, under: key) else { return nil }
             if row.value?.detachedList == nil { return row }
             if self.isKnownDamaged(row, key: key) { return nil }
             if let whole = try await self.joined(row, key: key) { return whole }
-            guard let now = try await self.tombstoneStore.value(of: key) else {
-                return AcceptorRow()
-            }
+            guard let now = try await self.tombstoneStore.value(of: key) else { return AcceptorRow() }
             if now == value { return nil }
             value = now
         }
@@ -151,10 +131,7 @@ extension MetadataStore {
     }
 
     /// The row with its segment list attached; nil if the list is missing or damaged.
-    func joined(
-        _ row: AcceptorRow,
-        key: [UInt8]
-    ) async throws(MetadataError) -> AcceptorRow? {
+    func joined(_ row: AcceptorRow, key: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
         guard let value = row.value, let name = value.detachedList else { return row }
         let stored = try await onEngine { () async throws(EngineError) in
             try await self.engine.get(.detachedLists, key)

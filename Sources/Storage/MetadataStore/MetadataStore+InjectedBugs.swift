@@ -22,12 +22,7 @@ extension MetadataStore {
         if isInstall, self.injects(.migrationIgnoresPromises),
             case .accept(let ballot, let value, let generation, _) = request
         {
-            return row.acceptBelowPromise(
-                ballot,
-                value: value,
-                generation: generation,
-                rules: rules
-            )
+            return row.acceptBelowPromise(ballot, value: value, generation: generation, rules: rules)
         }
         return row.apply(request, rules: rules)
     }
@@ -37,9 +32,7 @@ extension RegisterValue {
     /// The value with an empty detached segment list.
     var withEmptyDetachedList: RegisterValue {
         let start = ManifestRecord.listStart
-        guard self.detachedList != nil, let body = self.body, body.count >= start else {
-            return self
-        }
+        guard self.detachedList != nil, let body = self.body, body.count >= start else { return self }
         // Version 1, whose records have no parts.
         let head: [UInt8] = [1] + body[1..<(start - 4)] + [0, 0, 0, 0]
         return RegisterValue(

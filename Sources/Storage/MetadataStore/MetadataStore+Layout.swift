@@ -40,22 +40,19 @@ extension MetadataStore {
 
     /// Stores a newer layout, durably; an older or equal one changes nothing.
     ///
-    /// On return no request of an older layout is in flight, and none will be executed. Partitions
-    /// that the node joins are emptied first: rows from an earlier membership must not count.
+    /// On return no request of an older layout is in flight, and none will be executed. Partitions that the node joins
+    /// are emptied first: rows from an earlier membership must not count.
     ///
-    /// - Throws: ``MetadataError``. The old layout stays in force then; partitions to join may have
-    ///   lost rows, which is harmless, since the node is no replica of them.
-    package func store(
-        _ layout: LayoutRecord,
-        joining partitions: [PartitionID] = []
-    ) async throws(MetadataError) {
+    /// - Throws: ``MetadataError``. The old layout stays in force then; partitions to join may have lost rows, which is
+    ///   harmless, since the node is no replica of them.
+    package func store(_ layout: LayoutRecord, joining partitions: [PartitionID] = []) async throws(MetadataError) {
         try await self.layoutLock.run { () async throws(MetadataError) in
             let old = self.layout?.epoch ?? 0
             guard layout.epoch > old else { return }
             self.stored.withLock { $0.epoch = layout.epoch }
             await self.locks.drain()
-            // Ballots of the old layout are void. Their promises must not be written any more: rows
-            // are deleted without locks. One for all registers refuses what they refused.
+            // Ballots of the old layout are void. Their promises must not be written any more: rows are deleted without
+            // locks. One for all registers refuses what they refused.
             self.promises.merge()
             do throws(MetadataError) {
                 for partition in partitions {
@@ -71,12 +68,7 @@ extension MetadataStore {
             }
             self.stored.withLock { state in
                 state.layout = layout
-                let highest = Ballot(
-                    round: Ballot.highestRound,
-                    node: 0,
-                    incarnation: 0,
-                    sequence: 0
-                )
+                let highest = Ballot(round: Ballot.highestRound, node: 0, incarnation: 0, sequence: 0)
                 state.switchBallot = layout.isJoint ? highest : .zero
                 state.joining.formUnion(partitions)
             }
@@ -85,18 +77,14 @@ extension MetadataStore {
 
     /// Deletes one page of rows of a partition that the node is no replica of.
     ///
-    /// Their detached segment lists and index entries are deleted, too. Rows with a promise but no
-    /// accepted value stay: they can only refuse. Durable with the next durable batch.
+    /// Their detached segment lists and index entries are deleted, too. Rows with a promise but no accepted value stay:
+    /// they can only refuse. Durable with the next durable batch.
     ///
     /// - Precondition: no other task changes rows of the partition.
     /// - Returns: the number of rows deleted; fewer than ``dropPageRows`` at the end.
     package func dropPage(of partition: PartitionID) async throws(MetadataError) -> Int {
         let prefix = PartitionRow.prefix(partition)
-        let page = try await self.index(
-            from: prefix,
-            to: PartitionRow.end(of: prefix),
-            limit: Self.dropPageRows
-        )
+        let page = try await self.index(from: prefix, to: PartitionRow.end(of: prefix), limit: Self.dropPageRows)
         defer { self.usage.withLock { $0.remove(partition) } }
         guard !page.isEmpty else { return 0 }
         var batch = RowBatch()
@@ -121,9 +109,7 @@ extension MetadataStore {
     // MARK: - Migration
 
     /// Complete rows, promises included, for a migration to other nodes; nil if a row is damaged.
-    package func rows(
-        _ keys: [[UInt8]]
-    ) async throws(MetadataError) -> [(key: [UInt8], row: AcceptorRow?)] {
+    package func rows(_ keys: [[UInt8]]) async throws(MetadataError) -> [(key: [UInt8], row: AcceptorRow?)] {
         var rows: [(key: [UInt8], row: AcceptorRow?)] = []
         for key in keys {
             let promise = self.promises.promise(beyond: key)
@@ -148,10 +134,7 @@ extension MetadataStore {
     /// Raises the floors of a partition to those of other replicas, durably.
     ///
     /// From then on the node refuses values that were erased before it joined.
-    package func raise(
-        _ floors: PartitionFloors,
-        of partition: PartitionID
-    ) async throws(MetadataError) {
+    package func raise(_ floors: PartitionFloors, of partition: PartitionID) async throws(MetadataError) {
         try await self.floorLock(of: partition).run { () async throws(MetadataError) in
             var batch = RowBatch()
             var raised: [(domain: FloorDomain, floor: Ballot)] = []
@@ -183,15 +166,12 @@ extension MetadataStore {
 
     /// Raises fences, durably.
     ///
-    /// On return no accept that they forbid is in flight. With an `epoch`, fences of a sender with
-    /// another layout are not acknowledged: a quorum of fences counts replies of one layout.
+    /// On return no accept that they forbid is in flight. With an `epoch`, fences of a sender with another layout are
+    /// not acknowledged: a quorum of fences counts replies of one layout.
     ///
     /// - Returns: false if the node acts under another layout.
     @discardableResult
-    package func raise(
-        _ fences: [BucketFence],
-        under epoch: UInt64? = nil
-    ) async throws(MetadataError) -> Bool {
+    package func raise(_ fences: [BucketFence], under epoch: UInt64? = nil) async throws(MetadataError) -> Bool {
         self.stored.withLock { state in
             for fence in fences { state.raiseFence(of: fence.bucket, to: fence.generation) }
         }

@@ -12,9 +12,8 @@ extension MetadataStore {
     ///
     /// Without a `logger` nothing is logged.
     ///
-    /// - Throws: ``MetadataError/damaged(_:)`` if the identity, the layout, a fence or a floor is
-    ///   damaged, or if there are rows but no identity: such a directory has lost promises and must
-    ///   not be used.
+    /// - Throws: ``MetadataError/damaged(_:)`` if the identity, the layout, a fence or a floor is damaged, or if there
+    ///   are rows but no identity: such a directory has lost promises and must not be used.
     package static func open(
         engine: any KeyValueEngine,
         random: any RandomSource,
@@ -58,14 +57,10 @@ private struct StateLoader {
     private static let pageRows = 1_000
 
     /// - Returns: nil in a new directory.
-    static func identity(
-        in engine: any KeyValueEngine
-    ) async throws(MetadataError) -> Identity? {
+    static func identity(in engine: any KeyValueEngine) async throws(MetadataError) -> Identity? {
         let key = NodeRow.identity
         if let value = try await engine.nodeRow(key) {
-            guard let identity = try? Identity(sealed: value, under: key) else {
-                throw .damaged("identity")
-            }
+            guard let identity = try? Identity(sealed: value, under: key) else { throw .damaged("identity") }
             return identity
         }
         for family in [ColumnFamily.rows, .node] {
@@ -84,9 +79,7 @@ private struct StateLoader {
         var state = NodeState()
         let key = NodeRow.layout
         if let layout = try await engine.nodeRow(key) {
-            guard let layout = try? LayoutRecord(sealed: layout, under: key) else {
-                throw .damaged("layout")
-            }
+            guard let layout = try? LayoutRecord(sealed: layout, under: key) else { throw .damaged("layout") }
             state.layout = layout
             state.epoch = layout.epoch
         }
@@ -121,8 +114,7 @@ private struct StateLoader {
         _ body: (Key, Value) -> Void
     ) async throws(MetadataError) {
         try await self.eachRow(under: tag) { row, bytes throws(MetadataError) in
-            guard let key = try? NodeRow.subject(of: row, Key.self),
-                let value = try? Value(sealed: bytes, under: row)
+            guard let key = try? NodeRow.subject(of: row, Key.self), let value = try? Value(sealed: bytes, under: row)
             else { throw .damaged(what) }
             body(key, value)
         }
@@ -136,12 +128,7 @@ private struct StateLoader {
         var start = tag
         while true {
             let page = try await onEngine { () async throws(EngineError) in
-                try await self.engine.scan(
-                    .node,
-                    from: start,
-                    to: [tag[0] + 1],
-                    limit: Self.pageRows
-                )
+                try await self.engine.scan(.node, from: start, to: [tag[0] + 1], limit: Self.pageRows)
             }
             for (key, value) in page { try body(key, value) }
             guard page.count == Self.pageRows, let last = page.last else { return }
@@ -171,9 +158,7 @@ extension PromiseCeiling {
 
 extension ClusterFormat {
     /// - Throws: ``MetadataError/damaged(_:)`` if this release cannot read the cluster's records.
-    fileprivate init(storedIn engine: any KeyValueEngine, newest: ClusterFormat)
-        async throws(MetadataError)
-    {
+    fileprivate init(storedIn engine: any KeyValueEngine, newest: ClusterFormat) async throws(MetadataError) {
         let key = NodeRow.format
         let value = try await engine.nodeRow(key)
         // After damage the members are requested again.

@@ -59,8 +59,8 @@ package struct ProgressMarks: Sendable {
     ///   - start: The announced incarnation.
     ///   - previous: An earlier incarnation in the node's history.
     ///   - node: The other node.
-    /// - Returns: nil if it is recorded; otherwise the newest incarnation seen, which is not
-    ///   `previous`. The node then checks whether its history has it.
+    /// - Returns: nil if it is recorded; otherwise the newest incarnation seen, which is not `previous`. The node then
+    ///   checks whether its history has it.
     /// - Throws: ``MetadataError`` if it could not be made durable.
     package func observe(
         _ start: NodeIncarnation,

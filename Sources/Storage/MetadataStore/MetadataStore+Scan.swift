@@ -8,11 +8,7 @@ extension MetadataStore {
     /// Register rows with `start <= key < end`, in the order of their keys, damaged ones included.
     ///
     /// - Returns: at most `limit` rows; fewer only if there are no more. A row may take 4 MiB.
-    package func rows(
-        from start: [UInt8],
-        to end: [UInt8]?,
-        limit: Int
-    ) async throws(MetadataError) -> [StoredRow] {
+    package func rows(from start: [UInt8], to end: [UInt8]?, limit: Int) async throws(MetadataError) -> [StoredRow] {
         let rows = try await onEngine { () async throws(EngineError) in
             try await self.engine.scan(.rows, from: start, to: end, limit: limit)
         }
@@ -23,8 +19,8 @@ extension MetadataStore {
 
     /// Iterates over the rows with `start <= key < end` in order, damaged ones included.
     ///
-    /// `skip` decides by the key alone whether to skip a row; if it returns nil, the row is decoded
-    /// and passed to `visit`. Neither may block.
+    /// `skip` decides by the key alone whether to skip a row; if it returns nil, the row is decoded and passed to
+    /// `visit`. Neither may block.
     ///
     /// - Returns: the final state; the initial one is `state`.
     package func iterate<State: Sendable>(
@@ -40,10 +36,7 @@ extension MetadataStore {
             iteration.next = nil
             let initial = iteration
             iteration = try await onEngine { () async throws(EngineError) in
-                try await self.engine.iterate(.rows, from: next, to: end, initial) {
-                    iteration,
-                    key,
-                    value in
+                try await self.engine.iterate(.rows, from: next, to: end, initial) { iteration, key, value in
                     if let step = skip(&iteration.state, key) { return step }
                     guard let row = self.completeRow(Array(key), value: Array(value)) else {
                         iteration.unfinished = (Array(key), Array(value))
@@ -74,9 +67,7 @@ extension MetadataStore {
 
     /// The row; nil if it has a detached segment list.
     private func completeRow(_ key: [UInt8], value: [UInt8]) -> StoredRow? {
-        guard let row = try? AcceptorRow(sealed: value, under: key) else {
-            return self.damaged(key)
-        }
+        guard let row = try? AcceptorRow(sealed: value, under: key) else { return self.damaged(key) }
         return row.value?.detachedList == nil ? StoredRow(key: key, content: .row(row)) : nil
     }
 
@@ -91,8 +82,7 @@ extension MetadataStore {
         limit: Int
     ) async throws(MetadataError) -> [StoredRow] {
         try await self.indexed(
-            from: after.map { TombstoneRow.key(of: $0.row, round: $0.round) + [0] }
-                ?? TombstoneRow.start,
+            from: after.map { TombstoneRow.key(of: $0.row, round: $0.round) + [0] } ?? TombstoneRow.start,
             to: TombstoneRow.start(of: round),
             limit: limit,
             row: TombstoneRow.row
@@ -111,12 +101,9 @@ extension MetadataStore {
     ///
     /// Found through their index: the cost does not grow with the number of other rows.
     ///
-    /// - Returns: at most `limit` rows with keys after `after`. Fewer than `limit` does not mean
-    ///   that there are no more; none does.
-    package func garbage(
-        after: [UInt8]?,
-        limit: Int
-    ) async throws(MetadataError) -> [StoredRow] {
+    /// - Returns: at most `limit` rows with keys after `after`. Fewer than `limit` does not mean that there are no
+    ///   more; none does.
+    package func garbage(after: [UInt8]?, limit: Int) async throws(MetadataError) -> [StoredRow] {
         try await self.indexed(
             from: GarbageRow.start(after: after),
             to: GarbageRow.end,
@@ -156,10 +143,7 @@ extension MetadataStore {
         }
     }
 
-    private func stored(
-        _ key: [UInt8],
-        value: [UInt8]
-    ) async throws(MetadataError) -> StoredRow {
+    private func stored(_ key: [UInt8], value: [UInt8]) async throws(MetadataError) -> StoredRow {
         if let row = try await self.wholeRow(key, value: value) {
             return StoredRow(key: key, content: .row(row))
         }

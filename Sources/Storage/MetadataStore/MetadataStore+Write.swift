@@ -37,12 +37,7 @@ extension MetadataStore {
                 self.usage.withLock { $0.end(key, from: old, to: isWritten ? new : old) }
             }
         }
-        try await self.change(
-            index,
-            in: key.partition,
-            before: before.accepted,
-            after: after.accepted
-        ) {
+        try await self.change(index, in: key.partition, before: before.accepted, after: after.accepted) {
             () async throws(MetadataError) in
             if await log?.commit(batch, of: key, after, in: self) == true { return }
             try await self.commit(batch, promising: after.promised)
@@ -70,14 +65,11 @@ extension MetadataStore {
     /// Hides tombstones that are chosen from scans (rule L3), unless the layout has changed.
     ///
     /// - Returns: the number of rows that still had these ballots.
-    package func settle(_ tombstones: [IndexedRow], under epoch: UInt64) async throws(MetadataError)
-        -> Int
-    {
+    package func settle(_ tombstones: [IndexedRow], under epoch: UInt64) async throws(MetadataError) -> Int {
         var settled = 0
         for start in stride(from: 0, to: tombstones.count, by: Self.settledAtOnce) {
             let some = tombstones[start...].prefix(Self.settledAtOnce)
-            settled += try await self.locks.run(rows: some.map(\.row)) {
-                () async throws(MetadataError) in
+            settled += try await self.locks.run(rows: some.map(\.row)) { () async throws(MetadataError) in
                 guard self.stored.withLock({ $0.epoch == epoch && !$0.isClosed }) else { return 0 }
                 return try await onEngine { () async throws(EngineError) in
                     try await self.tombstoneStore.move(some)
@@ -96,8 +88,7 @@ extension MetadataStore {
         at tombstone: Ballot
     ) async throws(MetadataError) -> RegisterReply {
         let domain = FloorDomain(key)
-        return try await self.floorLock(of: domain.partition).run {
-            () async throws(MetadataError) in
+        return try await self.floorLock(of: domain.partition).run { () async throws(MetadataError) in
             guard self.mayErase else {
                 return .conflict(newest: max(before.promised, before.accepted))
             }
@@ -134,8 +125,7 @@ extension MetadataStore {
         }
     }
 
-    /// Replaces a damaged row by a chosen value, if its ballot is above every promise that this
-    /// replica can have made.
+    /// Replaces a damaged row by a chosen value, if its ballot is above every promise that this replica can have made.
     func repair(
         _ key: RegisterKey,
         _ ballot: Ballot,
@@ -158,11 +148,7 @@ extension MetadataStore {
         self.tombstoneStore.beginReturn(of: key.row, in: &batch)
         defer { self.tombstoneStore.endReturn() }
         if let name = row.value?.detachedList, let detachedList = split?.detachedList {
-            batch.put(
-                .detachedLists,
-                key.row,
-                DetachedListRow(name, detachedList).sealed(under: key.row)
-            )
+            batch.put(.detachedLists, key.row, DetachedListRow(name, detachedList).sealed(under: key.row))
         } else if DetachedListRow.canExist(at: key.row) {
             batch.delete(.detachedLists, key.row)
         }
@@ -178,10 +164,7 @@ extension MetadataStore {
         return .accepted
     }
 
-    func repairIndex(
-        _ key: RegisterKey,
-        row: AcceptorRow
-    ) async throws(MetadataError) {
+    func repairIndex(_ key: RegisterKey, row: AcceptorRow) async throws(MetadataError) {
         guard row.accepted != .zero else { return }
         let index = PartitionRow.key(of: key.row, in: key.partition)
         var batch = RowBatch()
@@ -209,19 +192,11 @@ extension MetadataStore {
     }
 
     /// Commits a promise, and raises the ceiling in the same batch if the promise reaches it.
-    private func commit(
-        _ batch: RowBatch,
-        promising ballot: Ballot
-    ) async throws(MetadataError) {
+    private func commit(_ batch: RowBatch, promising ballot: Ballot) async throws(MetadataError) {
         if ballot.round >= self.stored.withLock({ $0.ceiling.round }) {
             let isDone = try await self.ceilingLock.run { () async throws(MetadataError) in
-                guard ballot.round >= self.stored.withLock({ $0.ceiling.round }) else {
-                    return false
-                }
-                let ceiling = PromiseCeiling(
-                    above: ballot.round,
-                    step: self.settings.ceilingStep
-                )
+                guard ballot.round >= self.stored.withLock({ $0.ceiling.round }) else { return false }
+                let ceiling = PromiseCeiling(above: ballot.round, step: self.settings.ceilingStep)
                 var batch = batch
                 batch.put(.node, NodeRow.ceiling, ceiling.sealed(under: NodeRow.ceiling))
                 try await self.commit(batch)
@@ -236,11 +211,7 @@ extension MetadataStore {
 
 extension RowBatch {
     /// Updates the secondary indexes of garbage, objects and tombstones along with a row.
-    fileprivate mutating func updateIndexes(
-        of key: RegisterKey,
-        from before: AcceptorRow,
-        to after: AcceptorRow
-    ) {
+    fileprivate mutating func updateIndexes(of key: RegisterKey, from before: AcceptorRow, to after: AcceptorRow) {
         let row = key.row
         if after.hasGarbage {
             self.put(.partitions, GarbageRow.key(of: row), [])

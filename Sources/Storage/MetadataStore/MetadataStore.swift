@@ -7,9 +7,8 @@ import Wire
 
 /// The rows of one node: acceptor state of its registers, and the node's own state.
 ///
-/// Every change is durable before the reply. Requests for one register are serialized; those for
-/// different registers share syncs in the engine (group commit). Source:
-/// docs/protocol/registers.md, "Acceptor"; docs/format/metadata.md.
+/// Every change is durable before the reply. Requests for one register are serialized; those for different registers
+/// share syncs in the engine (group commit). Source: docs/protocol/registers.md, "Acceptor"; docs/format/metadata.md.
 package final class MetadataStore: Sendable {
     /// Random; drawn when the directory was created.
     package let node: NodeID
@@ -17,8 +16,7 @@ package final class MetadataStore: Sendable {
     package let incarnation: UInt32
     /// The incarnation with a random number.
     ///
-    /// The number distinguishes equal incarnations of a directory that was restored to an earlier
-    /// state.
+    /// The number distinguishes equal incarnations of a directory that was restored to an earlier state.
     package let start: NodeIncarnation
 
     let engine: any KeyValueEngine
@@ -69,26 +67,22 @@ package final class MetadataStore: Sendable {
 
     /// Executes a request as an acceptor of the register, by the rules of ``AcceptorRow``.
     ///
-    /// On return an accepted value is durable, and a promise survives any restart. Reads and most
-    /// prepares of objects need no sync. If the row is damaged, every request except a repair gets
-    /// ``RegisterReply/corrupt``.
+    /// On return an accepted value is durable, and a promise survives any restart. Reads and most prepares of objects
+    /// need no sync. If the row is damaged, every request except a repair gets ``RegisterReply/corrupt``.
     ///
-    /// - Throws: ``MetadataError``; after ``MetadataError/failed(_:)`` the change may have
-    ///   happened.
-    package func execute(
-        _ request: RegisterRequest,
-        on key: RegisterKey
-    ) async throws(MetadataError) -> RegisterReply {
+    /// - Throws: ``MetadataError``; after ``MetadataError/failed(_:)`` the change may have happened.
+    package func execute(_ request: RegisterRequest, on key: RegisterKey) async throws(MetadataError) -> RegisterReply {
         let epoch = self.stored.withLock { $0.epoch }
-        guard case .reply(let reply) = try await self.execute(request, on: key, under: epoch)
-        else { throw .failed("the layout changed during the request") }
+        guard case .reply(let reply) = try await self.execute(request, on: key, under: epoch) else {
+            throw .failed("the layout changed during the request")
+        }
         return reply
     }
 
     /// Executes a request as an acceptor, provided that the node's layout has the sender's epoch.
     ///
-    /// The epoch is compared while the row is locked, so that no request of an older layout writes
-    /// after ``store(_:joining:)`` has returned.
+    /// The epoch is compared while the row is locked, so that no request of an older layout writes after
+    /// ``store(_:joining:)`` has returned.
     ///
     /// - Parameters:
     ///   - request: The request.
@@ -124,20 +118,12 @@ package final class MetadataStore: Sendable {
             }
             let isChosen = isInstall && request.passesFences
             let before = self.promises.effective(row, of: key, isChosen: isChosen)
-            if !isInstall, case .accept(let ballot, _, _, _) = request,
-                before.mustAwaitFloor(ballot), self.isJoining(key.partition)
+            if !isInstall, case .accept(let ballot, _, _, _) = request, before.mustAwaitFloor(ballot),
+                self.isJoining(key.partition)
             {
                 return .awaitsFloor
             }
-            return .reply(
-                try await self.execute(
-                    request,
-                    key: key,
-                    before: before,
-                    isInstall: isInstall,
-                    log: log
-                )
-            )
+            return .reply(try await self.execute(request, key: key, before: before, isInstall: isInstall, log: log))
         }
     }
 
@@ -160,9 +146,7 @@ package final class MetadataStore: Sendable {
             reply = self.applyWithBugs(request, to: &row, key: key, isInstall: isInstall)
         }
         #endif
-        guard self.hasDetachedList(of: row, before: before, sent: detachedList) else {
-            return .detachedListMissing
-        }
+        guard self.hasDetachedList(of: row, before: before, sent: detachedList) else { return .detachedListMissing }
         // Check for damage before writing the promise, because a damaged row must not promise.
         guard let shown = try await self.whole(reply, of: key, before) else {
             return self.reportedCorrupt(key.row)
@@ -232,12 +216,8 @@ extension MetadataStore {
     ///
     /// - Returns: an empty row if there is none, nil if there is one but it is damaged.
     func row(_ key: [UInt8]) async throws(MetadataError) -> AcceptorRow? {
-        guard let value = try await self.tombstoneStore.lockedValue(of: key) else {
-            return AcceptorRow()
-        }
-        if let row = try? AcceptorRow(sealed: value, under: key),
-            !self.isKnownDamaged(row, key: key)
-        {
+        guard let value = try await self.tombstoneStore.lockedValue(of: key) else { return AcceptorRow() }
+        if let row = try? AcceptorRow(sealed: value, under: key), !self.isKnownDamaged(row, key: key) {
             return row
         }
         #if INJECTED_BUGS
@@ -321,10 +301,7 @@ extension RegisterRequest {
 extension AcceptorRow {
     var hasGarbage: Bool { self.value?.hasGarbage ?? false }
 
-    mutating func apply(
-        _ request: RegisterRequest,
-        rules: AcceptorRules
-    ) -> RegisterReply {
+    mutating func apply(_ request: RegisterRequest, rules: AcceptorRules) -> RegisterReply {
         switch request {
         case .prepare(let ballot):
             self.prepare(ballot, floor: rules.floor)

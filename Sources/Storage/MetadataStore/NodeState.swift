@@ -3,8 +3,8 @@ import StoreModel
 /// In-memory copy of the node's own state.
 struct NodeState: Sendable {
     var layout: LayoutRecord?
-    /// The epoch under which requests are executed: that of ``layout``, or the next one while that
-    /// is being made durable.
+    /// The epoch under which requests are executed: that of ``layout``, or the next one while that is being made
+    /// durable.
     var epoch: UInt64 = 0
     /// See ``MetadataStore/switchBallot``.
     var switchBallot = Ballot.zero
@@ -15,8 +15,7 @@ struct NodeState: Sendable {
     var isClosed = false
     /// Partitions that the node has joined without their floors so far.
     var joining: Set<PartitionID> = []
-    /// The least generation that accepts must carry, by bucket; 16 bytes for each bucket ever
-    /// deleted.
+    /// The least generation that accepts must carry, by bucket; 16 bytes for each bucket ever deleted.
     private(set) var fences: [BucketID: UInt64] = [:]
 
     /// Low-water marks left by erased tombstones; 20 bytes for each partition and sort of register.
@@ -87,8 +86,8 @@ struct Fence: Hashable, Sendable, BinaryRecord {
 ///
 ///     partition u16 | u8, 1 for manifests
 ///
-/// Rounds of manifests do not follow the clock: the floor of objects would prevent the creation of
-/// most of them. Source: docs/protocol/registers.md, "Erasing tombstones".
+/// Rounds of manifests do not follow the clock: the floor of objects would prevent the creation of most of them.
+/// Source: docs/protocol/registers.md, "Erasing tombstones".
 struct FloorDomain: Hashable, Sendable, BinaryRecord {
     let partition: PartitionID
     let isManifests: Bool
@@ -118,10 +117,10 @@ struct FloorDomain: Hashable, Sendable, BinaryRecord {
 ///
 ///     round u64
 ///
-/// Promises that are not on disk lie below it: those in memory before a restart, and that of a
-/// damaged row. Rounds are microseconds of the clock, so a step of one second has the ceiling
-/// written about once a second, in the batch of the promise that reaches it. With a longer step a
-/// restarted replica would refuse new ballots, which follow the clock, for longer.
+/// Promises that are not on disk lie below it: those in memory before a restart, and that of a damaged row. Rounds are
+/// microseconds of the clock, so a step of one second has the ceiling written about once a second, in the batch of the
+/// promise that reaches it. With a longer step a restarted replica would refuse new ballots, which follow the clock,
+/// for longer.
 struct PromiseCeiling: Hashable, Sendable, BinaryRecord {
     /// Rounds between a promise and the new ceiling that it needs.
     static let step: UInt64 = 1_000_000

@@ -21,9 +21,7 @@ package struct RedoLog {
     /// Commits the batch of an accepted row.
     ///
     /// - Returns: false if the batch still needs a durable commit.
-    func commit(_ batch: RowBatch, of key: RegisterKey, _ row: AcceptorRow, in store: MetadataStore)
-        async -> Bool
-    {
+    func commit(_ batch: RowBatch, of key: RegisterKey, _ row: AcceptorRow, in store: MetadataStore) async -> Bool {
         let mayLog = store.stored.withLock { !$0.isClosed && row.promised.round < $0.ceiling.round }
         guard mayLog else { return false }
         return await self.write { others throws(EngineError) in
@@ -34,8 +32,8 @@ package struct RedoLog {
                 case .delete(let family, let key): both.delete(family, key)
                 }
             }
-            // A floor that was raised meanwhile would refuse the repeated accept, so the batch
-            // needs a sync of its own. One that is raised later syncs the batch, too.
+            // A floor that was raised meanwhile would refuse the repeated accept, so the batch needs a sync of its own.
+            // One that is raised later syncs the batch, too.
             try await store.floorLock(of: key.partition).run { () async throws(EngineError) in
                 let isBelowFloor = row.accepted <= store.floor(of: FloorDomain(key))
                 try await store.engine.commit(both, durable: isBelowFloor)

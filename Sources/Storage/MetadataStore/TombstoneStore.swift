@@ -4,11 +4,11 @@ package import StoreModel
 import Synchronization
 import Wire
 
-/// Settled tombstones: rows that have moved to the column family `deleted`, where no scan reads
-/// them, and the queue of those that may follow.
+/// Settled tombstones: rows that have moved to the column family `deleted`, where no scan reads them, and the queue of
+/// those that may follow.
 ///
-/// A row is in one of the two families; any write moves it back. Source:
-/// docs/protocol/registers.md, "Settled tombstones".
+/// A row is in one of the two families; any write moves it back. Source: docs/protocol/registers.md, "Settled
+/// tombstones".
 package final class TombstoneStore: Sendable {
     /// Tombstones that are queued between two calls of ``takeUnsettled()``.
     ///
@@ -84,15 +84,14 @@ package final class TombstoneStore: Sendable {
 
     func endReturn() { self.returns.withLock { $0.ended += 1 } }
 
-    /// Moves the locked rows that still have these tombstones; not durably, since either place is
-    /// correct.
+    /// Moves the locked rows that still have these tombstones; not durably, since either place is correct.
     func move(_ tombstones: ArraySlice<IndexedRow>) async throws(EngineError) -> Int {
         var batch = RowBatch()
         for tombstone in tombstones {
             // A damaged row stays for the scrubber.
             guard let value = try await self.engine.get(.rows, tombstone.row),
-                let row = try? AcceptorRow(sealed: value, under: tombstone.row),
-                row.isTombstone, row.accepted == tombstone.accepted
+                let row = try? AcceptorRow(sealed: value, under: tombstone.row), row.isTombstone,
+                row.accepted == tombstone.accepted
             else { continue }
             batch.put(.deleted, tombstone.row, value)
             batch.delete(.rows, tombstone.row)
@@ -107,9 +106,7 @@ extension RegisterKey {
     var canSettle: Bool {
         switch self {
         case .object, .upload, .deadLetter: true
-        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
-            .clusterKeys:
-            false
+        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: false
         }
     }
 }

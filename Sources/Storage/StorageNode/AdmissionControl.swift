@@ -7,8 +7,8 @@ import Wire
 
 /// Admission control: bounds the requests in flight, and the memory that they take.
 ///
-/// Reads and writes of chunks take the memory of their disk instead, so that a disk that hangs
-/// holds none that other disks need.
+/// Reads and writes of chunks take the memory of their disk instead, so that a disk that hangs holds none that other
+/// disks need.
 final class AdmissionControl: Sendable {
     private let requestsMax: Int
     private let inFlight = Mutex(0)
@@ -63,18 +63,17 @@ final class AdmissionControl: Sendable {
             }
         // The content, and the encoded chunk.
         case .composeChunk: return (self.pulls, 2 * Limit.chunkBytes)
-        // The results, and one source. Without the stripe table of a parity chunk, the results get
-        // buffers of the largest size.
+        // The results, and one source. Without the stripe table of a parity chunk, the results get buffers of the
+        // largest size.
         case .rebuildChunks(let request):
             let code = request.stripe.code
             let hasParity = request.sources.keys.contains { $0 >= code.data }
             let bytes = hasParity ? request.chunkBytes + Limit.blockBytes : Limit.chunkBytes
             return (self.repairs, (code.parity + 1) * min(bytes, Limit.chunkBytes))
         case .writeChunk, .relayChunk, .writeChunkAndManifest, .readChunk, .scrubChunks: return nil
-        case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots,
-            .announce, .inFlight, .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences,
-            .floors, .raiseFloors, .change, .format, .clock, .idleTime, .compareRows, .usage,
-            .batch, .admin, .heartbeat, .redundancy:
+        case .register, .fence, .dropManifest, .pushLayout, .describe, .digests, .ballots, .announce, .inFlight,
+            .haveChunks, .listChunks, .dropCopies, .fences, .raiseFences, .floors, .raiseFloors, .change, .format,
+            .clock, .idleTime, .compareRows, .usage, .batch, .admin, .heartbeat, .redundancy:
             return nil
         }
     }

@@ -10,11 +10,9 @@ import Wire
 extension ChunkPuller {
     /// Stores a chunk that consists of the requested pieces, durably.
     ///
-    /// Only the blocks that contain the pieces are transferred, and a repeated request transfers
-    /// nothing.
+    /// Only the blocks that contain the pieces are transferred, and a repeated request transfers nothing.
     func compose(_ request: ComposeRequest) async throws(PeerFailure) -> ComposedChunk {
-        let (fetched, isOwn) = try await self.coalesced(request.target) {
-            () throws(PeerFailure) in
+        let (fetched, isOwn) = try await self.coalesced(request.target) { () throws(PeerFailure) in
             try await self.composed(request)
         }
         guard let digest = fetched.digest else {
@@ -34,9 +32,7 @@ extension ChunkPuller {
             if let digest { return Fetched(bytes: 0, digest: digest) }
         }
         let start = self.time.now
-        var content = ByteBufferAllocator().buffer(
-            capacity: request.pieces.reduce(0) { $0 + $1.range.count }
-        )
+        var content = ByteBufferAllocator().buffer(capacity: request.pieces.reduce(0) { $0 + $1.range.count })
         var moved: UInt64 = 0
         for piece in request.pieces {
             let (bytes, stored) = try await self.fetch(piece, since: start)
@@ -51,8 +47,7 @@ extension ChunkPuller {
         return Fetched(bytes: moved, digest: digest)
     }
 
-    /// The bytes of a piece from the first source that has them intact, and the stored bytes
-    /// transferred for it.
+    /// The bytes of a piece from the first source that has them intact, and the stored bytes transferred for it.
     private func fetch(
         _ piece: ChunkPiece,
         since start: MonotonicInstant
@@ -69,8 +64,9 @@ extension ChunkPuller {
                 }
             }
             let content = await self.threads.run { try? slice.content() }
-            guard let bytes = content.flatMap(piece.bytes(in:))
-            else { throw PeerFailure(.sourceUnavailable, "no such bytes, or damaged") }
+            guard let bytes = content.flatMap(piece.bytes(in:)) else {
+                throw PeerFailure(.sourceUnavailable, "no such bytes, or damaged")
+            }
             guard source != self.own else { return (bytes, moved: 0) }
             self.instruments.pulled(storedBytes: slice.header.storedBytes)
             return (bytes, moved: UInt64(slice.header.storedBytes))

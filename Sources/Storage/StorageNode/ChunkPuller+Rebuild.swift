@@ -9,8 +9,8 @@ extension ChunkPuller {
     /// Reconstructs the wanted chunks from others of their stripe, and stores each on its node.
     ///
     /// - Returns: the stored bytes that were transferred over the network.
-    /// - Throws: `sourceUnavailable` if too few chunks are intact, or the error of a write; the
-    ///   other wanted chunks may be stored then.
+    /// - Throws: `sourceUnavailable` if too few chunks are intact, or the error of a write; the other wanted chunks may
+    ///   be stored then.
     func rebuild(_ request: RebuildRequest) async throws(PeerFailure) -> UInt64 {
         var moved = 0
         var rebuild = StripeRebuild(request.stripe, sources: Array(request.sources.keys)) {
@@ -21,26 +21,16 @@ extension ChunkPuller {
             let found = try? await self.hedged(request.sources[place] ?? [], since: self.time.now) {
                 source throws(PeerFailure) -> (ChunkSlice, isRemote: Bool) in
                 guard source != self.own else {
-                    return (
-                        try await self.reader.source(name, blocks: blocks, priority: .repair), false
-                    )
+                    return (try await self.reader.source(name, blocks: blocks, priority: .repair), false)
                 }
-                return (
-                    try await self.request(name, blocks: blocks, priority: .repair, from: source),
-                    true
-                )
+                return (try await self.request(name, blocks: blocks, priority: .repair, from: source), true)
             }
             if let (slice, isRemote) = found, isRemote { moved += slice.blocks.readableBytes }
             return found?.0
         } compute: {
             await self.threads.run($0)
         }
-        guard
-            let chunks = await rebuild.chunks(
-                at: request.wanted.keys.sorted(),
-                dataChunks: request.dataChunks
-            )
-        else {
+        guard let chunks = await rebuild.chunks(at: request.wanted.keys.sorted(), dataChunks: request.dataChunks) else {
             throw PeerFailure(.sourceUnavailable, "too few chunks of the stripe are intact")
         }
         var failure: PeerFailure?

@@ -9,8 +9,8 @@ import Wire
 
 /// Pulls chunks, and pieces of chunks, from other nodes.
 ///
-/// Coalesces requests (single flight): while a target is being fetched, further requests for it
-/// wait for the same outcome and transfer nothing.
+/// Coalesces requests (single flight): while a target is being fetched, further requests for it wait for the same
+/// outcome and transfer nothing.
 final class ChunkPuller: Sendable {
     /// Outcome of one fetch.
     struct Fetched: Sendable {
@@ -71,24 +71,20 @@ final class ChunkPuller: Sendable {
 
     /// Stores a copy of the source chunk under the target's name, durably.
     ///
-    /// - Returns: the stored bytes that this request transferred over the network; 0 if the node
-    ///   has the chunk already.
+    /// - Returns: the stored bytes that this request transferred over the network; 0 if the node has the chunk already.
     func pull(_ request: PullRequest) async throws(PeerFailure) -> UInt64 {
-        let (fetched, isOwn) = try await self.coalesced(request.target) {
-            () throws(PeerFailure) in
+        let (fetched, isOwn) = try await self.coalesced(request.target) { () throws(PeerFailure) in
             if try await self.isStored(request.target, priority: request.priority) {
                 return Fetched(bytes: 0)
             }
             do throws(PeerFailure) {
-                let bytes = try await self.hedged(request.sources, since: self.time.now) {
-                    source throws(PeerFailure) in try await self.fetch(request, from: source)
+                let bytes = try await self.hedged(request.sources, since: self.time.now) { source throws(PeerFailure) in
+                    try await self.fetch(request, from: source)
                 }
                 return Fetched(bytes: bytes)
             } catch {
                 // A repair does not wait for a doubtful source, and reconstructs the chunk instead.
-                guard error.code == .unconfirmed, request.source == request.target else {
-                    throw error
-                }
+                guard error.code == .unconfirmed, request.source == request.target else { throw error }
                 throw PeerFailure(.sourceUnavailable, error.text)
             }
         }
@@ -119,9 +115,7 @@ final class ChunkPuller: Sendable {
     }
 
     /// - Throws: `overloaded` if the chunk lies on a stalled disk, for which a write would wait.
-    func isStored(_ name: ChunkName, priority: IOPriority = .client) async throws(PeerFailure)
-        -> Bool
-    {
+    func isStored(_ name: ChunkName, priority: IOPriority = .client) async throws(PeerFailure) -> Bool {
         do throws(ChunkStoreError) {
             return try await self.chunks.isIntact(name, priority: priority)
         } catch {
@@ -131,18 +125,10 @@ final class ChunkPuller: Sendable {
         }
     }
 
-    private func fetch(
-        _ request: PullRequest,
-        from source: NodeID
-    ) async throws(PeerFailure) -> UInt64 {
+    private func fetch(_ request: PullRequest, from source: NodeID) async throws(PeerFailure) -> UInt64 {
         let slice =
             if source == self.own {
-                try await self.reader.source(
-                    request.source,
-                    blocks: nil,
-                    .passing,
-                    priority: request.priority
-                )
+                try await self.reader.source(request.source, blocks: nil, .passing, priority: request.priority)
             } else {
                 try await self.request(
                     request.source,
@@ -165,9 +151,7 @@ final class ChunkPuller: Sendable {
     /// Writes a chunk after verification, so that bytes damaged in transit are never stored.
     ///
     /// The copy does not stay in the page cache: it is unlikely to be read soon.
-    func write(_ name: ChunkName, _ chunk: StoredChunk, priority: IOPriority = .client)
-        async throws(PeerFailure)
-    {
+    func write(_ name: ChunkName, _ chunk: StoredChunk, priority: IOPriority = .client) async throws(PeerFailure) {
         try await onChunks { () async throws(ChunkStoreError) in
             try await self.chunks.write(name, chunk, .passing, priority: priority)
         }
@@ -175,21 +159,15 @@ final class ChunkPuller: Sendable {
 
     /// Stores a reconstructed chunk on any node.
     ///
-    /// - Throws: `full` if the node has no room. Any other failure of another node is `overloaded`,
-    ///   since its own code would be taken for the state of this node.
+    /// - Throws: `full` if the node has no room. Any other failure of another node is `overloaded`, since its own code
+    ///   would be taken for the state of this node.
     func write(_ name: ChunkName, _ chunk: StoredChunk, on node: NodeID) async throws(PeerFailure) {
         guard node != self.own else { return try await self.write(name, chunk, priority: .repair) }
         guard let caller = self.caller.withLock({ $0 }) else {
             throw PeerFailure(.unconfirmed, "no network yet")
         }
         do throws(PeerCallError) {
-            try await caller.writeChunk(
-                chunk,
-                as: name,
-                isRepair: true,
-                on: node,
-                within: self.settings.sourceTimeout
-            )
+            try await caller.writeChunk(chunk, as: name, isRepair: true, on: node, within: self.settings.sourceTimeout)
         } catch .failure(let failure) where failure.code == .full {
             throw failure
         } catch { throw PeerFailure(.overloaded, "\(node.short): \(error)") }
@@ -227,8 +205,7 @@ final class ChunkPuller: Sendable {
         } catch {
             if case .failure(let failure) = error {
                 // Do not pass on the source's error code: `full` would mean that this node is full.
-                let code: PeerFailure.Code =
-                    failure.code.leavesDoubt ? .unconfirmed : .sourceUnavailable
+                let code: PeerFailure.Code = failure.code.leavesDoubt ? .unconfirmed : .sourceUnavailable
                 throw PeerFailure(code, failure.text)
             }
             throw PeerFailure(.sourceUnavailable, "\(error)")
@@ -247,10 +224,9 @@ extension ChunkPuller {
 
     /// Hedged request: fetches from the first source that replies.
     ///
-    /// The local node comes first, and then the nearest primary replica. The next source is tried
-    /// when one fails, or has not replied within ``StorageNodeSettings/hedgeDelay`` and two round
-    /// trips, or longer while the link is full. None is tried after
-    /// ``StorageNodeSettings/pullTimeout``.
+    /// The local node comes first, and then the nearest primary replica. The next source is tried when one fails, or
+    /// has not replied within ``StorageNodeSettings/hedgeDelay`` and two round trips, or longer while the link is full.
+    /// None is tried after ``StorageNodeSettings/pullTimeout``.
     func hedged<Value: Sendable>(
         _ sources: [NodeID],
         since start: MonotonicInstant,
@@ -268,8 +244,7 @@ extension ChunkPuller {
         var calls: [NodeID: Task<Void, Never>] = [:]
         defer { for call in calls.values { call.cancel() } }
         func send() {
-            guard self.time.now.elapsed(since: start) < self.settings.pullTimeout,
-                let source = waiting.popFirst()
+            guard self.time.now.elapsed(since: start) < self.settings.pullTimeout, let source = waiting.popFirst()
             else { return }
             calls[source] = self.background.run {
                 let began = self.time.now
@@ -320,10 +295,7 @@ extension ChunkPuller {
             metadata: ["peer.id": "\(source)", "failure.text": "\(error.text)"]
         )
         let isDoubtful = error.code == .unconfirmed || last.code == .unconfirmed
-        return PeerFailure(
-            isDoubtful ? .unconfirmed : .sourceUnavailable,
-            "\(source.short): \(error.text)"
-        )
+        return PeerFailure(isDoubtful ? .unconfirmed : .sourceUnavailable, "\(source.short): \(error.text)")
     }
 }
 
@@ -336,10 +308,7 @@ extension StoredChunk {
     fileprivate init?(whole slice: ChunkSlice) {
         let count = ChunkHeader.blockCount(contentBytes: slice.header.contentBytes)
         guard slice.header.blocks == 0..<count else { return nil }
-        let header = ChunkHeader(
-            contentBytes: slice.header.contentBytes,
-            table: slice.header.table
-        )
+        let header = ChunkHeader(contentBytes: slice.header.contentBytes, table: slice.header.table)
         do throws(BlockError) {
             try self.init(header: header, blocks: slice.blocks)
         } catch { return nil }
@@ -348,8 +317,6 @@ extension StoredChunk {
 
 /// Calls the chunk store and maps its errors.
 @discardableResult
-func onChunks<Value>(
-    _ body: () async throws(ChunkStoreError) -> Value
-) async throws(PeerFailure) -> Value {
+func onChunks<Value>(_ body: () async throws(ChunkStoreError) -> Value) async throws(PeerFailure) -> Value {
     do throws(ChunkStoreError) { return try await body() } catch { throw PeerFailure(error) }
 }

@@ -22,8 +22,7 @@ package struct DiskService: Sendable {
 
     /// Adds the disk at a location, unless an older release may still open this node.
     ///
-    /// That release would serve without the disk. A node that is no member yet has a new
-    /// directory, which it refuses.
+    /// That release would serve without the disk. A node that is no member yet has a new directory, which it refuses.
     package func add(_ path: String, isAutomatic: Bool = false) async throws(DiskRefusal) {
         let isMember = self.node.layouts.layout?.members.contains(self.node.id) ?? false
         guard !isMember || self.node.clusterFormat >= .second else {
@@ -63,10 +62,7 @@ package struct DiskService: Sendable {
                     metadata: metadata
                 )
             case .unused(let reason):
-                self.node.logger.warning(
-                    "disk not used, since \(reason): see triolet disk add",
-                    metadata: metadata
-                )
+                self.node.logger.warning("disk not used, since \(reason): see triolet disk add", metadata: metadata)
             }
         }
     }
@@ -76,9 +72,7 @@ package struct DiskService: Sendable {
         var workers: [any Worker] = self.store.unscanned.map {
             DiskScanWorker(disk: $0, disks: self.store)
         }
-        workers.append(
-            PeriodicWorker("free-space", every: .seconds(1)) { try await self.store.freeSpace() }
-        )
+        workers.append(PeriodicWorker("free-space", every: .seconds(1)) { try await self.store.freeSpace() })
         guard self.store.areConfigured else { return workers }
         return workers + [
             PeriodicWorker("check-disks", every: .seconds(5)) { self.store.check() },

@@ -20,29 +20,20 @@ final class FenceFetcher: Sendable {
     /// Returns once the node has all fences, if it is still joining the partition.
     ///
     /// - Throws: `notAReplica` if no replica that has them responds.
-    func ensureFences(of joiner: StorageNode, for partition: PartitionID, under epoch: UInt64)
-        async throws(PeerFailure)
+    func ensureFences(of joiner: StorageNode, for partition: PartitionID, under epoch: UInt64) async throws(PeerFailure)
     {
-        guard joiner.rows.isJoining(partition), self.epoch.load(ordering: .acquiring) != epoch
-        else { return }
+        guard joiner.rows.isJoining(partition), self.epoch.load(ordering: .acquiring) != epoch else { return }
         #if INJECTED_BUGS
         if joiner.settings.rows.injectedBugs.contains(.joinedWithoutFences) { return }
         #endif
         await self.fetches.run(epoch) {
             guard let caller = joiner.announcement.withLock({ $0.caller }) else { return }
-            let others =
-                joiner.layouts.layout?.replicaSet(of: partition).filter { $0 != joiner.id } ?? []
+            let others = joiner.layouts.layout?.replicaSet(of: partition).filter { $0 != joiner.id } ?? []
             let replies = await gather(
                 from: others,
                 background: joiner.environment.background,
                 request: {
-                    try? await self.copyFences(
-                        from: $0,
-                        to: joiner,
-                        of: partition,
-                        under: epoch,
-                        caller
-                    )
+                    try? await self.copyFences(from: $0, to: joiner, of: partition, under: epoch, caller)
                 },
                 enough: { $0.contains { $0.reply == true } }
             )
@@ -64,19 +55,16 @@ final class FenceFetcher: Sendable {
         _ caller: PeerCaller
     ) async throws -> Bool {
         let timeout = Self.fenceTimeout
-        guard
-            try await caller.floors(of: partition, on: node, under: epoch, within: timeout)
-                .isComplete
-        else { return false }
+        guard try await caller.floors(of: partition, on: node, under: epoch, within: timeout).isComplete else {
+            return false
+        }
         var last: BucketID?
         repeat {
             let page = try await caller.fences(after: last, on: node, under: epoch, within: timeout)
             if !page.fences.isEmpty { try await joiner.rows.raise(page.fences) }
             guard page.isTruncated else { return true }
             // The pages of a peer must advance.
-            guard let next = page.fences.last?.bucket, last.map({ $0 < next }) ?? true else {
-                return false
-            }
+            guard let next = page.fences.last?.bucket, last.map({ $0 < next }) ?? true else { return false }
             last = next
         } while joiner.isInService
         return false

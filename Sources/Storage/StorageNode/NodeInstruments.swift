@@ -34,8 +34,7 @@ final class NodeInstruments: Sendable {
 
     func failed(_ code: PeerFailure.Code) { self.failures[code]?.increment() }
 
-    /// Another node refused this node's incarnation: the directory was restored to an earlier
-    /// state.
+    /// Another node refused this node's incarnation: the directory was restored to an earlier state.
     func refusedStart() { self.refusedStarts.increment() }
 
     func scanned(rows: Int) { self.listedRows.increment(by: rows) }

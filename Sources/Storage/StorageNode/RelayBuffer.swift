@@ -6,8 +6,8 @@ import Wire
 
 /// Chunks that this node has just stored as a relay, kept in memory until others have pulled them.
 ///
-/// It only saves reads: a chunk that does not fit, or that is pulled late, comes from the disk.
-/// Source: docs/protocol/relays.md.
+/// It only saves reads: a chunk that does not fit, or that is pulled late, comes from the disk. Source:
+/// docs/protocol/relays.md.
 final class RelayBuffer: Sendable {
     /// How long a chunk waits for its pulls.
     private static let ageMax = Duration.seconds(2)
@@ -24,9 +24,7 @@ final class RelayBuffer: Sendable {
     /// - Precondition: the chunk is verified.
     func keep(_ chunk: StoredChunk, as name: ChunkName, forPulls pulls: Int) {
         let isKept = self.entries.withLock { entries in
-            guard entries[name] == nil, self.memory.tryTake(chunk.blocks.readableBytes) else {
-                return false
-            }
+            guard entries[name] == nil, self.memory.tryTake(chunk.blocks.readableBytes) else { return false }
             entries[name] = (chunk, pulls)
             return true
         }

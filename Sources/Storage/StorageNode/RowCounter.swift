@@ -20,8 +20,8 @@ struct RowCounter: Sendable {
     ///
     /// A scrub joins a count in progress, so that a start after a crash reads the rows once.
     ///
-    /// - Returns: a page without rows, whose marker is empty, while the count goes on; then nil,
-    ///   and the caller lists the damaged rows.
+    /// - Returns: a page without rows, whose marker is empty, while the count goes on; then nil, and the caller lists
+    ///   the damaged rows.
     func scrubPage(after marker: [UInt8]?) async throws(MetadataError) -> ScanPage? {
         guard marker?.isEmpty != false else { return nil }
         if marker == nil, !self.rows.sizes.needsCount { self.rows.sizes.requestRecount() }

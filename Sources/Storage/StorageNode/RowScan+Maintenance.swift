@@ -7,9 +7,9 @@ import StoreModel
 /// Subjects of garbage collection and of repair.
 extension RowScan {
     /// The rows of a secondary index; `read` returns at most this many after a row's key.
-    mutating func indexed(by read: ([UInt8]?, Int) async throws(MetadataError) -> [StoredRow])
-        async throws(MetadataError) -> ScanPage
-    {
+    mutating func indexed(
+        by read: ([UInt8]?, Int) async throws(MetadataError) -> [StoredRow]
+    ) async throws(MetadataError) -> ScanPage {
         self.last = self.request.after
         while true {
             let left = self.request.limit - self.page.count
@@ -32,9 +32,9 @@ extension RowScan {
         if let marker = self.request.after {
             var reader = ByteReader(marker)
             // No row follows a malformed marker.
-            guard let round = try? reader.read(UInt64.self),
-                let row = try? reader.readRaw(reader.left)
-            else { return ScanPage(rows: [], next: nil) }
+            guard let round = try? reader.read(UInt64.self), let row = try? reader.readRaw(reader.left) else {
+                return ScanPage(rows: [], next: nil)
+            }
             after = (round, Array(row))
         }
         while true {
@@ -89,19 +89,14 @@ extension RowScan {
     func unconfirmed(_ value: RegisterValue, of key: RegisterKey) -> [UInt8]? {
         guard let body = value.body,
             let record = self.rows.suspects.decoding(key, { try ManifestRecord(decoding: body) })
-        else {
-            return nil
-        }
+        else { return nil }
         return record.references.contains { !$0.confirmed } ? body : nil
     }
 
     /// Whether an object has references to check, or may have versions to archive.
     func needsCheck(_ value: RegisterValue, of key: RegisterKey) -> Bool {
-        guard let body = value.body,
-            let record = self.rows.suspects.decoding(key, { try ObjectRecord(decoding: body) })
-        else {
-            return false
-        }
+        guard let body = value.body, let record = self.rows.suspects.decoding(key, { try ObjectRecord(decoding: body) })
+        else { return false }
         return record.versions.count > 2
             || record.holders.contains { version in
                 if case .manifest = version.content { true } else { false }

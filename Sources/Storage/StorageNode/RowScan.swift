@@ -6,8 +6,8 @@ import StoreModel
 
 /// Reads one page of rows for a ``ScanRequest``.
 ///
-/// Bounded by the rows reported, their bytes, and the rows visited. The next page starts after the
-/// last row visited, whether it was reported or not.
+/// Bounded by the rows reported, their bytes, and the rows visited. The next page starts after the last row visited,
+/// whether it was reported or not.
 struct RowScan: Sendable {
     /// Maximum bytes of a page without its last row; far below the limit of a message.
     static let pageBytes = 2 << 20
@@ -87,9 +87,7 @@ struct RowScan: Sendable {
     }
 
     /// The rows of an index, of one bucket or of all.
-    private mutating func objects(in index: ObjectIndex, of bucket: BucketID?)
-        async throws(MetadataError) -> ScanPage
-    {
+    private mutating func objects(in index: ObjectIndex, of bucket: BucketID?) async throws(MetadataError) -> ScanPage {
         let prefix = bucket.map(RowRange.objects) ?? RowRange.objects
         return try await self.indexed { [rows] after, limit throws(MetadataError) in
             try await index.rows(in: rows, withPrefix: prefix, after: after, limit: limit)
@@ -97,9 +95,7 @@ struct RowScan: Sendable {
     }
 
     /// The same for a listing, whose names are the keys of objects and not those of rows.
-    private func keys(in index: ObjectIndex, of bucket: BucketID) async throws(MetadataError)
-        -> ScanPage
-    {
+    private func keys(in index: ObjectIndex, of bucket: BucketID) async throws(MetadataError) -> ScanPage {
         let prefix = RowRange.objects(of: bucket)
         let request = ScanRequest(
             self.request.subject,
@@ -112,9 +108,7 @@ struct RowScan: Sendable {
     }
 
     /// The rows with `rowPrefix` whose names begin with `prefix`.
-    private mutating func names(in rowPrefix: [UInt8], _ prefix: [UInt8])
-        async throws(MetadataError) -> ScanPage
-    {
+    private mutating func names(in rowPrefix: [UInt8], _ prefix: [UInt8]) async throws(MetadataError) -> ScanPage {
         guard let first = self.first(prefix) else { return ScanPage(rows: [], next: nil) }
         let start = rowPrefix + first
         let end = CommonPrefix.end(of: rowPrefix + prefix)
@@ -125,20 +119,14 @@ struct RowScan: Sendable {
     private func first(_ prefix: [UInt8]) -> [UInt8]? {
         guard let after = self.request.after else { return prefix }
         let isGroup = self.request.group(of: after) == after
-        guard let next = isGroup ? CommonPrefix.end(of: after) : after + [0] else {
-            return nil
-        }
+        guard let next = isGroup ? CommonPrefix.end(of: after) : after + [0] else { return nil }
         return next.lexicographicallyPrecedes(prefix) ? prefix : next
     }
 
     /// Visits the rows of a range until the page is full, in one iteration.
     ///
     /// The next page starts after a name, which begins at `nameStart` in a row's key.
-    mutating func range(
-        from start: [UInt8],
-        to end: [UInt8]?,
-        nameStart: Int
-    ) async throws(MetadataError) -> ScanPage {
+    mutating func range(from start: [UInt8], to end: [UInt8]?, nameStart: Int) async throws(MetadataError) -> ScanPage {
         self.nameStart = nameStart
         self = try await self.rows.iterate(from: start, to: end, self) { scan, key in
             scan.skip(key)
@@ -149,14 +137,13 @@ struct RowScan: Sendable {
     }
 
     var isFull: Bool {
-        self.page.count >= self.request.limit || self.bytes >= Self.pageBytes
-            || self.visited >= Self.visitedMax
+        self.page.count >= self.request.limit || self.bytes >= Self.pageBytes || self.visited >= Self.visitedMax
     }
 
     /// The next step without decoding the row of that key; nil if it must be decoded.
     ///
-    /// After its first live key the rest of a group is skipped: row by row at first, since most
-    /// groups are small, then by one seek.
+    /// After its first live key the rest of a group is skipped: row by row at first, since most groups are small, then
+    /// by one seek.
     private mutating func skip(_ key: RawSpan) -> IterationStep? {
         if self.isFull {
             self.isCut = true
@@ -201,9 +188,7 @@ struct RowScan: Sendable {
     /// The row to report; nil if the subject does not include it, or the node is no replica of it.
     func scanned(_ row: StoredRow) -> ScannedRow? {
         // An unreadable key belongs to no register.
-        guard let key = try? RegisterKey(row: row.key), self.local.contains(key.partition) else {
-            return nil
-        }
+        guard let key = try? RegisterKey(row: row.key), self.local.contains(key.partition) else { return nil }
         switch row.content {
         case .corrupt: return ScannedRow(key: key, accepted: .zero, content: .corrupt)
         case .row(let content):
@@ -239,8 +224,7 @@ struct RowScan: Sendable {
             case .snapshot where record.incoming != nil, .changed where record.incoming != nil:
                 return .undecided
             case .snapshot(_, let generation, _, _):
-                return record.version(at: generation).map { .live($0.withoutContent.encoded) }
-                    ?? .deleted
+                return record.version(at: generation).map { .live($0.withoutContent.encoded) } ?? .deleted
             case .changed(_, let generation, _):
                 return record.difference(from: generation).map { .live($0.encoded) } ?? .deleted
             case .revised:

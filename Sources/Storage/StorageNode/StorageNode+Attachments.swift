@@ -7,8 +7,7 @@ import Runtime
 import StoreModel
 import Wire
 
-/// Stores a chunk and creates its manifest with one sync, by attaching the accept to the chunk's
-/// volume record.
+/// Stores a chunk and creates its manifest with one sync, by attaching the accept to the chunk's volume record.
 ///
 /// Source: docs/protocol/content.md, "One message for chunk and manifest".
 extension StorageNode {
@@ -57,8 +56,7 @@ extension StorageNode {
 /// Creates the manifests that are attached to volume records, on arrival and in crash recovery.
 enum AttachedManifests {
     /// Repeats the accepts of records that recovery finds, as if their messages had been delayed.
-    static func replay(into rows: MetadataStore, _ settings: RowSettings) -> RecordAttachment.Replay
-    {
+    static func replay(into rows: MetadataStore, _ settings: RowSettings) -> RecordAttachment.Replay {
         #if INJECTED_BUGS
         if settings.injectedBugs.contains(.attachmentsNotReplayed) { return { _, _ in } }
         #endif
@@ -90,9 +88,7 @@ enum AttachedManifests {
         under epoch: UInt64,
         log: RedoLog? = nil
     ) async throws(MetadataError) -> ReplicaReply? {
-        guard layout?.replicaSet(of: manifest.partition).contains(rows.node) == true else {
-            return nil
-        }
+        guard layout?.replicaSet(of: manifest.partition).contains(rows.node) == true else { return nil }
         return try await rows.execute(
             .accept(manifest.creationBallot, value, generation: 0),
             on: .manifest(manifest),

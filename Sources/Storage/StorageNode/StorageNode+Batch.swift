@@ -12,8 +12,7 @@ extension StorageNode {
             }
             var replies = [PeerMessage?](repeating: nil, count: requests.count)
             var bytes = 0
-            for await (place, reply) in group
-            where bytes + reply.head.readableBytes <= RequestBatcher.replyBytesMax {
+            for await (place, reply) in group where bytes + reply.head.readableBytes <= RequestBatcher.replyBytesMax {
                 bytes += reply.head.readableBytes
                 replies[place] = reply
             }

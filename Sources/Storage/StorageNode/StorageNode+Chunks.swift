@@ -8,10 +8,7 @@ import StoreModel
 ///
 /// Source: docs/protocol/content.md.
 extension StorageNode {
-    func dispatchChunks(
-        _ request: PeerRequest,
-        from node: NodeID
-    ) async throws(PeerFailure) -> PeerReply {
+    func dispatchChunks(_ request: PeerRequest, from node: NodeID) async throws(PeerFailure) -> PeerReply {
         switch request {
         case .haveChunks(let names):
             return .chunkNames(
@@ -52,10 +49,7 @@ extension StorageNode {
 
     private func scrub(_ request: ScrubRequest) async throws(PeerFailure) -> ScrubbedPage {
         try await onChunks { () async throws(ChunkStoreError) in
-            let found = try await self.chunks.scrub(
-                bytes: request.bytes,
-                startsOver: request.startsOver
-            )
+            let found = try await self.chunks.scrub(bytes: request.bytes, startsOver: request.startsOver)
             return ScrubbedPage(
                 read: (found.bytes, UInt64(found.chunks)),
                 isLast: found.isLast,

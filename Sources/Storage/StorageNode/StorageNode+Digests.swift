@@ -5,8 +5,7 @@ import Register
 import StoreModel
 
 extension StorageNode {
-    /// Digests of a partition's ranges, or one for each partition; zero where the node is no
-    /// replica.
+    /// Digests of a partition's ranges, or one for each partition; zero where the node is no replica.
     func digestReply(_ partition: PartitionID?) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }
         let local = LocalPartitions(layout, of: self.id)
@@ -25,9 +24,7 @@ extension StorageNode {
                 var sums: [RowDigest] = []
                 for partition in PartitionID.all {
                     let isLocal = local.contains(partition)
-                    sums.append(
-                        isLocal ? try await self.rows.digestSum(of: partition) : .none
-                    )
+                    sums.append(isLocal ? try await self.rows.digestSum(of: partition) : .none)
                 }
                 return sums
             }

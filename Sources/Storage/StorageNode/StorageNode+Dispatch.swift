@@ -10,11 +10,8 @@ import Wire
 
 extension StorageNode {
     /// Executes a request whose sender acts under the same layout as the node.
-    func dispatch(
-        _ request: PeerRequest,
-        under epoch: UInt64,
-        from node: NodeID
-    ) async throws(PeerFailure) -> PeerReply {
+    func dispatch(_ request: PeerRequest, under epoch: UInt64, from node: NodeID) async throws(PeerFailure) -> PeerReply
+    {
         switch request {
         case .register(let key, let request):
             return try await self.registerReply(key, request: request, under: epoch)
@@ -38,18 +35,13 @@ extension StorageNode {
             }
             return .done(0)
         case .writeChunk(let name, let chunk, let isRepair):
-            // Clients often read back through the node that they wrote through, which prefers its
-            // local copy. So only the coordinator's copy of a long chunk stays in the page cache.
-            // A coded data chunk has no other copy, and parity is rarely read.
+            // Clients often read back through the node that they wrote through, which prefers its local copy. So only
+            // the coordinator's copy of a long chunk stays in the page cache. A coded data chunk has no other copy, and
+            // parity is rarely read.
             let isRead = name.coded == nil ? node == self.id : !name.isParity
             let cache: CacheUse = isRead && !isRepair ? .kept : .passing
             try await onChunks { () async throws(ChunkStoreError) in
-                try await self.chunks.write(
-                    name,
-                    chunk,
-                    cache,
-                    priority: isRepair ? .repair : .client
-                )
+                try await self.chunks.write(name, chunk, cache, priority: isRepair ? .repair : .client)
             }
             self.instruments.written(storedBytes: chunk.blocks.readableBytes)
             return .done(0)
@@ -69,11 +61,7 @@ extension StorageNode {
                 await self.environment.failpoint(.relay)
                 slice = chunk.whole
             } else {
-                slice = try await self.reader.read(
-                    name,
-                    blocks: blocks,
-                    priority: isRepair ? .repair : .client
-                )
+                slice = try await self.reader.read(name, blocks: blocks, priority: isRepair ? .repair : .client)
             }
             self.instruments.served(storedBytes: slice.blocks.readableBytes)
             return .blocks(slice)
@@ -108,15 +96,10 @@ extension StorageNode {
         case .change, .batch, .admin:
             throw PeerFailure(.badRequest, "not a request for the storage node")
         case .format:
-            return .done(
-                UInt64(self.clusterFormat.number) << 8
-                    | UInt64(self.settings.rows.newestFormat.number)
-            )
+            return .done(UInt64(self.clusterFormat.number) << 8 | UInt64(self.settings.rows.newestFormat.number))
         case .clock: return .done(self.environment.time.wallMicroseconds)
         case .idleTime:
-            return .done(
-                self.inFlightOperations.idleTime(at: self.environment.time.now).wholeMicroseconds
-            )
+            return .done(self.inFlightOperations.idleTime(at: self.environment.time.now).wholeMicroseconds)
         case .describe:
             let layout = self.layouts.layout?.record
             return .description(NodeDescription(node: self.description, layout: layout))
@@ -125,8 +108,8 @@ extension StorageNode {
 
     /// Executes a register request as a replica.
     ///
-    /// Every node is a replica of the layout's own register, so that the first layout can be chosen
-    /// before there is one.
+    /// Every node is a replica of the layout's own register, so that the first layout can be chosen before there is
+    /// one.
     private func registerReply(
         _ key: RegisterKey,
         request: RegisterRequest,
@@ -163,11 +146,7 @@ extension StorageNode {
             {
                 return page
             }
-            var scan = RowScan(
-                self.rows,
-                local: LocalPartitions(layout, of: self.id),
-                request
-            )
+            var scan = RowScan(self.rows, local: LocalPartitions(layout, of: self.id), request)
             let page = try await scan.run()
             if request.subject.isListing { self.instruments.scanned(rows: scan.visited) }
             return page

@@ -11,8 +11,8 @@ struct PeerDisk: Sendable {
     var acknowledged: (heartbeat: Heartbeat, at: MonotonicInstant)?
     /// The mark that is sent until the member acknowledges it.
     ///
-    /// It is not raised meanwhile. So the member remembers this mark or an acknowledged one, even
-    /// if a node that was restored with its memory has written past what it had reported.
+    /// It is not raised meanwhile. So the member remembers this mark or an acknowledged one, even if a node that was
+    /// restored with its memory has written past what it had reported.
     var pending: NodeProgress?
     var serial: UInt64 = 0
     var isInFlight = false
@@ -100,10 +100,7 @@ package struct Heartbeats: Sendable {
     // MARK: Sending
 
     private func sendHeartbeats() {
-        guard self.node.isInService, let caller = self.node.announcement.withLock({ $0.caller })
-        else {
-            return
-        }
+        guard self.node.isInService, let caller = self.node.announcement.withLock({ $0.caller }) else { return }
         let progress = self.node.rows.marks.progress
         let isFull = self.node.reserve.isFull
         let now = self.node.environment.time.now
@@ -118,10 +115,7 @@ package struct Heartbeats: Sendable {
                 let hasNews = isKnown != true || peer.hasReconnected || peer.pending != nil
                 guard hasNews, !peer.isInFlight else { return nil }
                 let mark = peer.pending ?? progress
-                assert(
-                    mark.start == progress.start,
-                    "A node reports only marks of its present start."
-                )
+                assert(mark.start == progress.start, "A node reports only marks of its present start.")
                 peer.pending = mark
                 peer.isInFlight = true
                 peer.hasReconnected = false
@@ -179,8 +173,7 @@ package struct Heartbeats: Sendable {
         guard let progress else { return true }
         let isKnown =
             progress.start == self.node.rows.start
-            ? progress == peer?.pending
-                || progress.sequence <= peer?.acknowledged?.heartbeat.progress.sequence ?? 0
+            ? progress == peer?.pending || progress.sequence <= peer?.acknowledged?.heartbeat.progress.sequence ?? 0
             : self.node.rows.marks.hasHistory(of: progress)
         if !isKnown { self.node.retire(progress, by: node) }
         return isKnown

@@ -29,10 +29,7 @@ extension StorageNode {
             }
             let previous = self.layouts.epoch
             assert(next.epoch > previous, "The epoch of a node only grows.")
-            assert(
-                self.rows.layout?.epoch == next.epoch,
-                "A layout is durable before it is in force."
-            )
+            assert(self.rows.layout?.epoch == next.epoch, "A layout is durable before it is in force.")
             self.layouts.advance(to: next)
             // Membership logs the change for operators.
             self.logger.debug(
@@ -67,16 +64,14 @@ extension StorageNode {
         layout.nodes.contains { $0.id == self.id && $0.capacityBytes > 0 }
     }
 
-    /// The reply to a request during which the layout changed: the newer layout, once it is in
-    /// force.
+    /// The reply to a request during which the layout changed: the newer layout, once it is in force.
     func afterSwitch() async -> PeerReply {
         await self.layoutLock.run {}
         guard let layout = self.layouts.layout else { return .needLayout }
         return .staleLayout(layout.record)
     }
 
-    /// Deletes the rows of partitions that the node is no replica of, in the background, page by
-    /// page.
+    /// Deletes the rows of partitions that the node is no replica of, in the background, page by page.
     ///
     /// After an error the remaining rows stay until the next layout change or restart.
     func deleteForeignRows() {
@@ -99,19 +94,16 @@ extension StorageNode {
                 )
             }
             guard rows > 0 else { return }
-            self.logger.info(
-                "rows of partitions on other nodes deleted",
-                metadata: ["rows": "\(rows)"]
-            )
+            self.logger.info("rows of partitions on other nodes deleted", metadata: ["rows": "\(rows)"])
         }
     }
 
     /// - Returns: the number of rows deleted; 0 if the node is a replica of the partition.
     private func deletePage(of partition: PartitionID) async throws(PeerFailure) -> Int {
         try await self.layoutLock.run { () async throws(PeerFailure) in
-            guard let layout = self.layouts.layout,
-                !layout.replicaSet(of: partition).contains(self.id)
-            else { return 0 }
+            guard let layout = self.layouts.layout, !layout.replicaSet(of: partition).contains(self.id) else {
+                return 0
+            }
             return try await self.onRows { () async throws(MetadataError) in
                 try await self.rows.dropPage(of: partition)
             }
@@ -136,21 +128,17 @@ extension StorageNode {
     }
 
     /// Installs migrated rows, each as a repeated accept; all share syncs.
-    func install(
-        _ request: InstallRequest,
-        under epoch: UInt64
-    ) async throws(PeerFailure) -> PeerReply {
+    func install(_ request: InstallRequest, under epoch: UInt64) async throws(PeerFailure) -> PeerReply {
         try self.checkReplica(of: request.partition)
         var keys: [RegisterKey] = []
         for row in request.rows {
-            guard let key = try? RegisterKey(row: row.key), key.partition == request.partition
-            else { throw PeerFailure(.badRequest, "a row of another partition") }
+            guard let key = try? RegisterKey(row: row.key), key.partition == request.partition else {
+                throw PeerFailure(.badRequest, "a row of another partition")
+            }
             keys.append(key)
         }
         let registers = keys
-        let answers = await withTaskGroup(
-            of: (Int, Result<ReplicaReply, MetadataError>).self
-        ) { group in
+        let answers = await withTaskGroup(of: (Int, Result<ReplicaReply, MetadataError>).self) { group in
             for (place, row) in request.rows.enumerated() {
                 group.addTask {
                     (place, await self.install(row, as: registers[place], under: epoch))
@@ -180,9 +168,7 @@ extension StorageNode {
     ) async -> Result<ReplicaReply, MetadataError> {
         let accept = RegisterRequest.accept(row.ballot, row.value, generation: row.generation)
         do throws(MetadataError) {
-            return .success(
-                try await self.rows.execute(accept, on: key, under: epoch, isInstall: true)
-            )
+            return .success(try await self.rows.execute(accept, on: key, under: epoch, isInstall: true))
         } catch { return .failure(error) }
     }
 
@@ -192,10 +178,7 @@ extension StorageNode {
         return .fences(FencePage(fences: fences, isTruncated: fences.count == limit))
     }
 
-    func raise(
-        _ fences: [BucketFence],
-        under epoch: UInt64
-    ) async throws(PeerFailure) -> PeerReply {
+    func raise(_ fences: [BucketFence], under epoch: UInt64) async throws(PeerFailure) -> PeerReply {
         let isRaised = try await self.onRows { () async throws(MetadataError) in
             try await self.rows.raise(fences, under: epoch)
         }

@@ -29,9 +29,7 @@ extension StorageNode: LocalStorage {
         condition.events.damage = losses.damage
         condition.isFull = self.reserve.isFull
         condition.refusedRows = self.refusedRows.load(ordering: .relaxed)
-        condition.damagedPartitions = Set(
-            self.rows.damagedRows.compactMap { try? RegisterKey(row: $0).partition }
-        )
+        condition.damagedPartitions = Set(self.rows.damagedRows.compactMap { try? RegisterKey(row: $0).partition })
         return condition
     }
 
@@ -53,9 +51,7 @@ extension StorageNode: LocalStorage {
         }
     }
 
-    package func settle(_ tombstones: [RowBallot], under epoch: UInt64) async throws(PeerCallError)
-        -> Int
-    {
+    package func settle(_ tombstones: [RowBallot], under epoch: UInt64) async throws(PeerCallError) -> Int {
         guard self.isInService else { return 0 }
         do throws(MetadataError) {
             return try await self.rows.settle(
@@ -67,15 +63,8 @@ extension StorageNode: LocalStorage {
         }
     }
 
-    package func perform(
-        _ request: PeerRequest,
-        under epoch: UInt64?
-    ) async throws(PeerCallError) -> PeerReply {
-        let reply = await self.execute(
-            request,
-            under: epoch ?? self.layouts.epoch,
-            from: self.id
-        )
+    package func perform(_ request: PeerRequest, under epoch: UInt64?) async throws(PeerCallError) -> PeerReply {
+        let reply = await self.execute(request, under: epoch ?? self.layouts.epoch, from: self.id)
         switch reply {
         case .failure(let failure): throw .failure(failure)
         // The coordinator and the local node share one layout, so there is no layout to exchange.

@@ -20,11 +20,7 @@ extension StorageNode {
         return PeerReply.register(reply).message(epoch: message.epoch)
     }
 
-    package func tryExecute(
-        _ request: RegisterRequest,
-        on key: RegisterKey,
-        under epoch: UInt64
-    ) -> RegisterReply? {
+    package func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64) -> RegisterReply? {
         // The rows switch to a new layout before `layouts` does, and compare the epoch once more.
         guard self.isInService, self.requestCount < self.settings.requestsMax,
             self.announcement.withLock({ $0.isComplete }),

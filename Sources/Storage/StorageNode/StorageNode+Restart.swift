@@ -28,27 +28,24 @@ struct RestartAnnouncement: Sendable {
 extension StorageNode {
     private static let announcementTimeout = Duration.seconds(2)
     private static let pauses = (first: Duration.milliseconds(100), longest: Duration.seconds(30))
-    /// Pause between two attempts from which on the operator is warned, 6 s or more after the
-    /// start.
+    /// Pause between two attempts from which on the operator is warned, 6 s or more after the start.
     private static let reportedPause = Duration.seconds(5)
 
     /// Announces this incarnation to all other nodes, until each has acknowledged it.
     ///
-    /// This detects a data directory that was restored to an earlier state. It has lost promises
-    /// and must not serve, and nothing in the directory shows it. The other nodes remember the
-    /// newest incarnation that they have seen. So a restarted node serves nothing until half of the
-    /// others have durably recorded its incarnation. They do so only if it follows the newest one
-    /// seen; otherwise they return that one, and if it is not in the directory's history, the node
-    /// leaves service, and its directory cannot be opened again. Incarnation numbers alone do not
-    /// suffice: a restored directory increments them too, past those seen if it crashes often
-    /// enough before any node replies.
+    /// This detects a data directory that was restored to an earlier state. It has lost promises and must not serve,
+    /// and nothing in the directory shows it. The other nodes remember the newest incarnation that they have seen. So a
+    /// restarted node serves nothing until half of the others have durably recorded its incarnation. They do so only if
+    /// it follows the newest one seen; otherwise they return that one, and if it is not in the directory's history, the
+    /// node leaves service, and its directory cannot be opened again. Incarnation numbers alone do not suffice: a
+    /// restored directory increments them too, past those seen if it crashes often enough before any node replies.
     ///
-    /// A snapshot of a running node has the right incarnations, and lacks only later writes. That
-    /// is found when a connection is made (``confirm(_:rememberedBy:)``), so the node also waits
-    /// until it has tried to reach every member once.
+    /// A snapshot of a running node has the right incarnations, and lacks only later writes. That is found when a
+    /// connection is made (``confirm(_:rememberedBy:)``), so the node also waits until it has tried to reach every
+    /// member once.
     ///
-    /// Cost: one message per pair of nodes and restart, none per request. It protects against
-    /// mistakes of operators, not against malicious nodes: the node refuses itself.
+    /// Cost: one message per pair of nodes and restart, none per request. It protects against mistakes of operators,
+    /// not against malicious nodes: the node refuses itself.
     func announceRestart() {
         self.environment.background.run {
             var pause = Self.pauses.first
@@ -61,8 +58,7 @@ extension StorageNode {
         }
     }
 
-    /// Starts an announcement to each member that has none yet: at first all, later those added by
-    /// a layout change.
+    /// Starts an announcement to each member that has none yet: at first all, later those added by a layout change.
     ///
     /// New members need it, too: one day they may be the only ones that remember it.
     func announceToMembers() {
@@ -86,8 +82,7 @@ extension StorageNode {
     /// Whether all other nodes have acknowledged the present incarnation.
     package var isRestartAcknowledged: Bool {
         let others = self.otherMembers
-        return !others.isEmpty
-            && self.announcement.withLock { $0.acknowledgedBy.isSuperset(of: others) }
+        return !others.isEmpty && self.announcement.withLock { $0.acknowledgedBy.isSuperset(of: others) }
     }
 
     /// Whether the node serves requests, and every other node that is up can know it.
@@ -104,8 +99,7 @@ extension StorageNode {
     private func announce(to node: NodeID) async {
         var pause = Self.pauses.first
         var previous = self.rows.marks.previousStart
-        while let caller = self.announcement.withLock({ $0.caller }), self.isInService,
-            self.otherMembers.contains(node)
+        while let caller = self.announcement.withLock({ $0.caller }), self.isInService, self.otherMembers.contains(node)
         {
             do throws(PeerCallError) {
                 let seen = try await caller.announce(
@@ -139,8 +133,7 @@ extension StorageNode {
         if self.isInService, self.otherMembers.contains(node) { self.announceToMembers() }
     }
 
-    /// Takes the node out of service for good: another node has seen a mark that is not in this
-    /// directory's history.
+    /// Takes the node out of service for good: another node has seen a mark that is not in this directory's history.
     func retire(_ seen: NodeProgress, by node: NodeID) {
         let isFirst = self.announcement.withLock { announcement in
             defer { announcement.isRetiring = true }
@@ -193,9 +186,7 @@ extension StorageNode {
         let isServing = self.announcement.withLock { announcement in
             guard !announcement.isComplete, announcement.acknowledgedBy.count >= needed,
                 announcement.contacted.isSuperset(of: others)
-            else {
-                return false
-            }
+            else { return false }
             announcement.isComplete = true
             return true
         }
@@ -216,10 +207,7 @@ extension StorageNode {
         guard let acknowledged else { return }
         self.logger.warning(
             "no requests are served yet: start more of the other nodes, or check the peer network",
-            metadata: [
-                "nodes.acknowledged": "\(acknowledged)",
-                "nodes.needed": "\((self.otherMembers.count + 1) / 2)",
-            ]
+            metadata: ["nodes.acknowledged": "\(acknowledged)", "nodes.needed": "\((self.otherMembers.count + 1) / 2)"]
         )
     }
 

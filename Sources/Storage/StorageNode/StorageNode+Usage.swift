@@ -15,8 +15,8 @@ extension StorageNode {
     /// The sizes of the node's rows; starts a count in the background if one is needed.
     func usageReply(_ buckets: [BucketID]) async throws(PeerFailure) -> PeerReply {
         guard let layout = self.layouts.layout else { return .needLayout }
-        for _ in 0..<Self.countedPagesMax
-        where self.rows.sizes.needsCount && !self.isCounting.load(ordering: .relaxed) {
+        for _ in 0..<Self.countedPagesMax where self.rows.sizes.needsCount && !self.isCounting.load(ordering: .relaxed)
+        {
             try await self.onRows { () async throws(MetadataError) in
                 try await self.rowCounter.countPage()
             }
@@ -35,10 +35,7 @@ extension StorageNode {
                 try await self.rowCounter.countPage()
             }
         } catch {
-            self.logger.debug(
-                "rows not counted: continuing at the next request",
-                metadata: ["error": "\(error)"]
-            )
+            self.logger.debug("rows not counted: continuing at the next request", metadata: ["error": "\(error)"])
         }
     }
 }

@@ -11,8 +11,8 @@ import Wire
 
 /// One storage node: a replica of registers, and a store of chunks.
 ///
-/// Replies to every request, whatever its bytes. After a failed sync the state on disk is unknown:
-/// from then on each reply is `outOfService`, until the node is restarted.
+/// Replies to every request, whatever its bytes. After a failed sync the state on disk is unknown: from then on each
+/// reply is `outOfService`, until the node is restarted.
 /// Source: docs/protocol/messages.md; docs/protocol/layout.md, "Epochs".
 package final class StorageNode: PeerHandler {
     /// Requests that take longer are logged at `debug`.
@@ -157,8 +157,8 @@ package final class StorageNode: PeerHandler {
 
     /// Connects the node to the network: only then can it pull chunks from others.
     ///
-    /// To be called before others can reach the node. A restarted node first announces its
-    /// incarnation, and serves nothing until half of the other nodes have acknowledged it.
+    /// To be called before others can reach the node. A restarted node first announces its incarnation, and serves
+    /// nothing until half of the other nodes have acknowledged it.
     package func attach(_ network: LoopbackNetwork) {
         let caller = PeerCaller(network: network, layouts: self.layouts)
         self.puller.use(caller)
@@ -198,9 +198,7 @@ package final class StorageNode: PeerHandler {
             )
         }
         do throws(MetadataError) {
-            try await self.rows.close(
-                keeping: PartitionID.all.filter { layout.replicaSet(of: $0).contains(self.id) }
-            )
+            try await self.rows.close(keeping: PartitionID.all.filter { layout.replicaSet(of: $0).contains(self.id) })
         } catch {
             self.logger.warning(
                 "checkpoint not written: the next start reads all rows",
@@ -246,11 +244,7 @@ extension StorageNode {
     /// Executes a request of another node or of the local coordinator, with all checks and limits.
     ///
     /// `epoch` is that of the sender's layout.
-    func execute(
-        _ request: PeerRequest,
-        under epoch: UInt64,
-        from node: NodeID
-    ) async -> PeerReply {
+    func execute(_ request: PeerRequest, under epoch: UInt64, from node: NodeID) async -> PeerReply {
         let start = self.environment.time.now
         self.instruments.received(request.kind)
         let reply = await self.reply(to: request, under: epoch, from: node)
@@ -261,20 +255,13 @@ extension StorageNode {
         if duration >= Self.slowRequest {
             self.logger.debug(
                 "slow request",
-                metadata: [
-                    "peer.id": "\(node)", "message.kind": "\(request.kind)",
-                    "duration": "\(duration)",
-                ]
+                metadata: ["peer.id": "\(node)", "message.kind": "\(request.kind)", "duration": "\(duration)"]
             )
         }
         return reply
     }
 
-    private func reply(
-        to request: PeerRequest,
-        under epoch: UInt64,
-        from node: NodeID
-    ) async -> PeerReply {
+    private func reply(to request: PeerRequest, under epoch: UInt64, from node: NodeID) async -> PeerReply {
         if case .admin(let bytes) = request {
             guard let handler = self.adminHandler.withLock({ $0 }) else {
                 return .failure(PeerFailure(.unconfirmed, "the node is starting"))
@@ -297,12 +284,7 @@ extension StorageNode {
         // A store may have failed meanwhile: then the outcome is unknown.
         if let outage = self.outage.withLock({ $0 }) { return .failure(outage) }
         return reply
-            ?? .failure(
-                PeerFailure(
-                    .overloaded,
-                    "\(self.settings.requestsMax) requests are in flight already"
-                )
-            )
+            ?? .failure(PeerFailure(.overloaded, "\(self.settings.requestsMax) requests are in flight already"))
     }
 
     var changeHandler: (any ChangeHandler)? { self.reader.changeHandler }
@@ -311,23 +293,21 @@ extension StorageNode {
     ///
     /// It does not count against those of the node: the change waits for requests that do.
     private func forward(_ change: ChangeRequest, from node: NodeID) async -> PeerReply {
-        guard self.announcement.withLock({ $0.isComplete }),
-            let handler = self.changeHandler
-        else { return .failure(PeerFailure(.unconfirmed, "the node is starting")) }
+        guard self.announcement.withLock({ $0.isComplete }), let handler = self.changeHandler else {
+            return .failure(PeerFailure(.unconfirmed, "the node is starting"))
+        }
         return .change(await handler.answer(change, from: node))
     }
 
-    /// Why a request is not executed: the restart is not acknowledged yet, or sender and node act
-    /// under different layouts.
+    /// Why a request is not executed: the restart is not acknowledged yet, or sender and node act under different
+    /// layouts.
     private func refusal(of request: PeerRequest, epoch: UInt64) -> PeerReply? {
         switch request {
         case .describe, .format, .clock, .idleTime, .pushLayout, .announce, .heartbeat: return nil
         default: break
         }
         guard self.announcement.withLock({ $0.isComplete }) else {
-            return .failure(
-                PeerFailure(.unconfirmed, "too few nodes have acknowledged this restart")
-            )
+            return .failure(PeerFailure(.unconfirmed, "too few nodes have acknowledged this restart"))
         }
         if case .redundancy = request { return nil }
         guard let layout = self.layouts.layout else {
@@ -379,9 +359,7 @@ extension StorageNode {
     }
 
     /// Calls the metadata store and maps its errors.
-    func onRows<Value>(
-        _ body: () async throws(MetadataError) -> Value
-    ) async throws(PeerFailure) -> Value {
+    func onRows<Value>(_ body: () async throws(MetadataError) -> Value) async throws(PeerFailure) -> Value {
         do throws(MetadataError) { return try await body() } catch {
             if error == .full { self.refusedRows.add(1, ordering: .relaxed) }
             if error == .full, let suppressed = self.fullRowsLog.admit() {

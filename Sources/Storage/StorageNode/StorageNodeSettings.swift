@@ -19,8 +19,8 @@ package struct StorageNodeSettings: Hashable, Sendable {
     package var rowBytesMax: Int
     /// Memory of chunks being pulled, in bytes; further pulls wait.
     ///
-    /// Enough for four, one per file thread: more would only wait for the disk. Separate from
-    /// the memory of reads, so that two nodes that pull from each other cannot deadlock.
+    /// Enough for four, one per file thread: more would only wait for the disk. Separate from the memory of reads, so
+    /// that two nodes that pull from each other cannot deadlock.
     package var pullBytesMax: Int
     /// Memory of the chunks that repair pulls and reconstructs, in bytes for each disk of the node.
     package var repairBytesPerDisk = 16 << 20
@@ -60,12 +60,6 @@ package struct StorageNodeSettings: Hashable, Sendable {
     }
 
     func node(_ id: NodeID) -> LayoutNode {
-        LayoutNode(
-            id: id,
-            name: self.name,
-            zone: self.zone,
-            capacityBytes: self.capacityBytes,
-            address: self.address
-        )
+        LayoutNode(id: id, name: self.name, zone: self.zone, capacityBytes: self.capacityBytes, address: self.address)
     }
 }

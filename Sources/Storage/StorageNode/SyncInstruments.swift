@@ -2,8 +2,8 @@ import Metrics
 
 /// Metrics of group commit: syncs of a store, and the writes that they serve.
 ///
-/// ``StorageNode`` counts those of chunks; the code that opens the engine counts those of rows. All
-/// names: docs/reference/metrics.md.
+/// ``StorageNode`` counts those of chunks; the code that opens the engine counts those of rows. All names:
+/// docs/reference/metrics.md.
 package struct SyncInstruments: Sendable {
     package enum Store: String, Sendable {
         case rows, chunks

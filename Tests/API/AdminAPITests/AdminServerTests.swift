@@ -17,10 +17,8 @@ final class FixedSource: Sendable {
     /// Routes with the paths of real ones, which only record that they ran.
     var routes: [AdminRoute] {
         let routes: [(HTTPMethod, String, HTTPResponseStatus)] = [
-            (.GET, "/v1/layout", .ok), (.POST, "/v1/layout/change", .ok),
-            (.POST, "/v1/repairs/{name}", .accepted),
-            (.GET, "/v1/keys", .ok), (.POST, "/v1/keys", .created),
-            (.PUT, "/v1/keys/{name}/grants/{name}", .ok),
+            (.GET, "/v1/layout", .ok), (.POST, "/v1/layout/change", .ok), (.POST, "/v1/repairs/{name}", .accepted),
+            (.GET, "/v1/keys", .ok), (.POST, "/v1/keys", .created), (.PUT, "/v1/keys/{name}/grants/{name}", .ok),
             (.DELETE, "/v1/keys/{name}/grants/{name}", .ok), (.GET, "/v1/buckets/{name}", .ok),
             (.DELETE, "/v1/buckets/{name}", .noContent),
         ]
@@ -34,8 +32,7 @@ final class FixedSource: Sendable {
                     throw AdminError(.unknown, "no such bucket")
                 }
                 if method != .GET { self.changes.withLock { $0.append("\(method) \(path)") } }
-                return status == .noContent
-                    ? HTTPResponse(status) : try .json(request.parameters, status)
+                return status == .noContent ? HTTPResponse(status) : try .json(request.parameters, status)
             }
         }
     }
@@ -44,9 +41,7 @@ final class FixedSource: Sendable {
 @Suite(.sockets)
 struct AdminServerTests {
     /// Runs a server on a free port while `body` runs.
-    private func withServer(
-        _ body: (HTTPEndpoint, FixedSource) async throws -> Void
-    ) async throws {
+    private func withServer(_ body: (HTTPEndpoint, FixedSource) async throws -> Void) async throws {
         try await TestNode.run { node in try await body(node.client, node.source) }
     }
 
@@ -66,9 +61,7 @@ struct AdminServerTests {
     @Test("With a token configured, local clients need it to read guarded routes, and no others")
     func token() async throws {
         try await TestNode.run(.init(host: "127.0.0.1", port: 0, token: "t0ken")) { node in
-            let (plain, entitled) = (
-                ["Host": "localhost"], ["Host": "localhost", "Authorization": "Bearer t0ken"]
-            )
+            let (plain, entitled) = (["Host": "localhost"], ["Host": "localhost", "Authorization": "Bearer t0ken"])
             let report = try await node.status("GET", "/v1/layout", plain)
             #expect(report == 200)
             for target in ["/v1/keys", "/v1/buckets/photos"] {

@@ -12,8 +12,7 @@ struct BrowserRequestsTests {
     private static let token = "t0ken"
     private static let changes = [
         ("POST", "/v1/layout/change", #"{"remove":"n2"}"#), ("POST", "/v1/repairs/repair", ""),
-        ("POST", "/v1/repairs/scrub", ""), ("POST", "/v1/keys", "{}"),
-        ("PUT", "/v1/keys/TRIO1/grants/photos", "{}"),
+        ("POST", "/v1/repairs/scrub", ""), ("POST", "/v1/keys", "{}"), ("PUT", "/v1/keys/TRIO1/grants/photos", "{}"),
         ("DELETE", "/v1/keys/TRIO1/grants/photos", ""), ("DELETE", "/v1/buckets/photos", ""),
 
     ]
@@ -31,8 +30,7 @@ struct BrowserRequestsTests {
 
     private static func headers(_ changes: [String: String?] = [:]) -> [String: String] {
         var headers: [String: String] = [
-            "Host": "127.0.0.1", "Authorization": "Bearer \(Self.token)",
-            "Content-Type": "application/json",
+            "Host": "127.0.0.1", "Authorization": "Bearer \(Self.token)", "Content-Type": "application/json",
         ]
         for (name, value) in changes { headers[name] = value }
         return headers
@@ -41,11 +39,10 @@ struct BrowserRequestsTests {
     @Test("A change needs the token, a JSON body, a known Host and no foreign Origin")
     func changes() async throws {
         let wrong: [([String: String?], Int)] = [
-            (["Authorization": nil], 401), (["Authorization": "Bearer other"], 401),
-            (["Content-Type": nil], 415), (["Content-Type": "text/plain"], 415),
-            (["Host": "evil.example"], 421), (["Host": "127.0.0.1.evil.example:7331"], 421),
-            (["Origin": "http://evil.example"], 403), (["Origin": "null"], 403),
-            (["Origin": "http://127.0.0.1:8080"], 403),
+            (["Authorization": nil], 401), (["Authorization": "Bearer other"], 401), (["Content-Type": nil], 415),
+            (["Content-Type": "text/plain"], 415), (["Host": "evil.example"], 421),
+            (["Host": "127.0.0.1.evil.example:7331"], 421), (["Origin": "http://evil.example"], 403),
+            (["Origin": "null"], 403), (["Origin": "http://127.0.0.1:8080"], 403),
         ]
         try await self.withNode { node in
             for (method, target, body) in Self.changes {
@@ -80,14 +77,13 @@ struct BrowserRequestsTests {
     func reads() async throws {
         try await self.withNode { node in
             for host in [
-                "127.0.0.1", "127.0.0.1:7331", "localhost", "LOCALHOST:7331", "[::1]:7331", "[::1]",
-                "node1.example", "node1.example:7331", "192.0.2.7",
+                "127.0.0.1", "127.0.0.1:7331", "localhost", "LOCALHOST:7331", "[::1]:7331", "[::1]", "node1.example",
+                "node1.example:7331", "192.0.2.7",
             ] {
                 let status = try await node.status("GET", "/v1/layout", ["Host": host])
                 #expect(status == 200, "\(host)")
             }
-            for host in ["evil.example", "evil.example:7331", "localhost.evil.example", "", "[::1"]
-            {
+            for host in ["evil.example", "evil.example:7331", "localhost.evil.example", "", "[::1"] {
                 for target in ["/v1/layout", "/metrics", "/v1/keys"] {
                     #expect(try await node.status("GET", target, ["Host": host]) == 421, "\(host)")
                 }
@@ -106,8 +102,10 @@ struct BrowserRequestsTests {
             var silent: [any Channel] = []
             for _ in 0..<40 {
                 silent.append(
-                    try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                        .connect(host: "127.0.0.1", port: node.port).get()
+                    try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(
+                        host: "127.0.0.1",
+                        port: node.port
+                    ).get()
                 )
             }
             #expect(try await node.status("GET", "/health/ready", [:]) == 200)

@@ -6,11 +6,9 @@ struct MetricsRegistryTests {
     @Test("Counters, gauges and histograms are exported in the Prometheus text format")
     func exposition() {
         let registry = MetricsRegistry()
-        registry.makeCounter(label: "copies_total", dimensions: [("how", "pulled")])
-            .increment(by: 3)
+        registry.makeCounter(label: "copies_total", dimensions: [("how", "pulled")]).increment(by: 3)
         registry.makeCounter(label: "copies_total", dimensions: [("how", "held")]).increment(by: 4)
-        registry.makeRecorder(label: "ring_epoch", dimensions: [], aggregate: false)
-            .record(Int64(7))
+        registry.makeRecorder(label: "ring_epoch", dimensions: [], aggregate: false).record(Int64(7))
         registry.makeTimer(label: "copy_seconds", dimensions: []).recordNanoseconds(3_000_000)
 
         let lines = registry.text().split(separator: "\n").map(String.init)
@@ -51,8 +49,7 @@ struct MetricsRegistryTests {
         let registry = MetricsRegistry()
         let count = MetricsRegistry.labelSetsMax + 50
         for number in 0..<count {
-            registry.makeCounter(label: "calls_total", dimensions: [("peer", "n\(number)")])
-                .increment(by: 1)
+            registry.makeCounter(label: "calls_total", dimensions: [("peer", "n\(number)")]).increment(by: 1)
         }
         let lines = registry.text().split(separator: "\n")
         let samples = lines.filter { !$0.hasPrefix("#") }

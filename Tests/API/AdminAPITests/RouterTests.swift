@@ -18,9 +18,7 @@ struct RouterTests {
                 let whole = try await node.exchange(Self.request("GET \(target)"))
                 let head = try await node.exchange(Self.request("HEAD \(target)"))
                 #expect(head.hasPrefix("HTTP/1.1 200 OK\r\n") && head.hasSuffix("\r\n\r\n"))
-                let length = try #require(
-                    head.split(separator: "\r\n").first { $0.hasPrefix("Content-Length: ") }
-                )
+                let length = try #require(head.split(separator: "\r\n").first { $0.hasPrefix("Content-Length: ") })
                 #expect(whole.contains(length))
             }
         }
@@ -29,8 +27,8 @@ struct RouterTests {
     @Test(
         "A known path with another method gives 405 and lists the valid methods",
         arguments: [
-            ("POST /health/live", "GET, HEAD"), ("PUT /v1/keys", "GET, HEAD, POST"),
-            ("GET /v1/layout/change", "POST"), ("OPTIONS /v1/keys/a/grants/b", "DELETE, PUT"),
+            ("POST /health/live", "GET, HEAD"), ("PUT /v1/keys", "GET, HEAD, POST"), ("GET /v1/layout/change", "POST"),
+            ("OPTIONS /v1/keys/a/grants/b", "DELETE, PUT"),
         ]
     )
     func methods(line: String, allowed: String) async throws {
@@ -59,9 +57,7 @@ struct RouterTests {
     @Test("A request with ambiguous framing or several Host headers is refused")
     func framing() async throws {
         try await TestNode.run { node in
-            for headers in [
-                "Host: localhost\r\n", "Transfer-Encoding: chunked\r\nTransfer-Encoding: x\r\n",
-            ] {
+            for headers in ["Host: localhost\r\n", "Transfer-Encoding: chunked\r\nTransfer-Encoding: x\r\n"] {
                 let answer = try await node.exchange(Self.request("GET /v1/layout", headers))
                 #expect(answer.hasPrefix("HTTP/1.1 400 "))
             }
@@ -109,8 +105,7 @@ struct RouterTests {
                 (#"{"replace":{"old":null}}"#, #"invalid field \"replace.old\""#),
                 ("nonsense", "invalid body"),
             ] {
-                let headers =
-                    "Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n"
+                let headers = "Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n"
                 let head = Self.request("POST /v1/layout/change", headers)
                 let answer = try await node.exchange(head + body)
                 #expect(answer.hasPrefix("HTTP/1.1 400 "))

@@ -49,12 +49,8 @@ struct TestNode {
     var client: HTTPEndpoint { HTTPEndpoint(HTTPOrigin(host: "127.0.0.1", port: self.port)) }
 
     /// Sends a request with exactly these headers; returns the status.
-    func status(
-        _ method: String,
-        _ target: String,
-        _ headers: [String: String],
-        body: String = ""
-    ) async throws -> Int {
+    func status(_ method: String, _ target: String, _ headers: [String: String], body: String = "") async throws -> Int
+    {
         let lines = headers.map { "\($0.key): \($0.value)\r\n" }.joined()
         let text = try await self.exchange(
             "\(method) \(target) HTTP/1.1\r\n\(lines)Content-Length: \(body.utf8.count)\r\n"
@@ -65,14 +61,14 @@ struct TestNode {
 
     /// Sends raw bytes; returns everything received until the connection closes.
     func exchange(_ text: String) async throws -> String {
-        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .connect(host: "127.0.0.1", port: self.port) { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try NIOAsyncChannel<ByteBuffer, ByteBuffer>(
-                        wrappingChannelSynchronously: channel
-                    )
-                }
+        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(
+            host: "127.0.0.1",
+            port: self.port
+        ) { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try NIOAsyncChannel<ByteBuffer, ByteBuffer>(wrappingChannelSynchronously: channel)
             }
+        }
         return try await channel.executeThenClose { inbound, outbound in
             try await outbound.write(ByteBuffer(string: text))
             var answer = ""

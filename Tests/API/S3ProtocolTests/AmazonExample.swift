@@ -3,8 +3,8 @@ import Testing
 
 /// The examples in Amazon's documentation of Signature Version 4 for S3.
 ///
-/// Source: S3 API Reference, "Authenticating Requests: Using the Authorization Header", "Using
-/// Query Parameters" and "Transferring Payload in Multiple Chunks".
+/// Source: S3 API Reference, "Authenticating Requests: Using the Authorization Header", "Using Query Parameters" and
+/// "Transferring Payload in Multiple Chunks".
 struct AmazonExample: Sendable, CustomTestStringConvertible {
     static let accessKey = "AKIAIOSFODNN7EXAMPLE"
     static let secret = SecretKey("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY")
@@ -54,11 +54,7 @@ struct AmazonExample: Sendable, CustomTestStringConvertible {
         ),
     ]
 
-    static let signer = RequestSigner(
-        accessKey: Self.accessKey,
-        secret: Self.secret,
-        region: "us-east-1"
-    )
+    static let signer = RequestSigner(accessKey: Self.accessKey, secret: Self.secret, region: "us-east-1")
 
     static let key = SigningKey(Self.secret, Self.scope)
 

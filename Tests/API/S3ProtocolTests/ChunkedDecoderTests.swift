@@ -4,11 +4,8 @@ import Testing
 
 struct ChunkedDecoderTests {
     /// Decodes `body` in pieces of sizes that `cut` returns; returns the content.
-    private func decode(
-        _ decoder: inout ChunkedDecoder,
-        _ body: [UInt8],
-        cut: () -> Int = { 8_192 }
-    ) throws -> [UInt8] {
+    private func decode(_ decoder: inout ChunkedDecoder, _ body: [UInt8], cut: () -> Int = { 8_192 }) throws -> [UInt8]
+    {
         var content: [UInt8] = []
         var start = 0
         while start < body.count {
@@ -24,13 +21,8 @@ struct ChunkedDecoderTests {
         return content
     }
 
-    private func decoder(_ example: ChunkedExample, bytes: UInt64 = 66_560) throws -> ChunkedDecoder
-    {
-        ChunkedDecoder(
-            try example.verified(),
-            decodedBytes: bytes,
-            trailers: example.trailers
-        )
+    private func decoder(_ example: ChunkedExample, bytes: UInt64 = 66_560) throws -> ChunkedDecoder {
+        ChunkedDecoder(try example.verified(), decodedBytes: bytes, trailers: example.trailers)
     }
 
     @Test("Amazon's example is decoded in pieces of any size", arguments: UInt64(0)..<8)
@@ -42,9 +34,7 @@ struct ChunkedDecoderTests {
                 seed == 0 ? 1_000_000 : Int.random(in: 1...3_000, using: &random)
             }
             #expect(content == ChunkedExample.content)
-            #expect(
-                decoder.trailers.map(\.value) == (example.trailers.isEmpty ? [] : ["sOO8/Q=="])
-            )
+            #expect(decoder.trailers.map(\.value) == (example.trailers.isEmpty ? [] : ["sOO8/Q=="]))
         }
     }
 
@@ -78,9 +68,7 @@ struct ChunkedDecoderTests {
         }
     }
 
-    private func unsigned(_ body: String, bytes: UInt64 = 5, trailer: String? = nil) throws
-        -> [UInt8]
-    {
+    private func unsigned(_ body: String, bytes: UInt64 = 5, trailer: String? = nil) throws -> [UInt8] {
         let target = try RequestTarget(parsing: "/b/k")
         let headers = AmazonExample.signer.signed(
             method: "PUT",
@@ -105,21 +93,17 @@ struct ChunkedDecoderTests {
         let trailer = "x-amz-checksum-crc32"
         #expect(try self.unsigned("5\r\nhello\r\n0\r\n\r\n") == hello)
         #expect(try self.unsigned("2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n") == hello)
-        #expect(
-            try self.unsigned("5\r\nhello\r\n0\r\n\(trailer):NhCmhg==\r\n\r\n", trailer: trailer)
-                == hello
-        )
+        #expect(try self.unsigned("5\r\nhello\r\n0\r\n\(trailer):NhCmhg==\r\n\r\n", trailer: trailer) == hello)
         #expect(try self.unsigned("0\r\n\r\n", bytes: 0).isEmpty)
     }
 
     @Test(
         "A malformed body is rejected",
         arguments: [
-            "", "5\r\nhello\r\n", "5\r\nhello\r\n0\r\n\r", "5\r\nhellox\r\n0\r\n\r\n", "x\r\n",
-            "-5\r\nhello", "+5\r\nhello\r\n0\r\n\r\n", "\r\n", "6\r\nhello!\r\n0\r\n\r\n",
-            "11111111111111111\r\n", "5\r\nhello\r\n0\r\nx-amz-meta-a:b\r\n\r\n",
-            "5\r\nhello\r\n0\r\nrubbish\r\n\r\n", "5\r\nhello\r\n0\r\n\r\nmore",
-            "5;" + String(repeating: "a", count: 2_000) + "\r\nhello\r\n0\r\n\r\n",
+            "", "5\r\nhello\r\n", "5\r\nhello\r\n0\r\n\r", "5\r\nhellox\r\n0\r\n\r\n", "x\r\n", "-5\r\nhello",
+            "+5\r\nhello\r\n0\r\n\r\n", "\r\n", "6\r\nhello!\r\n0\r\n\r\n", "11111111111111111\r\n",
+            "5\r\nhello\r\n0\r\nx-amz-meta-a:b\r\n\r\n", "5\r\nhello\r\n0\r\nrubbish\r\n\r\n",
+            "5\r\nhello\r\n0\r\n\r\nmore", "5;" + String(repeating: "a", count: 2_000) + "\r\nhello\r\n0\r\n\r\n",
             "5\r\nhello\r\n0\r\n" + String(repeating: "\r\n", count: 600), "5\r\nhello\r\n0",
         ]
     )
@@ -159,8 +143,10 @@ struct ChunkedDecoderTests {
 
     @Test("Spaces around the signature of a chunk are ignored")
     func spaces() throws {
-        let text = String(decoding: ChunkedExample.signed.body(), as: UTF8.self)
-            .replacing(";chunk-signature=", with: " ; chunk-signature = ")
+        let text = String(decoding: ChunkedExample.signed.body(), as: UTF8.self).replacing(
+            ";chunk-signature=",
+            with: " ; chunk-signature = "
+        )
         var decoder = try self.decoder(.signed)
         #expect(try self.decode(&decoder, Array(text.utf8)) == ChunkedExample.content)
     }

@@ -3,20 +3,12 @@ import Testing
 
 /// Signatures of clients that deviate from Amazon's specification.
 struct ClientSignatureTests {
-    private static let key = SigningKey(
-        SecretKey("SK"),
-        CredentialScope(date: "20261223", region: "us-east-1")
-    )
+    private static let key = SigningKey(SecretKey("SK"), CredentialScope(date: "20261223", region: "us-east-1"))
     /// The time of the last request.
     private static let now = CalendarTime(seconds: 1_797_999_545)
 
     /// A request as sent by Debian's curl 7.88.1 with `--aws-sigv4 aws:amz:us-east-1:s3`.
-    private func curl(
-        _ method: String,
-        _ target: String,
-        second: Int,
-        _ signature: String
-    ) throws -> SignableRequest {
+    private func curl(_ method: String, _ target: String, second: Int, _ signature: String) throws -> SignableRequest {
         SignableRequest(
             method: method,
             target: try RequestTarget(parsing: target),
@@ -41,14 +33,8 @@ struct ClientSignatureTests {
                 "GET", "/b?list-type=2&prefix=a/b&delimiter=%2F", 3,
                 "067d9d5eb3f5b9db28a9a0a83d24875603acf62abe1842fb8d9c4147836d50ad"
             ),
-            (
-                "GET", "/b?acl", 4,
-                "47bf472e4ba81763dd565bcb9420bcc0da872e25aabae036052ef5b0f3524617"
-            ),
-            (
-                "PUT", "/b/k", 4,
-                "1ba25a872dd151f7b1089f0456fa2fcd0ca68e5d72e26ad1c9256814fcd3bbae"
-            ),
+            ("GET", "/b?acl", 4, "47bf472e4ba81763dd565bcb9420bcc0da872e25aabae036052ef5b0f3524617"),
+            ("PUT", "/b/k", 4, "1ba25a872dd151f7b1089f0456fa2fcd0ca68e5d72e26ad1c9256814fcd3bbae"),
         ]
     )
     func curl(method: String, target: String, second: Int, signature: String) throws {
@@ -97,12 +83,7 @@ struct ClientSignatureTests {
         }
         #expect(throws: S3Error.self) {
             let body = PayloadHash(of: Array("Welcome to Amazon S3.".utf8))
-            _ = try claim.verify(
-                stripped,
-                with: AmazonExample.key,
-                at: AmazonExample.time,
-                body: body
-            )
+            _ = try claim.verify(stripped, with: AmazonExample.key, at: AmazonExample.time, body: body)
         }
     }
 
@@ -129,11 +110,7 @@ struct ClientSignatureTests {
             headers: headers.map { $0.name == "host" ? HeaderField("host", sent) : $0 }
         )
         let claim = try #require(try SignatureClaim.find(in: request))
-        let verified = try? claim.verify(
-            request,
-            with: AmazonExample.key,
-            at: AmazonExample.time
-        )
+        let verified = try? claim.verify(request, with: AmazonExample.key, at: AmazonExample.time)
         #expect((verified != nil) == isBelieved)
     }
 }

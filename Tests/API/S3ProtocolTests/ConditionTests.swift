@@ -6,9 +6,11 @@ struct ConditionTests {
     private static let now = CalendarTime(seconds: 1_700_086_400)
 
     private func copying(_ headers: [(String, String)]) -> ReadConditions.Outcome {
-        ReadConditions(
-            copying: headers.map { HeaderField("x-amz-copy-source-if-\($0.0)", $0.1) }
-        ).evaluate(etag: "abc", modified: Self.modified, now: Self.now)
+        ReadConditions(copying: headers.map { HeaderField("x-amz-copy-source-if-\($0.0)", $0.1) }).evaluate(
+            etag: "abc",
+            modified: Self.modified,
+            now: Self.now
+        )
     }
 
     private func date(_ offset: Int64) -> String {
@@ -37,15 +39,9 @@ struct ConditionTests {
 
     @Test("Cases 61 and 62: times are compared in seconds, and future ones ignored")
     func times() {
-        #expect(
-            self.copying([("unmodified-since", self.date(-86_400))])
-                == .failed(self.name("Unmodified-Since"))
-        )
+        #expect(self.copying([("unmodified-since", self.date(-86_400))]) == .failed(self.name("Unmodified-Since")))
         #expect(self.copying([("unmodified-since", self.date(0))]) == .holds)
-        #expect(
-            self.copying([("modified-since", self.date(0))])
-                == .notModified(self.name("Modified-Since"))
-        )
+        #expect(self.copying([("modified-since", self.date(0))]) == .notModified(self.name("Modified-Since")))
         #expect(self.copying([("modified-since", self.date(-60))]) == .holds)
         #expect(self.copying([("modified-since", self.date(2 * 86_400))]) == .holds)
         #expect(self.copying([("modified-since", "yesterday")]) == .holds)
@@ -56,12 +52,10 @@ struct ConditionTests {
         let early = self.date(-60)
         #expect(self.copying([("match", "abc"), ("unmodified-since", early)]) == .holds)
         #expect(
-            self.copying([("none-match", "x"), ("unmodified-since", early)])
-                == .failed(self.name("Unmodified-Since"))
+            self.copying([("none-match", "x"), ("unmodified-since", early)]) == .failed(self.name("Unmodified-Since"))
         )
         var all = [
-            ("match", "x"), ("unmodified-since", early), ("none-match", "abc"),
-            ("modified-since", self.date(0)),
+            ("match", "x"), ("unmodified-since", early), ("none-match", "abc"), ("modified-since", self.date(0)),
         ]
         #expect(self.copying(all) == .failed(self.name("Match")))
         all.removeFirst()
@@ -126,8 +120,8 @@ struct ConditionTests {
         }
         #expect(resolve("bytes=0-", 0) == .some(nil))
         for text in [
-            "bytes=", "bytes=-", "bytes=2-1", "bytes=0-1,3-4", "lines=0-1", "bytes=a-b",
-            "bytes=0-99999999999999999999", "bytes=+1-2", "bytes=1--2",
+            "bytes=", "bytes=-", "bytes=2-1", "bytes=0-1,3-4", "lines=0-1", "bytes=a-b", "bytes=0-99999999999999999999",
+            "bytes=+1-2", "bytes=1--2",
         ] { #expect(resolve(text) == nil, "\(text)") }
     }
 }

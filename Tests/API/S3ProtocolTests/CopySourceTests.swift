@@ -37,14 +37,12 @@ struct CopySourceTests {
         "An invalid source is rejected with S3's message",
         arguments: [
             ("", "Copy Source must mention the source bucket and key: sourcebucket/sourcekey."),
-            ("wrongformat", "Invalid copy source object key"),
-            ("%", "Invalid copy source encoding"), ("wrong%ZZ", "Invalid copy source encoding"),
-            ("src/", "Invalid copy source object key"),
-            ("src/%ZZ", "Invalid copy source encoding"),
-            ("src/%A/x", "Invalid copy source encoding"),
+            ("wrongformat", "Invalid copy source object key"), ("%", "Invalid copy source encoding"),
+            ("wrong%ZZ", "Invalid copy source encoding"), ("src/", "Invalid copy source object key"),
+            ("src/%ZZ", "Invalid copy source encoding"), ("src/%A/x", "Invalid copy source encoding"),
             ("src/%", "Invalid copy source encoding"), ("src/%FF", "Invalid copy source encoding"),
-            ("192.168.1.1/foo", "Invalid copy source bucket name"),
-            ("S_R/foo", "Invalid copy source bucket name"), ("/", "Invalid copy source object key"),
+            ("192.168.1.1/foo", "Invalid copy source bucket name"), ("S_R/foo", "Invalid copy source bucket name"),
+            ("/", "Invalid copy source object key"),
             ("arn:aws:s3:us-east-1:1:accesspoint/a/object/b", "Invalid copy source bucket name"),
             ("../x", "Invalid copy source bucket name"),
             ("src/" + String(repeating: "k", count: 1_025), "Invalid copy source object key"),
@@ -56,10 +54,7 @@ struct CopySourceTests {
         #expect(error?.message == message)
     }
 
-    @Test(
-        "Arbitrary bytes only cause errors, and any key survives encoding",
-        arguments: UInt64(0)..<128
-    )
+    @Test("Arbitrary bytes only cause errors, and any key survives encoding", arguments: UInt64(0)..<128)
     func hostile(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let text = String(

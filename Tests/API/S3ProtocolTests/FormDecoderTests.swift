@@ -53,8 +53,9 @@ struct FormDecoderTests {
         var random = SplitMix64(seed: seed)
         // Content that resembles delimiters.
         let letters = Array("\r\n-a b".utf8)
-        let content = (0..<Int.random(in: 0...300, using: &random))
-            .map { _ in letters.randomElement(using: &random) ?? 0 }
+        let content = (0..<Int.random(in: 0...300, using: &random)).map { _ in
+            letters.randomElement(using: &random) ?? 0
+        }
         guard !content.contains(Array("\r\n--a b".utf8)) else { return }
         let value = String(decoding: content.prefix(40), as: UTF8.self)
         let body = Self.form([
@@ -71,9 +72,7 @@ struct FormDecoderTests {
     @Test("A truncated body is incomplete", arguments: UInt64(0)..<50)
     func ends(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
-        let body = Self.form([
-            Self.field("key", "k"), Self.part(Self.disposition, [1, 2, 3]),
-        ])
+        let body = Self.form([Self.field("key", "k"), Self.part(Self.disposition, [1, 2, 3])])
         // The line break at the very end is optional.
         let count = Int.random(in: 0..<body.count - 3, using: &random)
         let error = #expect(throws: S3Error.self) {
@@ -85,9 +84,8 @@ struct FormDecoderTests {
     @Test(
         "A malformed form is rejected",
         arguments: [
-            "", "x", "--a c\r\n", "preamble\r\n--a b\r\n", "--a bx", "--a b\n", "--a b -",
-            "--a b\r\n\r\n", "--a b\r\nX: y\r\n\r\n", "--a b\r\nno colon\r\n",
-            "--a b\r\n folded: x\r\n", "--a b\r\nX: y\n",
+            "", "x", "--a c\r\n", "preamble\r\n--a b\r\n", "--a bx", "--a b\n", "--a b -", "--a b\r\n\r\n",
+            "--a b\r\nX: y\r\n\r\n", "--a b\r\nno colon\r\n", "--a b\r\n folded: x\r\n", "--a b\r\nX: y\n",
             "--a b\r\nContent-Disposition: form-data\r\n\r\n",
             "--a b\r\nContent-Disposition: form-data; name=\"\"\r\n\r\n",
             "--a b\r\nContent-Disposition: form-data; name=\"x\r\n",
@@ -107,9 +105,8 @@ struct FormDecoderTests {
     @Test(
         "A boundary is required",
         arguments: [
-            "", "multipart/form-data", "multipart/form-data; boundary=",
-            "multipart/mixed; boundary=x", "multipart/form-data; boundary=\"x",
-            "multipart/form-data; boundary=\(String(repeating: "x", count: 71))",
+            "", "multipart/form-data", "multipart/form-data; boundary=", "multipart/mixed; boundary=x",
+            "multipart/form-data; boundary=\"x", "multipart/form-data; boundary=\(String(repeating: "x", count: 71))",
             "multipart/form-data; boundary=é", "multipart/form-data; boundary=x; boundary=y",
         ]
     )

@@ -15,9 +15,7 @@ struct HeaderBytesTests {
 
     @Test("A header is found by its name in any case")
     func lookup() {
-        let headers = [
-            HeaderField("Date", "1"), HeaderField("Host", "2"), HeaderField("HOST", "3"),
-        ]
+        let headers = [HeaderField("Date", "1"), HeaderField("Host", "2"), HeaderField("HOST", "3")]
         #expect(headers.first("host") == "2")
         #expect(headers.count(named: "host") == 2)
         #expect(headers.first("hos") == nil)
@@ -40,27 +38,19 @@ struct HeaderBytesTests {
 
     @Test(
         "Names of signed headers are in lower case, sorted and distinct, however they were sent",
-        arguments: [
-            "host;x-b", "x-b;host", "Host;x-b", "host;x-b;", ";host;x-b", "host;;x-b",
-            "host;x-b;x-b",
-        ]
+        arguments: ["host;x-b", "x-b;host", "Host;x-b", "host;x-b;", ";host;x-b", "host;;x-b", "host;x-b;x-b"]
     )
     func signedHeaders(_ text: String) {
         let names = text.withBytes { SignedHeaders(parsing: $0) }
         #expect(names.text == "host;x-b" && names.count == 2)
-        #expect(
-            ["host", "x-b", "x", "b", "hos", "host;x-b", ""].filter(names.contains) == [
-                "host", "x-b",
-            ]
-        )
+        #expect(["host", "x-b", "x", "b", "hos", "host;x-b", ""].filter(names.contains) == ["host", "x-b"])
     }
 
     @Test(
         "An Authorization header needs its three fields once each, and no other",
         arguments: [
             "Credential=a,SignedHeaders=b", "Credential=a,SignedHeaders=b,Signature=",
-            "Credential=a,SignedHeaders=b,Signature=c,Signature=c",
-            "Credential=a,SignedHeaders=b,Signature=c,Other=d",
+            "Credential=a,SignedHeaders=b,Signature=c,Signature=c", "Credential=a,SignedHeaders=b,Signature=c,Other=d",
             "Credential=a,SignedHeaders=b,Signature=c, ", "=", " ",
         ]
     )

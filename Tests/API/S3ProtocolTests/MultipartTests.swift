@@ -34,21 +34,16 @@ struct MultipartTests {
     @Test(
         "Case 84: another format of a range is rejected with its value",
         arguments: [
-            "0-8", "bytes=1-", "bytes=-2", "bytes=-15", "bytes=-0", "bytes=-", "bytes=-1-",
-            "bytes=0--1", "bytes=1-0", "bytes=0-1,3-4,7-9", "byte=0-1", "bytes=aa-12",
-            "bytes=hello-world", "", "bytes=", "bytes=0-+1", "bytes= 0-1",
-            "bytes=0-99999999999999999999",
+            "0-8", "bytes=1-", "bytes=-2", "bytes=-15", "bytes=-0", "bytes=-", "bytes=-1-", "bytes=0--1", "bytes=1-0",
+            "bytes=0-1,3-4,7-9", "byte=0-1", "bytes=aa-12", "bytes=hello-world", "", "bytes=", "bytes=0-+1",
+            "bytes= 0-1", "bytes=0-99999999999999999999",
         ]
     )
     func sourceRangeForms(text: String) {
         let error = #expect(throws: S3Error.self) { try CopySourceRange(parsing: text) }
         #expect(error?.code == .invalidArgument)
         #expect(error?.message.contains("must be of the form bytes=first-last") == true)
-        #expect(
-            error?.elements == [
-                .init("ArgumentName", "x-amz-copy-source-range"), .init("ArgumentValue", text),
-            ]
-        )
+        #expect(error?.elements == [.init("ArgumentName", "x-amz-copy-source-range"), .init("ArgumentValue", text)])
     }
 
     @Test("Case 85: a range beyond the source is rejected, never truncated")
@@ -71,9 +66,7 @@ struct MultipartTests {
 
     private func list(_ parts: String) throws -> CompletedParts {
         try CompletedParts(
-            parsing: Array(
-                "<CompleteMultipartUpload xmlns=\"x\">\(parts)</CompleteMultipartUpload>".utf8
-            )
+            parsing: Array("<CompleteMultipartUpload xmlns=\"x\">\(parts)</CompleteMultipartUpload>".utf8)
         )
     }
 
@@ -103,9 +96,7 @@ struct MultipartTests {
         func code(_ parts: String) -> S3Error.Code? {
             do throws(S3Error) {
                 _ = try CompletedParts(
-                    parsing: Array(
-                        "<CompleteMultipartUpload>\(parts)</CompleteMultipartUpload>".utf8
-                    )
+                    parsing: Array("<CompleteMultipartUpload>\(parts)</CompleteMultipartUpload>".utf8)
                 )
                 return nil
             } catch { return error.code }
@@ -113,14 +104,10 @@ struct MultipartTests {
         #expect(code("") == .invalidRequest)
         #expect(code("<Part><PartNumber>1</PartNumber></Part>") == .malformedXML)
         #expect(code("<Part><ETag>a</ETag></Part>") == .malformedXML)
+        #expect(code("<Part><PartNumber>0</PartNumber><ETag>a</ETag></Part>") == .invalidArgument)
         #expect(
-            code("<Part><PartNumber>0</PartNumber><ETag>a</ETag></Part>") == .invalidArgument
-        )
-        #expect(
-            code(
-                "<Part><PartNumber>1</PartNumber><ETag>a</ETag>"
-                    + "<ChecksumCRC32>A</ChecksumCRC32></Part>"
-            ) == .invalidRequest
+            code("<Part><PartNumber>1</PartNumber><ETag>a</ETag>" + "<ChecksumCRC32>A</ChecksumCRC32></Part>")
+                == .invalidRequest
         )
         let part = "<Part><PartNumber>1</PartNumber><ETag>a</ETag></Part>"
         #expect(code(String(repeating: part, count: 10_001)) == .malformedXML)
@@ -133,8 +120,7 @@ struct MultipartTests {
         let tag = String(repeating: "a", count: 32)
         let checksum = Base64.text([UInt8](repeating: 7, count: 32))
         let text = (1...10_000).map { number in
-            "  <Part>\n    <PartNumber>\(number)</PartNumber>\n"
-                + "    <ETag>&quot;\(tag)&quot;</ETag>\n"
+            "  <Part>\n    <PartNumber>\(number)</PartNumber>\n" + "    <ETag>&quot;\(tag)&quot;</ETag>\n"
                 + "    <ChecksumSHA256>\(checksum)</ChecksumSHA256>\n  </Part>\n"
         }.joined()
         #expect(text.utf8.count < CompletedParts.bodyBytes)
@@ -150,8 +136,7 @@ struct MultipartTests {
                 + "<ChecksumCRC32>AAAAAQ==</ChecksumCRC32></Part></CompleteMultipartUpload>").utf8
         )
         for _ in 0..<Int.random(in: 1...6, using: &random) {
-            bytes[Int.random(in: 0..<bytes.count, using: &random)] =
-                UInt8.random(in: 0...255, using: &random)
+            bytes[Int.random(in: 0..<bytes.count, using: &random)] = UInt8.random(in: 0...255, using: &random)
         }
         // Both outcomes are valid: the property is that it returns.
         _ = try? CompletedParts(parsing: bytes)
@@ -216,15 +201,12 @@ struct MultipartTests {
     func composite() {
         let values = [[UInt8](repeating: 1, count: 32), [UInt8](repeating: 2, count: 32)]
         let bytes = values.flatMap(\.self)
+        #expect(ComposedChecksum.composite(.sha256, of: values) == Digest.sha256(of: bytes))
+        #expect(ComposedChecksum.composite(.sha1, of: values) == Digest.sha1(of: bytes))
         #expect(
-            ComposedChecksum.composite(.sha256, of: values) == Digest.sha256(of: bytes)
-        )
-        #expect(
-            ComposedChecksum.composite(.sha1, of: values) == Digest.sha1(of: bytes)
-        )
-        #expect(
-            ComposedChecksum.composite(.crc32, of: [Array("1234".utf8), Array("56789".utf8)])
-                == [0xCB, 0xF4, 0x39, 0x26]
+            ComposedChecksum.composite(.crc32, of: [Array("1234".utf8), Array("56789".utf8)]) == [
+                0xCB, 0xF4, 0x39, 0x26,
+            ]
         )
         #expect(ComposedChecksum.fullObject(.sha256, of: [(values[0], 1)]) == nil)
     }
@@ -233,8 +215,9 @@ struct MultipartTests {
     func uploadChecksums() throws {
         func ask(_ algorithm: String?, _ type: String?) throws -> ChecksumKind? {
             try ChecksumKind(
-                [("x-amz-checksum-algorithm", algorithm), ("x-amz-checksum-type", type)]
-                    .compactMap { name, value in value.map { HeaderField(name, $0) } }
+                [("x-amz-checksum-algorithm", algorithm), ("x-amz-checksum-type", type)].compactMap { name, value in
+                    value.map { HeaderField(name, $0) }
+                }
             )
         }
         #expect(try ask(nil, nil) == nil)
@@ -243,8 +226,8 @@ struct MultipartTests {
         #expect(try ask("CRC32C", "FULL_OBJECT")?.type == .fullObject)
         #expect(try ask("SHA256", "COMPOSITE")?.algorithm == .sha256)
         for (algorithm, type) in [
-            (nil, "COMPOSITE"), ("CRC64NVME", "COMPOSITE"), ("SHA1", "FULL_OBJECT"),
-            ("SHA256", "FULL_OBJECT"), ("CRC32", "PARTIAL"), ("FOO", nil),
+            (nil, "COMPOSITE"), ("CRC64NVME", "COMPOSITE"), ("SHA1", "FULL_OBJECT"), ("SHA256", "FULL_OBJECT"),
+            ("CRC32", "PARTIAL"), ("FOO", nil),
         ] as [(String?, String?)] {
             let error = #expect(throws: S3Error.self) { _ = try ask(algorithm, type) }
             #expect(error?.code == .invalidRequest)
@@ -258,9 +241,7 @@ struct MultipartTests {
 
     @Test("An upload's checksum is combined and formatted by its type")
     func kinds() {
-        let parts: [ComposedChecksum.Part] = [
-            ([0xCB, 0xF4, 0x39, 0x26], 9), ([0xCB, 0xF4, 0x39, 0x26], 9),
-        ]
+        let parts: [ComposedChecksum.Part] = [([0xCB, 0xF4, 0x39, 0x26], 9), ([0xCB, 0xF4, 0x39, 0x26], 9)]
         let composite = ChecksumKind(.crc32, isComposite: true).compose(parts)
         #expect(composite?.parts == 2 && composite?.type == .composite)
         #expect(composite?.text.hasSuffix("==-2") == true)
@@ -283,10 +264,7 @@ struct MultipartTests {
             #expect(throws: S3Error.self) { _ = try read(("x-amz-checksum-crc32", value)) }
         }
         #expect(throws: S3Error.self) {
-            _ = try read(
-                ("x-amz-checksum-crc32", "AAAAAQ=="),
-                ("x-amz-checksum-crc32c", "AAAAAQ==")
-            )
+            _ = try read(("x-amz-checksum-crc32", "AAAAAQ=="), ("x-amz-checksum-crc32c", "AAAAAQ=="))
         }
     }
 }

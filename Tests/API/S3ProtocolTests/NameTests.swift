@@ -3,10 +3,7 @@ import StoreModel
 import Testing
 
 struct NameTests {
-    private func name(
-        _ path: String,
-        _ host: String? = "localhost:7330"
-    ) throws -> String {
+    private func name(_ path: String, _ host: String? = "localhost:7330") throws -> String {
         let addressed = try RequestResource(
             path: Array(path.utf8),
             host: host,
@@ -42,8 +39,8 @@ struct NameTests {
     func domains() throws {
         for domains in [["localhost", "s3.localhost"], ["s3.localhost", "localhost"]] {
             for (host, bucket) in [
-                ("photos.s3.localhost:7330", "photos"), ("photos.localhost", "photos"),
-                ("s3.localhost", nil), ("localhost", nil),
+                ("photos.s3.localhost:7330", "photos"), ("photos.localhost", "photos"), ("s3.localhost", nil),
+                ("localhost", nil),
             ] as [(String, String?)] {
                 let addressed = try RequestResource(path: [0x2F], host: host, domains: domains)
                 #expect(addressed.bucket?.text == bucket, "\(host)")

@@ -9,11 +9,7 @@ struct SignatureTests {
         let authorization = try #require(request.headers.first("authorization"))
         #expect(authorization.hasSuffix("Signature=\(example.signature)"))
         let claim = try #require(try SignatureClaim.find(in: request))
-        let verified = try claim.verify(
-            request,
-            with: AmazonExample.key,
-            at: AmazonExample.time
-        )
+        let verified = try claim.verify(request, with: AmazonExample.key, at: AmazonExample.time)
         #expect(verified.accessKey == AmazonExample.accessKey)
     }
 
@@ -25,8 +21,7 @@ struct SignatureTests {
             target: try RequestTarget(parsing: "/a%20b/%C3%A9~?prefix=a/b&marker"),
             headers: [
                 AmazonExample.host, HeaderField("x-amz-meta-b", " \t "),
-                HeaderField("x-amz-meta-a", " \ttwo \t  words "),
-                HeaderField("x-amz-meta-a", "three"),
+                HeaderField("x-amz-meta-a", " \ttwo \t  words "), HeaderField("x-amz-meta-a", "three"),
             ],
             payload: .empty,
             at: AmazonExample.time
@@ -46,17 +41,12 @@ struct SignatureTests {
             query: [
                 .init(name: "X-Amz-Algorithm", value: "AWS4-HMAC-SHA256"),
                 .init(name: "X-Amz-Credential", value: "A/\(AmazonExample.scope)"),
-                .init(name: "X-Amz-Date", value: AmazonExample.time.basic),
-                .init(name: "X-Amz-Expires", value: "60"),
+                .init(name: "X-Amz-Date", value: AmazonExample.time.basic), .init(name: "X-Amz-Expires", value: "60"),
                 .init(name: "X-Amz-SignedHeaders", value: names.joined(separator: ";")),
                 .init(name: "X-Amz-Signature", value: PayloadHash.empty.text),
             ]
         )
-        let request = SignableRequest(
-            method: "GET",
-            target: target,
-            headers: [AmazonExample.host]
-        )
+        let request = SignableRequest(method: "GET", target: target, headers: [AmazonExample.host])
         if isAccepted {
             #expect(try SignatureClaim.find(in: request) != nil)
         } else {
@@ -74,41 +64,25 @@ struct SignatureTests {
             expires: 86_400,
             at: AmazonExample.time
         )
-        #expect(
-            target["X-Amz-Signature"]
-                == "aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404"
-        )
+        #expect(target["X-Amz-Signature"] == "aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404")
         let arrived = try RequestTarget(parsing: target.text)
-        let request = SignableRequest(
-            method: "GET",
-            target: arrived,
-            headers: [AmazonExample.host]
-        )
+        let request = SignableRequest(method: "GET", target: arrived, headers: [AmazonExample.host])
         let claim = try #require(try SignatureClaim.find(in: request))
         #expect(claim.isPresigned)
         _ = try claim.verify(request, with: AmazonExample.key, at: AmazonExample.time)
     }
 
-    @Test(
-        "Any signed request verifies, and no modified one does",
-        arguments: 0..<64
-    )
+    @Test("Any signed request verifies, and no modified one does", arguments: 0..<64)
     func roundTrip(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
-        let key = (0..<Int.random(in: 1...24, using: &random))
-            .map { _ in UInt8.random(in: 1...255, using: &random) }
+        let key = (0..<Int.random(in: 1...24, using: &random)).map { _ in UInt8.random(in: 1...255, using: &random) }
         let target = try RequestTarget(
             parsing: RequestTarget(
                 path: [0x2F] + key,
-                query: [
-                    .init(name: "prefix", value: "a b+c&d=\(seed)/é"),
-                    .init(name: "uploads", value: ""),
-                ]
+                query: [.init(name: "prefix", value: "a b+c&d=\(seed)/é"), .init(name: "uploads", value: "")]
             ).text
         )
-        let headers = [
-            HeaderField("Host", "localhost:7330"), HeaderField("x-amz-meta-a", "  two   words "),
-        ]
+        let headers = [HeaderField("Host", "localhost:7330"), HeaderField("x-amz-meta-a", "  two   words ")]
         let signed = AmazonExample.signer.signed(
             method: "PUT",
             target: target,
@@ -116,15 +90,10 @@ struct SignatureTests {
             payload: .unsigned,
             at: AmazonExample.time
         )
-        func isBelieved(_ method: String, _ target: RequestTarget, _ headers: [HeaderField]) -> Bool
-        {
+        func isBelieved(_ method: String, _ target: RequestTarget, _ headers: [HeaderField]) -> Bool {
             let request = SignableRequest(method: method, target: target, headers: headers)
             guard let claim = try? SignatureClaim.find(in: request) else { return false }
-            let verified = try? claim.verify(
-                request,
-                with: AmazonExample.key,
-                at: AmazonExample.time
-            )
+            let verified = try? claim.verify(request, with: AmazonExample.key, at: AmazonExample.time)
             return verified != nil
         }
         #expect(isBelieved("PUT", target, signed))
@@ -234,14 +203,9 @@ struct SignatureTests {
         let request = try AmazonExample.all[0].signed()
         func error(_ old: String, _ new: String, region: String? = nil) -> S3Error? {
             let headers = request.headers.map {
-                $0.name == "authorization"
-                    ? HeaderField($0.name, $0.value.replacing(old, with: new)) : $0
+                $0.name == "authorization" ? HeaderField($0.name, $0.value.replacing(old, with: new)) : $0
             }
-            let changed = SignableRequest(
-                method: request.method,
-                target: request.target,
-                headers: headers
-            )
+            let changed = SignableRequest(method: request.method, target: request.target, headers: headers)
             return #expect(throws: S3Error.self) {
                 try SignatureClaim.find(in: changed, region: region)
             }
@@ -281,11 +245,7 @@ struct SignatureTests {
         )
         #expect(throws: S3Error.self) {
             let claim = try #require(try SignatureClaim.find(in: hostile))
-            _ = try claim.verify(
-                hostile,
-                with: SigningKey(AmazonExample.secret, claim.scope),
-                at: AmazonExample.time
-            )
+            _ = try claim.verify(hostile, with: SigningKey(AmazonExample.secret, claim.scope), at: AmazonExample.time)
         }
     }
 

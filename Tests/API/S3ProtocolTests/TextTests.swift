@@ -7,8 +7,8 @@ struct TextTests {
     @Test("Base64 conforms to RFC 4648 in both directions")
     func known() {
         for (plain, text) in [
-            ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="),
-            ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy"),
+            ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="),
+            ("foobar", "Zm9vYmFy"),
         ] {
             #expect(Base64.text(Array(plain.utf8)) == text)
             #expect(Base64.bytes(text) == Array(plain.utf8))
@@ -21,8 +21,7 @@ struct TextTests {
     @Test("Any bytes survive Base64 and percent-encoding", arguments: UInt64(0)..<32)
     func roundTrip(seed: UInt64) {
         var random = SplitMix64(seed: seed)
-        let bytes = (0..<Int.random(in: 0...64, using: &random))
-            .map { _ in UInt8.random(in: 0...255, using: &random) }
+        let bytes = (0..<Int.random(in: 0...64, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random) }
         #expect(Base64.bytes(Base64.text(bytes)) == bytes)
         let text = PercentEncoding.encode(bytes)
         #expect(PercentEncoding.decode(text.utf8) == bytes)

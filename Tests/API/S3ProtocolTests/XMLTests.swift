@@ -32,10 +32,7 @@ struct XMLTests {
                 "<A>a&#x0;&#x1F;&#x9;&#xD;&#xA;\u{FFFE}\u{FFFF}\u{7F}\u{85}\u{FFFD}é</A>"
             )
         )
-        #expect(
-            XMLWriter.printable(text)
-                == "a\u{FFFD}\u{FFFD}\t\r\n\u{FFFD}\u{FFFD}\u{7F}\u{85}\u{FFFD}é"
-        )
+        #expect(XMLWriter.printable(text) == "a\u{FFFD}\u{FFFD}\t\r\n\u{FFFD}\u{FFFD}\u{7F}\u{85}\u{FFFD}é")
     }
 
     @Test("Prefixes, attributes, whitespace and references are parsed")
@@ -56,11 +53,11 @@ struct XMLTests {
     @Test(
         "Document types, entities and other malicious input are rejected",
         arguments: [
-            "", "x", "<a>", "<a></b>", "<a/><b/>", "<a/>x", "</a>", "<a", "<a b></a>", "<a b=c/>",
-            "<!DOCTYPE a><a/>", "<a><!-- --></a>", "<a><![CDATA[x]]></a>", "<a><?php ?></a>",
-            "<!DOCTYPE a [<!ENTITY x SYSTEM \"file:///etc/passwd\">]><a>&x;</a>", "<a>&x;</a>",
-            "<a>&#0;</a>", "<a>&#xD800;</a>", "<a>&#x110000;</a>", "<a>&amp</a>", "<a>&#+65;</a>",
-            "<a>\u{1}</a>", "<1a/>", "<a><b>x</b>y</a>", "<a b=\"<\"/>", "<?xml",
+            "", "x", "<a>", "<a></b>", "<a/><b/>", "<a/>x", "</a>", "<a", "<a b></a>", "<a b=c/>", "<!DOCTYPE a><a/>",
+            "<a><!-- --></a>", "<a><![CDATA[x]]></a>", "<a><?php ?></a>",
+            "<!DOCTYPE a [<!ENTITY x SYSTEM \"file:///etc/passwd\">]><a>&x;</a>", "<a>&x;</a>", "<a>&#0;</a>",
+            "<a>&#xD800;</a>", "<a>&#x110000;</a>", "<a>&amp</a>", "<a>&#+65;</a>", "<a>\u{1}</a>", "<1a/>",
+            "<a><b>x</b>y</a>", "<a b=\"<\"/>", "<?xml",
             String(repeating: "<a>", count: 17) + String(repeating: "</a>", count: 17),
         ]
     )
@@ -88,13 +85,9 @@ struct XMLTests {
     @Test("Corrupt documents only cause errors", arguments: UInt64(0)..<256)
     func hostile(seed: UInt64) {
         var random = SplitMix64(seed: seed)
-        var bytes = Array(
-            "<?xml version=\"1.0\"?><Delete x=\"y\"><Object><Key>a&amp;b</Key></Object></Delete>"
-                .utf8
-        )
+        var bytes = Array("<?xml version=\"1.0\"?><Delete x=\"y\"><Object><Key>a&amp;b</Key></Object></Delete>".utf8)
         for _ in 0..<Int.random(in: 1...6, using: &random) {
-            bytes[Int.random(in: 0..<bytes.count, using: &random)] =
-                UInt8.random(in: 0...255, using: &random)
+            bytes[Int.random(in: 0..<bytes.count, using: &random)] = UInt8.random(in: 0...255, using: &random)
         }
         // Both outcomes are valid: the property is that it returns.
         _ = try? DeleteList(parsing: bytes)

@@ -60,8 +60,7 @@ struct DigestTests {
             for _ in 0..<32 {
                 group.addTask {
                     (0..<20).allSatisfy { _ in
-                        Digest.md5(of: message) == expected.0
-                            && Digest.sha256(of: message) == expected.1
+                        Digest.md5(of: message) == expected.0 && Digest.sha256(of: message) == expected.1
                     }
                 }
             }
@@ -80,8 +79,7 @@ struct DigestTests {
         let long = AuthenticationKey([UInt8](repeating: 0xaa, count: 131))
         let message = Array("Test Using Larger Than Block-Size Key - Hash Key First".utf8)
         #expect(
-            Self.text(long.code(for: message))
-                == "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54"
+            Self.text(long.code(for: message)) == "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54"
         )
     }
 

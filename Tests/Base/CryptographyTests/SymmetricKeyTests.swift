@@ -14,8 +14,7 @@ struct SymmetricKeyTests {
         let inner = try Self.key("00112233445566778899aabbccddeeff000102030405060708090a0b0c0d0e0f")
         let wrapped = outer.wrap(inner)
         #expect(
-            Hexadecimal.text(wrapped)
-                == "28c9f404c4b810f4cbccb35cfb87f826"
+            Hexadecimal.text(wrapped) == "28c9f404c4b810f4cbccb35cfb87f826"
                 + "3f5786e2d80ed326cbc7f0e71a99f43bfb988b9b7a02dd21"
         )
         #expect(outer.unwrap(wrapped) == inner)
@@ -31,18 +30,10 @@ struct SymmetricKeyTests {
         }
         #expect(Hexadecimal.text(bytes) == "cea7403d4d606b6e074ec5d3baf39d18")
         #expect(Hexadecimal.text(tag) == "d0d1c8a799996bf0265b98b5d48ab919")
-        for (nonce, data, isRight) in [(0, [], true), (1, [], false), (0, [0], false)]
-            as [(UInt64, [UInt8], Bool)]
-        {
+        for (nonce, data, isRight) in [(0, [], true), (1, [], false), (0, [0], false)] as [(UInt64, [UInt8], Bool)] {
             var copy = bytes
             let isAuthentic = unsafe copy.withUnsafeMutableBytes {
-                unsafe key.decrypt(
-                    .init($0),
-                    into: $0,
-                    nonce: nonce,
-                    authenticating: data,
-                    tag: tag
-                )
+                unsafe key.decrypt(.init($0), into: $0, nonce: nonce, authenticating: data, tag: tag)
             }
             #expect(isAuthentic == isRight)
         }

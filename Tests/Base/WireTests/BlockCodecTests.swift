@@ -10,33 +10,21 @@ struct BlockCodecTests {
     static let codecs = BlockCodec.allCases.filter { $0 != .raw }
 
     /// A chunk of one compressed block whose table lies about what the block holds.
-    private func lie(_ stored: ByteBuffer, codec: BlockCodec, contentBytes: Int) throws
-        -> StoredChunk
-    {
-        let entry = BlockEntry(
-            codec: codec,
-            storedBytes: stored.readableBytes,
-            checksum: CRC32C.checksum(of: stored)
-        )
+    private func lie(_ stored: ByteBuffer, codec: BlockCodec, contentBytes: Int) throws -> StoredChunk {
+        let entry = BlockEntry(codec: codec, storedBytes: stored.readableBytes, checksum: CRC32C.checksum(of: stored))
         let header = ChunkHeader(contentBytes: contentBytes, table: [entry])
         return try StoredChunk(header: header, blocks: stored)
     }
 
     @Test("A stream that decompresses to more than the block is refused", arguments: codecs)
     func bomb(codec: BlockCodec) throws {
-        let bomb = StoredChunk.encode(
-            ByteBuffer(repeating: 0, count: Limit.blockBytes),
-            with: codec
-        ).blocks
+        let bomb = StoredChunk.encode(ByteBuffer(repeating: 0, count: Limit.blockBytes), with: codec).blocks
         for contentBytes in [bomb.readableBytes + 1, 1_000, Limit.blockBytes - 1] {
             #expect(throws: BlockError.undecodable(block: 0)) {
                 try self.lie(bomb, codec: codec, contentBytes: contentBytes).content()
             }
         }
-        #expect(
-            try self.lie(bomb, codec: codec, contentBytes: Limit.blockBytes).content().readableBytes
-                == 1 << 17
-        )
+        #expect(try self.lie(bomb, codec: codec, contentBytes: Limit.blockBytes).content().readableBytes == 1 << 17)
     }
 
     @Test("A stream that decompresses to less than the block is refused", arguments: codecs)
@@ -58,8 +46,7 @@ struct BlockCodecTests {
 
     @Test("A stream cut short anywhere is refused", arguments: codecs)
     func truncated(codec: BlockCodec) throws {
-        let stored = StoredChunk.encode(ContentKind.text.content(2_000, seed: 4), with: codec)
-            .blocks
+        let stored = StoredChunk.encode(ContentKind.text.content(2_000, seed: 4), with: codec).blocks
         for length in 1..<stored.readableBytes {
             let cut = try #require(stored.getSlice(at: stored.readerIndex, length: length))
             #expect(throws: BlockError.undecodable(block: 0)) {
@@ -68,11 +55,7 @@ struct BlockCodecTests {
         }
     }
 
-    @Test(
-        "Bytes that are no stream are refused, whatever their checksum",
-        arguments: codecs,
-        0..<64
-    )
+    @Test("Bytes that are no stream are refused, whatever their checksum", arguments: codecs, 0..<64)
     func noise(codec: BlockCodec, seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         let noise = random.bytes(Int.random(in: 1...3_000, using: &random))
@@ -92,10 +75,7 @@ struct BlockCodecTests {
         }
     }
 
-    @Test(
-        "No changed byte of a stream gives other content, whatever the checksum of the block",
-        arguments: codecs
-    )
+    @Test("No changed byte of a stream gives other content, whatever the checksum of the block", arguments: codecs)
     func changedByte(codec: BlockCodec) throws {
         let content = ContentKind.text.content(2_000, seed: 4)
         let stored = Array(StoredChunk.encode(content, with: codec).blocks.readableBytesView)
@@ -111,9 +91,7 @@ struct BlockCodecTests {
     func afterFailure(codec: BlockCodec) throws {
         var random = SplitMix64(seed: 5)
         // Seven random bits in each byte pass the sample, and do not save an eighth.
-        var content = ByteBuffer(
-            bytes: (0..<Limit.blockBytes).map { _ in UInt8(random.next() >> 57) }
-        )
+        var content = ByteBuffer(bytes: (0..<Limit.blockBytes).map { _ in UInt8(random.next() >> 57) })
         #expect(!BlockEncoder.looksRandom(content))
         content.writeImmutableBuffer(random.text(5_000))
         let chunk = StoredChunk.encode(content, with: codec)
@@ -131,15 +109,10 @@ struct BlockCodecTests {
         #expect(target == bytes)
         #expect(unsafe compress2(&target, &count, bytes, uLong(bytes.count), level) == Z_OK)
         let theirs = ByteBuffer(bytes: target[..<Int(count)])
-        #expect(
-            try self.lie(theirs, codec: .deflate, contentBytes: bytes.count).content() == content
-        )
+        #expect(try self.lie(theirs, codec: .deflate, contentBytes: bytes.count).content() == content)
     }
 
-    @Test(
-        "The sample distinguishes random bytes from text, zeroes and numbers",
-        arguments: UInt64(0)..<32
-    )
+    @Test("The sample distinguishes random bytes from text, zeroes and numbers", arguments: UInt64(0)..<32)
     func sample(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let count = Int.random(in: 512...Limit.blockBytes, using: &random)

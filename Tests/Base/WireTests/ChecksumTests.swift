@@ -14,10 +14,7 @@ struct ChecksumTests {
         #expect(CRC32C.checksum(of: [UInt8]()) == 0)
     }
 
-    @Test(
-        "CRC-32C equals its definition bit by bit, at every length and alignment",
-        arguments: 0..<40
-    )
+    @Test("CRC-32C equals its definition bit by bit, at every length and alignment", arguments: 0..<40)
     func table(length: Int) {
         var random = SplitMix64(seed: UInt64(length))
         for offset in 0..<9 {
@@ -25,8 +22,7 @@ struct ChecksumTests {
             buffer.moveReaderIndex(forwardBy: offset)
             let bytes = Array(buffer.readableBytesView)
             let expected = ~bytes.reduce(UInt32.max) { sum, byte in
-                (0..<8).reduce(sum ^ UInt32(byte)) { sum, _ in (sum >> 1) ^ (sum & 1) * 0x82f6_3b78
-                }
+                (0..<8).reduce(sum ^ UInt32(byte)) { sum, _ in (sum >> 1) ^ (sum & 1) * 0x82f6_3b78 }
             }
             #expect(CRC32C.checksum(of: buffer) == expected)
         }

@@ -59,10 +59,7 @@ struct DocumentedFramesTests {
             body: ByteBuffer()
         )
         #expect(self.whole(credited) == [try page.buffer("request with credit")])
-        #expect(
-            ControlFrame.standingCredit(bytes: 2 << 20).encoded
-                == (try page.buffer("standing credit"))
-        )
+        #expect(ControlFrame.standingCredit(bytes: 2 << 20).encoded == (try page.buffer("standing credit")))
         let reply = OutgoingMessage(
             .reply,
             stream: 7,
@@ -73,8 +70,7 @@ struct DocumentedFramesTests {
         )
         #expect(
             self.whole(reply) == [
-                try page.buffer("message with a body, first frame"),
-                try page.buffer("message with a body, data frame"),
+                try page.buffer("message with a body, first frame"), try page.buffer("message with a body, data frame"),
             ]
         )
     }
@@ -89,18 +85,12 @@ struct DocumentedFramesTests {
         var reader = ByteReader(try page.bytes("deflated chunk header"))
         let header = try ChunkHeader(from: &reader)
         try reader.finish()
-        let chunk = try StoredChunk(
-            header: header,
-            blocks: try page.buffer("deflated chunk blocks")
-        )
+        let chunk = try StoredChunk(header: header, blocks: try page.buffer("deflated chunk blocks"))
         #expect(header.table.map(\.codec) == [.deflate])
         #expect(try chunk.content() == ByteBuffer(repeating: UInt8(ascii: "a"), count: 200))
 
         reader = ByteReader(try page.bytes("zstd chunk header"))
-        let zstd = try StoredChunk(
-            header: ChunkHeader(from: &reader),
-            blocks: try page.buffer("zstd chunk blocks")
-        )
+        let zstd = try StoredChunk(header: ChunkHeader(from: &reader), blocks: try page.buffer("zstd chunk blocks"))
         #expect(zstd.table.map(\.codec) == [.zstd])
         #expect(try zstd.content() == chunk.content())
 

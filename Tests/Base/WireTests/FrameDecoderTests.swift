@@ -15,9 +15,7 @@ struct FrameSample {
         FrameHeader.encode(kind, stream: stream, payload: payload, into: &self.bytes)
         self.bytes.writeImmutableBuffer(payload)
         self.parts.append(
-            kind == .data
-                ? .data(stream: stream, piece: payload)
-                : .frame(kind, stream: stream, payload: payload)
+            kind == .data ? .data(stream: stream, piece: payload) : .frame(kind, stream: stream, payload: payload)
         )
     }
 
@@ -43,9 +41,7 @@ struct FrameDecoderTests {
         var dataIsOpen = false
         for var piece in pieces {
             while let part = try decoder.next(from: &piece) {
-                if case .data(let stream, let bytes) = part, dataIsOpen,
-                    case .data(stream, var before)? = parts.last
-                {
+                if case .data(let stream, let bytes) = part, dataIsOpen, case .data(stream, var before)? = parts.last {
                     before.writeImmutableBuffer(bytes)
                     parts[parts.count - 1] = .data(stream: stream, piece: before)
                 } else {
@@ -81,9 +77,7 @@ struct FrameDecoderTests {
             var piece = try #require(sample.bytes.getSlice(at: 0, length: count))
             let early = try decoder.next(from: &piece)
             #expect(early == nil, "\(count) bytes are no frame")
-            var rest = try #require(
-                sample.bytes.getSlice(at: count, length: sample.bytes.readableBytes - count)
-            )
+            var rest = try #require(sample.bytes.getSlice(at: count, length: sample.bytes.readableBytes - count))
             let part = try decoder.next(from: &rest)
             #expect(part == sample.parts.first)
         }
@@ -97,8 +91,7 @@ struct FrameDecoderTests {
         var bytes = sample.bytes
         let byte = bytes.getInteger(at: index, as: UInt8.self) ?? 0
         bytes.setInteger(byte ^ (1 << UInt8.random(in: 0..<8, using: &random)), at: index)
-        // Either refused at once, or more bytes are waited for because the length has grown; but
-        // never taken for whole.
+        // Either refused at once, or more bytes are waited for because the length has grown; but never taken for whole.
         do {
             #expect(try self.decode([bytes]) != sample.parts)
             if case .frame(let kind, _, _)? = sample.parts.first, kind != .data {

@@ -18,14 +18,7 @@ struct MessageTests {
             head.setInteger(UInt8(truncatingIfNeeded: index / 1_000), at: index)
         }
         let body = ByteBuffer(repeating: 0xAB, count: body)
-        let message = OutgoingMessage(
-            .request,
-            stream: 9,
-            message: 4,
-            epoch: 2,
-            head: head,
-            body: body
-        )
+        let message = OutgoingMessage(.request, stream: 9, message: 4, epoch: 2, head: head, body: body)
         return (message, head, body)
     }
 
@@ -70,9 +63,7 @@ struct MessageTests {
     @Test("Short messages in one buffer have the frames that they have alone; others are left out")
     func sharedBuffer() {
         var (shared, alone) = (ByteBuffer(), ByteBuffer())
-        for (head, body, isShort) in [
-            (0, 0, true), (100, 0, true), (101, 0, false), (1, 1, false), (7, 0, true),
-        ] {
+        for (head, body, isShort) in [(0, 0, true), (100, 0, true), (101, 0, false), (1, 1, false), (7, 0, true)] {
             var (message, _, _) = self.message(head, body)
             #expect(message.writeSingleFrame(bytesMax: 100, into: &shared) == isShort)
             if isShort { for part in message.nextFrame() { alone.writeImmutableBuffer(part) } }
@@ -124,12 +115,7 @@ struct MessageTests {
     @Test("Memory for a long message is allocated when credit is granted, not when it is announced")
     func noAllocation() throws {
         var payload = ByteBuffer()
-        MessagePrefix(
-            kind: 4,
-            epoch: 1,
-            headBytes: 0,
-            bodyBytes: FrameLimit.bodyBytes
-        ).encode(into: &payload)
+        MessagePrefix(kind: 4, epoch: 1, headBytes: 0, bodyBytes: FrameLimit.bodyBytes).encode(into: &payload)
         var message = try IncomingMessage(stream: 3, payload: payload)
         #expect(message.body.capacity == 0)
         try message.receive(ByteBuffer(bytes: [1, 2, 3]))

@@ -66,17 +66,12 @@ enum ContentKind: CaseIterable {
 struct StoredChunkTests {
     /// Lengths around the borders of blocks, and the largest.
     static let lengths = [
-        1, 2, 3, 7, 100, 4_096, Limit.blockBytes - 1, Limit.blockBytes, Limit.blockBytes + 1,
-        2 * Limit.blockBytes - 1, 2 * Limit.blockBytes, 2 * Limit.blockBytes + 1,
-        5 * Limit.blockBytes + 77, Limit.chunkBytes - 1, Limit.chunkBytes,
+        1, 2, 3, 7, 100, 4_096, Limit.blockBytes - 1, Limit.blockBytes, Limit.blockBytes + 1, 2 * Limit.blockBytes - 1,
+        2 * Limit.blockBytes, 2 * Limit.blockBytes + 1, 5 * Limit.blockBytes + 77, Limit.chunkBytes - 1,
+        Limit.chunkBytes,
     ]
 
-    @Test(
-        "Content of any kind and length comes back unchanged",
-        .slow,
-        arguments: lengths,
-        BlockCodec.allCases
-    )
+    @Test("Content of any kind and length comes back unchanged", .slow, arguments: lengths, BlockCodec.allCases)
     func roundTrip(length: Int, codec: BlockCodec) throws {
         for kind in ContentKind.allCases {
             let content = kind.content(length, seed: UInt64(length))
@@ -115,18 +110,13 @@ struct StoredChunkTests {
         #expect(random.blocks == content)
     }
 
-    @Test(
-        "A block is compressed only if that saves an eighth",
-        arguments: [0.0, 0.05, 0.1, 0.2, 0.5]
-    )
+    @Test("A block is compressed only if that saves an eighth", arguments: [0.0, 0.05, 0.1, 0.2, 0.5])
     func saving(share: Double) {
         var random = SplitMix64(seed: 9)
         let zeroes = Int(Double(Limit.blockBytes) * share)
         var content = ByteBuffer(repeating: 0, count: zeroes)
         // `random.bytes` repeats itself within the window of zstd.
-        content.writeBytes(
-            (zeroes..<Limit.blockBytes).map { _ in UInt8(truncatingIfNeeded: random.next()) }
-        )
+        content.writeBytes((zeroes..<Limit.blockBytes).map { _ in UInt8(truncatingIfNeeded: random.next()) })
         let entry = StoredChunk.encode(content, with: .zstd).table[0]
         switch entry.codec {
         case .raw: #expect(entry.storedBytes == Limit.blockBytes)
@@ -150,29 +140,17 @@ struct StoredChunkTests {
 
         let stored = chunk.header.storedRange(ofBlocks: first..<end)
         let bytes = try #require(
-            chunk.blocks.getSlice(
-                at: chunk.blocks.readerIndex + stored.lowerBound,
-                length: stored.count
-            )
+            chunk.blocks.getSlice(at: chunk.blocks.readerIndex + stored.lowerBound, length: stored.count)
         )
-        let reread = try ChunkSlice(
-            header: ChunkSliceHeader(chunk.header, blocks: first..<end),
-            blocks: bytes
-        )
+        let reread = try ChunkSlice(header: ChunkSliceHeader(chunk.header, blocks: first..<end), blocks: bytes)
         #expect(reread == slice)
         let inner = try slice.slice(ofBlocks: (end - 1)..<end)
         #expect(try inner.content() == chunk.content(of: (end - 1)..<end))
     }
 
-    @Test(
-        "Blocks that the chunk does not have are refused",
-        arguments: [3..<3, -1..<1, 0..<4, 4..<5]
-    )
+    @Test("Blocks that the chunk does not have are refused", arguments: [3..<3, -1..<1, 0..<4, 4..<5])
     func noSuchBlocks(range: Range<Int>) {
-        let chunk = StoredChunk.encode(
-            ByteBuffer(repeating: 7, count: 3 * Limit.blockBytes),
-            with: .zstd
-        )
+        let chunk = StoredChunk.encode(ByteBuffer(repeating: 7, count: 3 * Limit.blockBytes), with: .zstd)
         #expect(throws: BlockError.noSuchBlocks(range)) { try chunk.slice(ofBlocks: range) }
     }
 
@@ -180,10 +158,7 @@ struct StoredChunkTests {
     func bitFlips(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let kind = ContentKind.allCases[Int(seed) % ContentKind.allCases.count]
-        let chunk = StoredChunk.encode(
-            kind.content(2 * Limit.blockBytes + 500, seed: seed),
-            with: .zstd
-        )
+        let chunk = StoredChunk.encode(kind.content(2 * Limit.blockBytes + 500, seed: seed), with: .zstd)
         var blocks = chunk.blocks
         let index = blocks.readerIndex + Int.random(in: 0..<blocks.readableBytes, using: &random)
         let byte = try #require(blocks.getInteger(at: index, as: UInt8.self))

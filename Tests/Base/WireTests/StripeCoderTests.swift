@@ -28,18 +28,18 @@ struct StripeCoderTests {
     }
 
     /// All chunks of a stripe by their places; the data chunks are added last to first.
-    private static func encode(_ contents: [ByteBuffer], with codec: BlockCodec = .zstd) -> [Int:
-        StoredChunk]
-    {
+    private static func encode(_ contents: [ByteBuffer], with codec: BlockCodec = .zstd) -> [Int: StoredChunk] {
         let data = contents.map { StoredChunk.encode($0, with: codec) }
         let coder = StripeCoder(encoding: .standard, chunkBytes: 3 * Limit.blockBytes)
         for place in data.indices.reversed() { coder.add(data[place].blocks, from: place) }
         return coder.parity(of: data.map(\.header)).merging(zip(0..., data)) { parity, _ in parity }
     }
 
-    private static func rebuild(_ wanted: [Int], from chunks: [Int: StoredChunk], dataChunks: Int?)
-        async -> [Int: StoredChunk]?
-    {
+    private static func rebuild(
+        _ wanted: [Int],
+        from chunks: [Int: StoredChunk],
+        dataChunks: Int?
+    ) async -> [Int: StoredChunk]? {
         var rebuild = StripeRebuild(Self.stripe, sources: Array(0..<6)) { place, blocks in
             chunks[place].flatMap { try? $0.slice(ofBlocks: blocks ?? $0.table.indices) }
         }
@@ -48,14 +48,9 @@ struct StripeCoderTests {
 
     @Test("Row 0 is the exclusive or, and row 1 weighs chunk i with 2^i modulo 0x11d")
     func rows() throws {
-        let chunks = Self.encode(
-            [[1, 0x80], [1, 0x80], [1], [0x20, 0, 7]].map { ByteBuffer(bytes: $0) }
-        )
+        let chunks = Self.encode([[1, 0x80], [1, 0x80], [1], [0x20, 0, 7]].map { ByteBuffer(bytes: $0) })
         #expect(try chunks[4]?.content(of: 1..<2) == ByteBuffer(bytes: [0x21, 0, 7]))
-        #expect(
-            try chunks[5]?.content(of: 1..<2)
-                == ByteBuffer(bytes: [1 ^ 2 ^ 4 ^ 0x1d, 0x80 ^ 0x1d, 56])
-        )
+        #expect(try chunks[5]?.content(of: 1..<2) == ByteBuffer(bytes: [1 ^ 2 ^ 4 ^ 0x1d, 0x80 ^ 0x1d, 56]))
         let table = try #require(chunks[5].flatMap { StripeTable(in: $0.whole, of: Self.stripe) })
         #expect(table.encoded.starts(with: [1, 0x42, 1, 0, 0, 0, 4, 0, 0, 0, 2, 1]))
     }
@@ -66,15 +61,12 @@ struct StripeCoderTests {
         var text = ByteBuffer(repeating: 7, count: 100_000)
         text.writeImmutableBuffer(Self.noise(200_000, seed: 9))
         let contents = [
-            Self.noise(2 * Limit.blockBytes, seed: 1), text, Self.noise(63, seed: 2),
-            Self.noise(300_001, seed: 3),
+            Self.noise(2 * Limit.blockBytes, seed: 1), text, Self.noise(63, seed: 2), Self.noise(300_001, seed: 3),
         ]
         let chunks = Self.encode(Array(contents.prefix(dataChunks)))
         for first in chunks.keys {
             for second in chunks.keys where second > first {
-                let (lost, left) = (
-                    [first, second], chunks.filter { $0.key != first && $0.key != second }
-                )
+                let (lost, left) = ([first, second], chunks.filter { $0.key != first && $0.key != second })
                 #expect(
                     await Self.rebuild(lost, from: left, dataChunks: dataChunks)
                         == chunks.filter { lost.contains($0.key) }
@@ -88,9 +80,7 @@ struct StripeCoderTests {
         let chunks = Self.encode((1...4).map { Self.noise(1_000, seed: $0) })
         #expect(await Self.rebuild([0], from: chunks.filter { $0.key > 2 }, dataChunks: nil) == nil)
         // Without a table, three data chunks could be a short stripe, or lack the fourth.
-        #expect(
-            await Self.rebuild([4, 5], from: chunks.filter { $0.key < 3 }, dataChunks: nil) == nil
-        )
+        #expect(await Self.rebuild([4, 5], from: chunks.filter { $0.key < 3 }, dataChunks: nil) == nil)
         #expect(await Self.rebuild([4], from: chunks, dataChunks: 3) == nil)
     }
 
@@ -100,15 +90,11 @@ struct StripeCoderTests {
         var chunks = Self.encode(contents, with: .raw)
         let right = try #require(chunks[4])
         let other = try #require(Self.encode(Array(contents.dropLast()), with: .raw)[4])
-        let wrong = StoredChunk(joining: [
-            try right.slice(ofBlocks: 0..<1), try other.slice(ofBlocks: 1..<2),
-        ])
+        let wrong = StoredChunk(joining: [try right.slice(ofBlocks: 0..<1), try other.slice(ofBlocks: 1..<2)])
         let table = try #require(StripeTable(in: wrong.whole, of: Self.stripe))
         #expect(table.agrees(withParity: right.header) && !table.agrees(withParity: wrong.header))
         chunks[4] = wrong
-        #expect(
-            await Self.rebuild([0], from: chunks, dataChunks: 4) == chunks.filter { $0.key == 0 }
-        )
+        #expect(await Self.rebuild([0], from: chunks, dataChunks: 4) == chunks.filter { $0.key == 0 })
         chunks[5] = nil
         #expect(await Self.rebuild([0], from: chunks, dataChunks: 4) == nil)
     }

@@ -23,8 +23,8 @@ struct ChaosScenarioTests {
         #expect(scenario.disks == [2: .small(bytes: 64 << 20)])
         #expect(
             scenario.events.map(\.action) == [
-                .link([Link(from: 1, to: 3), Link(from: 3, to: 1)], .delay(.milliseconds(200))),
-                .pause([1, 4]), .kill([2]), .flip(bits: 20, .volumes, [2]), .start([2]),
+                .link([Link(from: 1, to: 3), Link(from: 3, to: 1)], .delay(.milliseconds(200))), .pause([1, 4]),
+                .kill([2]), .flip(bits: 20, .volumes, [2]), .start([2]),
             ]
         )
         #expect(scenario.events[1].until == .seconds(6))
@@ -97,9 +97,9 @@ struct ChaosScenarioTests {
     @Test(
         "An invalid line is refused with its number",
         arguments: [
-            "at 5 s murder n2", "at 5 s kill n4", "at 5 kill n2", "from 5 s delay n1 -> n2 by 1 s",
-            "at 5 s kill n2 n3", "at 5 s flip 3 bits in letters of n1", "on 5 s kill n1", "at",
-            "expect miracles", "attempts 0", "set s3.requests",
+            "at 5 s murder n2", "at 5 s kill n4", "at 5 kill n2", "from 5 s delay n1 -> n2 by 1 s", "at 5 s kill n2 n3",
+            "at 5 s flip 3 bits in letters of n1", "on 5 s kill n1", "at", "expect miracles", "attempts 0",
+            "set s3.requests",
         ]
     )
     func refusals(line: String) {

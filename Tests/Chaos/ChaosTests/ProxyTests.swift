@@ -11,9 +11,7 @@ struct ProxyTests {
     private static let hello = [UInt8](repeating: 7, count: 56)
 
     /// Sends a hello and this many bytes, and returns what the server echoes until the end.
-    private func echo(_ bytes: Int, through links: Links, from node: Int = 1) async throws
-        -> [UInt8]
-    {
+    private func echo(_ bytes: Int, through links: Links, from node: Int = 1) async throws -> [UInt8] {
         let server = try await ChaosProxy.listen()
         let proxy = try await ChaosProxy.listen()
         let target = try #require(server.channel.localAddress)
@@ -31,14 +29,13 @@ struct ProxyTests {
                 return nil
             }
             group.addTask {
-                await ChaosProxy(node: 2, target: target, links: links, identify: { _ in node })
-                    .serve(proxy)
+                await ChaosProxy(node: 2, target: target, links: links, identify: { _ in node }).serve(proxy)
                 return nil
             }
             group.addTask {
-                let client = try await ClientBootstrap(
-                    group: MultiThreadedEventLoopGroup.singleton
-                ).connect(to: address) { channel in
+                let client = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(
+                    to: address
+                ) { channel in
                     channel.eventLoop.makeCompletedFuture {
                         try ChaosProxy.Channel(wrappingChannelSynchronously: channel)
                     }

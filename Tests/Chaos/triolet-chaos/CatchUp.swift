@@ -5,8 +5,7 @@ import S3Client
 
 /// Anti-entropy benchmark: a node misses many writes, restarts, and must soon have them all.
 ///
-/// Rows and chunks are counted by the node's own metrics: clients would get missing objects from
-/// the other nodes.
+/// Rows and chunks are counted by the node's own metrics: clients would get missing objects from the other nodes.
 struct CatchUp: Sendable {
     /// Maximum time from the kill of a node until it serves an object again.
     static let restartTimeMax = Duration.seconds(2)
@@ -94,8 +93,8 @@ struct CatchUp: Sendable {
         return complaints
     }
 
-    /// After another restart of all nodes, checks that anti-entropy finds no difference, that no
-    /// chunk is missing, and that each object is readable without either of the other nodes.
+    /// After another restart of all nodes, checks that anti-entropy finds no difference, that no chunk is missing, and
+    /// that each object is readable without either of the other nodes.
     private func verify() async throws -> [String] {
         var complaints: [String] = []
         let deadline = ContinuousClock.now + Self.timeout
@@ -106,9 +105,7 @@ struct CatchUp: Sendable {
         let rows = Int(try await self.cluster.metric("triolet_anti_entropy_rows_total", of: 3))
         if rows > 0 { complaints.append("\(rows) rows were missing") }
         for node in self.cluster.numbers {
-            let missing = Int(
-                try await self.cluster.metric("triolet_chunk_repairs_waiting", of: node)
-            )
+            let missing = Int(try await self.cluster.metric("triolet_chunk_repairs_waiting", of: node))
             if missing > 0 { complaints.append("n\(node): \(missing) chunks await repair") }
         }
         for down in [1, 2] {
@@ -190,9 +187,7 @@ struct CatchUp: Sendable {
     }
 
     private func reads(_ number: Int, through node: Int) async -> Bool {
-        let found = try? await self.client(node).get(Self.name(number), in: Self.bucket) {
-            _,
-            body in
+        let found = try? await self.client(node).get(Self.name(number), in: Self.bucket) { _, body in
             var bytes = ByteBuffer()
             while let part = try await body.next() { bytes.writeImmutableBuffer(part) }
             return bytes

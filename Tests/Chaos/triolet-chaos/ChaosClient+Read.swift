@@ -23,11 +23,9 @@ extension ChaosClient {
         let headers = isWhole ? [] : [HeaderField("range", "bytes=\(from)-")]
         let recorder = self.recorder
         do {
-            let found = try await self.nodes[node - 1].get(
-                recorder.name(key),
-                in: Self.bucket,
-                headers: headers
-            ) { answer, body in
+            let found = try await self.nodes[node - 1].get(recorder.name(key), in: Self.bucket, headers: headers) {
+                answer,
+                body in
                 let opened = recorder.now
                 var bytes = ByteBuffer()
                 do {
@@ -75,8 +73,7 @@ extension ChaosClient {
 
     /// The expected body of the version in a response.
     private func body(_ answer: S3Response, _ call: Call, _ key: Int) -> History.Body? {
-        guard let tag = self.tag(of: answer), let etag = answer.etag,
-            let body = self.recorder.body(of: tag, etag: etag)
+        guard let tag = self.tag(of: answer), let etag = answer.etag, let body = self.recorder.body(of: tag, etag: etag)
         else {
             self.report(.wrongBytes, call, "found a stranger in k\(key): \(answer.etag ?? "none")")
             return nil

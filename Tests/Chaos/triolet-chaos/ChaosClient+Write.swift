@@ -26,16 +26,14 @@ extension ChaosClient {
     }
 
     private mutating func storageClass() -> [HeaderField] {
-        self.random.chance(permille: 200)
-            ? [HeaderField("x-amz-storage-class", "REDUCED_REDUNDANCY")] : []
+        self.random.chance(permille: 200) ? [HeaderField("x-amz-storage-class", "REDUCED_REDUNDANCY")] : []
     }
 
     mutating func put(_ key: Int, at node: Int) async -> Outcome {
         let (condition, header) = self.condition(key)
         let size = self.size()
         let storageClass = self.storageClass()
-        let text =
-            "put k\(key) (\(size) B, \(condition), \(storageClass.first?.value ?? "STANDARD"))"
+        let text = "put k\(key) (\(size) B, \(condition), \(storageClass.first?.value ?? "STANDARD"))"
         let call = self.begin(text, at: node)
         let bytes = self.recorder.oracle.body(of: call.number, bytes: size)
         let body = History.Body(put: call.number, bytes: size, etag: BodyOracle.etag(of: bytes))
@@ -66,9 +64,7 @@ extension ChaosClient {
     private func recordChange(
         _ call: Call,
         _ key: Int,
-        _ change: (
-            action: KeyOperation.Action, condition: KeyOperation.Condition, body: History.Body?
-        ),
+        _ change: (action: KeyOperation.Action, condition: KeyOperation.Condition, body: History.Body?),
         _ answer: Answer
     ) -> Outcome {
         switch answer {
@@ -128,13 +124,9 @@ extension ChaosClient {
         }
         var request = S3Request("PUT", Self.bucket, self.recorder.name(target))
         request.headers =
-            self.headers(tag: call.number) + [
-                self.path(source), HeaderField("x-amz-metadata-directive", "REPLACE"),
-            ]
+            self.headers(tag: call.number) + [self.path(source), HeaderField("x-amz-metadata-directive", "REPLACE")]
         if let wanted {
-            request.headers.append(
-                HeaderField("x-amz-copy-source-if-match", "\"\(wanted.etag)\"")
-            )
+            request.headers.append(HeaderField("x-amz-copy-source-if-match", "\"\(wanted.etag)\""))
         }
         let mode = self.random.number(in: 0...9)
         if mode < 3 { request.headers.append(HeaderField("x-triolet-copy-mode", "independent")) }
@@ -166,9 +158,7 @@ extension ChaosClient {
     ) -> Outcome {
         self.history.countCopy()
         let etag = answer.etag ?? ""
-        guard let body = self.recorder.body(of: call.number, etag: etag) ?? wanted,
-            body.etag == etag
-        else {
+        guard let body = self.recorder.body(of: call.number, etag: etag) ?? wanted, body.etag == etag else {
             self.report(.wrongBytes, call, "copied an unknown body, \(etag), of k\(source)")
             return self.end(call, \.failed)
         }
@@ -184,8 +174,7 @@ extension ChaosClient {
         var request = S3Request("POST", Self.bucket, self.recorder.name(key))
         request.query = [("uploads", "")]
         request.headers = self.headers(tag: call.number)
-        guard case .done(let created) = await self.ask(request, at: node),
-            let id = try? created.document()["UploadId"]
+        guard case .done(let created) = await self.ask(request, at: node), let id = try? created.document()["UploadId"]
         else { return self.end(call, \.failed) }
         var parts: [Part] = []
         for number in 1...2 {
@@ -213,12 +202,7 @@ extension ChaosClient {
         case failed
     }
 
-    private mutating func part(
-        _ number: Int,
-        of id: String,
-        _ call: Call,
-        _ key: Int
-    ) async -> PartResult {
+    private mutating func part(_ number: Int, of id: String, _ call: Call, _ key: Int) async -> PartResult {
         var request = S3Request("PUT", Self.bucket, self.recorder.name(key))
         request.query = [("partNumber", "\(number)"), ("uploadId", id)]
         let source = self.source(for: key)
@@ -259,12 +243,7 @@ extension ChaosClient {
         }
     }
 
-    private func complete(
-        _ call: Call,
-        _ key: Int,
-        _ id: String,
-        _ parts: [Part]
-    ) async -> Outcome {
+    private func complete(_ call: Call, _ key: Int, _ id: String, _ parts: [Part]) async -> Outcome {
         var sums = ByteBuffer()
         for part in parts { sums.writeBytes(Self.bytes(part.etag)) }
         let etag = BodyOracle.etag(of: sums) + "-\(parts.count)"
@@ -275,9 +254,7 @@ extension ChaosClient {
         }
         var request = S3Request("POST", Self.bucket, self.recorder.name(key))
         request.query = [("uploadId", id)]
-        request.body = ByteBuffer(
-            string: "<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>"
-        )
+        request.body = ByteBuffer(string: "<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>")
         let answer = await self.ask(request, at: call.node)
         if case .notFound = answer {
             return self.endUnknown(call, key, .write(call.number, if: .none))

@@ -7,8 +7,8 @@ import Simulation
 
 /// A client: runs one operation after another through any node and records what it observes.
 ///
-/// Operations without a response are retried through another node. Keys with even numbers also have
-/// conditional writes, and copies to them have a known source body.
+/// Operations without a response are retried through another node. Keys with even numbers also have conditional writes,
+/// and copies to them have a known source body.
 struct ChaosClient {
     static let bucket = "chaos"
     /// S3's minimum size of a part, except the last.
@@ -97,11 +97,7 @@ struct ChaosClient {
         }
     }
 
-    private mutating func attempt(
-        _ kind: OperationKind,
-        _ key: Int,
-        at node: Int
-    ) async -> Sample.Attempt {
+    private mutating func attempt(_ kind: OperationKind, _ key: Int, at node: Int) async -> Sample.Attempt {
         let start = self.recorder.now
         let outcome =
             switch kind {
@@ -138,16 +134,13 @@ struct ChaosClient {
 
     func answer(for error: any Error, _ what: String) -> Answer {
         switch error {
-        case let failure as S3Failure
-        where failure.status == 412 || failure.code == "PreconditionFailed":
+        case let failure as S3Failure where failure.status == 412 || failure.code == "PreconditionFailed":
             // The status of a long copy is sent before its result is known.
             return .preconditionFailed
         case let failure as S3Failure where failure.code == "NoSuchBucket":
             self.history.report(Violation(.bucketNotLinearizable, "\(what): \(failure)"))
             return .failed
-        case let failure as S3Failure
-        where failure.status == 404 || failure.code == "NoSuchKey":
-            return .notFound
+        case let failure as S3Failure where failure.status == 404 || failure.code == "NoSuchKey": return .notFound
         case let failure as S3Failure where failure.isSlowDown:
             // In the body of a 200 response there is no such header.
             let isSilent = failure.status == 503 && failure.retryAfter == nil
@@ -175,12 +168,7 @@ struct ChaosClient {
 
     // MARK: Records
 
-    func add(
-        _ call: Call,
-        _ key: Int,
-        _ action: KeyOperation.Action,
-        responded: UInt64? = nil
-    ) {
+    func add(_ call: Call, _ key: Int, _ action: KeyOperation.Action, responded: UInt64? = nil) {
         let operation = KeyOperation(
             number: call.number,
             action,
@@ -197,12 +185,7 @@ struct ChaosClient {
 
     /// Records an operation of unknown outcome.
     func endUnknown(_ call: Call, _ key: Int, _ action: KeyOperation.Action) -> Outcome {
-        let operation = KeyOperation(
-            number: call.number,
-            action,
-            invoked: call.start,
-            responded: nil
-        )
+        let operation = KeyOperation(number: call.number, action, invoked: call.start, responded: nil)
         self.history.add(operation, key: key)
         return self.end(call, \.unknown)
     }

@@ -1,8 +1,6 @@
 extension ChaosCluster {
     /// Runs `body` while the proxies serve.
-    func serving<Result: Sendable>(
-        _ body: @escaping @Sendable () async throws -> Result
-    ) async throws -> Result {
+    func serving<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result {
         try await withThrowingTaskGroup(of: Result?.self) { group in
             let (ready, signal) = AsyncStream.makeStream(of: Void.self)
             group.addTask {

@@ -66,12 +66,7 @@ final class ChaosCluster: Sendable {
     var numbers: ClosedRange<Int> { 1...self.ports.count }
 
     /// Creates directories and configuration files; starts nothing.
-    init(
-        _ scenario: ChaosScenario,
-        binary: String,
-        directory: String,
-        environment: [String: String]
-    ) async throws {
+    init(_ scenario: ChaosScenario, binary: String, directory: String, environment: [String: String]) async throws {
         self.binary = binary
         self.directory = directory
         self.furtherDiskCount = scenario.furtherDisks.count
@@ -88,10 +83,7 @@ final class ChaosCluster: Sendable {
             all[Self.variable(setting.key)] = setting.value
         }
         for number in self.numbers {
-            try self.write(
-                number,
-                isSmall: scenario.disks[number] != nil || self.furtherDiskCount > 0
-            )
+            try self.write(number, isSmall: scenario.disks[number] != nil || self.furtherDiskCount > 0)
         }
     }
 
@@ -99,13 +91,13 @@ final class ChaosCluster: Sendable {
 
     /// Reserves a block of 100 ports by listening on its last one, as cluster/lib/ports.py does.
     ///
-    /// The ports lie below those that Linux gives to outgoing connections, which could take the
-    /// port of a killed node.
+    /// The ports lie below those that Linux gives to outgoing connections, which could take the port of a killed node.
     private static func reservePorts() async throws -> (base: Int, portGuard: any Channel) {
         func listen(_ port: Int) async throws -> any Channel {
-            try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-                .bind(host: "127.0.0.1", port: port).get()
+            try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).serverChannelOption(
+                .socketOption(.so_reuseaddr),
+                value: 1
+            ).bind(host: "127.0.0.1", port: port).get()
         }
         for base in stride(from: 20_000, to: 32_700, by: 100) {
             guard let portGuard = try? await listen(base + 99) else { continue }
@@ -134,10 +126,7 @@ final class ChaosCluster: Sendable {
     }
 
     private func write(_ number: Int, isSmall: Bool) throws {
-        try FileManager.default.createDirectory(
-            atPath: self.data(number),
-            withIntermediateDirectories: true
-        )
+        try FileManager.default.createDirectory(atPath: self.data(number), withIntermediateDirectories: true)
         let port = self.ports[number - 1]
         let host = self.networks.host(number)
         let seeds = self.numbers.map { "\"\(self.address($0))\"" }.joined(separator: ", ")
@@ -178,8 +167,7 @@ final class ChaosCluster: Sendable {
         }
     }
 
-    /// Sets the skew of the node's wall clock from its next start; its monotonic clock stays
-    /// correct.
+    /// Sets the skew of the node's wall clock from its next start; its monotonic clock stays correct.
     func setSkew(_ number: Int, seconds: Int) {
         self.state.withLock { $0.skews[number] = seconds }
     }
@@ -242,17 +230,12 @@ final class ChaosCluster: Sendable {
     }
 
     /// Sends a request to a node's admin API.
-    func admin(
-        _ number: Int,
-        _ target: String,
-        _ method: HTTPMethod = .GET
-    ) async throws -> (status: Int, text: String) {
+    func admin(_ number: Int, _ target: String, _ method: HTTPMethod = .GET) async throws -> (status: Int, text: String)
+    {
         var client = HTTPEndpoint(self.adminOrigin(number))
         client.idleTimeout = .seconds(10)
         // With network namespaces, requests do not come from the node's loopback address.
-        let headers: HTTPHeaders = [
-            "Authorization": "Bearer \(Self.adminToken)", "Content-Type": "application/json",
-        ]
+        let headers: HTTPHeaders = ["Authorization": "Bearer \(Self.adminToken)", "Content-Type": "application/json"]
         return try await client.fetch(target, method: method, headers: headers)
     }
 
@@ -289,11 +272,7 @@ final class ChaosCluster: Sendable {
     func client(_ number: Int, timeout: TimeAmount) -> S3Client {
         var client = S3Client(
             HTTPOrigin(host: self.networks.host(number), port: self.ports[number - 1].s3),
-            signer: RequestSigner(
-                accessKey: Self.accessKey,
-                secret: SecretKey(Self.secretKey),
-                region: "local"
-            ),
+            signer: RequestSigner(accessKey: Self.accessKey, secret: SecretKey(Self.secretKey), region: "local"),
             now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
         )
         client.http.idleTimeout = timeout
@@ -345,10 +324,7 @@ final class ChaosCluster: Sendable {
             for (number, server) in servers {
                 let proxy = ChaosProxy(
                     node: number,
-                    target: try SocketAddress(
-                        ipAddress: "127.0.0.1",
-                        port: self.ports[number - 1].peer
-                    ),
+                    target: try SocketAddress(ipAddress: "127.0.0.1", port: self.ports[number - 1].peer),
                     links: self.links,
                     identify: { await self.number(of: $0) }
                 )

@@ -4,9 +4,8 @@ import Synchronization
 
 /// TCP proxy in front of a node's peer port; injects the faults of ``Links``.
 ///
-/// The first message of a connection identifies the dialing node (docs/protocol/frames.md,
-/// "Handshake"); there are no faults before it. The proxy reads only what it may forward, so that
-/// the protocol's flow control bounds its memory.
+/// The first message of a connection identifies the dialing node (docs/protocol/frames.md, "Handshake"); there are no
+/// faults before it. The proxy reads only what it may forward, so that the protocol's flow control bounds its memory.
 struct ChaosProxy: Sendable {
     typealias Channel = NIOAsyncChannel<ByteBuffer, ByteBuffer>
 
@@ -24,17 +23,18 @@ struct ChaosProxy: Sendable {
 
     /// Listens; ``serve(_:)`` serves the connections.
     ///
-    /// Connections are wrapped as `NIOAsyncChannel` only when they are opened: dropping an unused
-    /// one would end the process.
+    /// Connections are wrapped as `NIOAsyncChannel` only when they are opened: dropping an unused one would end the
+    /// process.
     static func listen(port: Int = 0) async throws -> Server {
-        try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.autoRead, value: false)
-            .bind(host: "127.0.0.1", port: port) { channel in
-                channel.eventLoop.makeSucceededFuture(channel)
-            }
+        try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).serverChannelOption(
+            .socketOption(.so_reuseaddr),
+            value: 1
+        ).childChannelOption(.allowRemoteHalfClosure, value: true).childChannelOption(
+            .tcpOption(.tcp_nodelay),
+            value: 1
+        ).childChannelOption(.autoRead, value: false).bind(host: "127.0.0.1", port: port) { channel in
+            channel.eventLoop.makeSucceededFuture(channel)
+        }
     }
 
     /// Opens an accepted connection; the caller must use it.
@@ -46,19 +46,16 @@ struct ChaosProxy: Sendable {
     }
 
     private static func wrapped(_ channel: any NIOCore.Channel) throws -> Channel {
-        try Channel(
-            wrappingChannelSynchronously: channel,
-            configuration: .init(isOutboundHalfClosureEnabled: true)
-        )
+        try Channel(wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
     }
 
     private func connect() async throws -> Channel {
-        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .channelOption(.allowRemoteHalfClosure, value: true)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .connect(to: self.target) { channel in
-                channel.eventLoop.makeCompletedFuture { try Self.wrapped(channel) }
-            }
+        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).channelOption(
+            .allowRemoteHalfClosure,
+            value: true
+        ).channelOption(.tcpOption(.tcp_nodelay), value: 1).connect(to: self.target) { channel in
+            channel.eventLoop.makeCompletedFuture { try Self.wrapped(channel) }
+        }
     }
 
     /// Serves until the task is cancelled.
@@ -115,9 +112,7 @@ struct ChaosProxy: Sendable {
                 return digits.count == 1 ? "0" + digits : digits
             }.joined()
         )
-        guard let node = source.node,
-            self.links.state(of: Link(from: node, to: self.node)).isDuplicated
-        else { return }
+        guard let node = source.node, self.links.state(of: Link(from: node, to: self.node)).isDuplicated else { return }
         await withDiscardingTaskGroup { group in
             for _ in 0..<2 { group.addTask { await self.duplicate(hello) } }
         }
@@ -159,9 +154,7 @@ private struct Pump: Sendable {
         _ input: NIOAsyncChannelInboundStream<ByteBuffer>,
         begin: (@Sendable (ByteBuffer) async -> Void)? = nil
     ) async throws {
-        let (pieces, feed) = AsyncStream.makeStream(
-            of: (due: ContinuousClock.Instant, bytes: ByteBuffer).self
-        )
+        let (pieces, feed) = AsyncStream.makeStream(of: (due: ContinuousClock.Instant, bytes: ByteBuffer).self)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 defer { feed.finish() }

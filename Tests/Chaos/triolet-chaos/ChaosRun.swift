@@ -109,9 +109,7 @@ struct ChaosRun: Sendable {
             _ = try await cluster.run(command + admin)
         }
         for node in cluster.numbers where !self.scenario.furtherDisks.isEmpty {
-            try await runWhenAccepted(
-                ["disk", "add", "--node", "n\(node)"] + cluster.furtherDisks(node)
-            )
+            try await runWhenAccepted(["disk", "add", "--node", "n\(node)"] + cluster.furtherDisks(node))
         }
         if self.scenario.isCoded {
             try await runWhenAccepted(["code", "enable", "4+2", "--default"])
@@ -194,12 +192,11 @@ struct ChaosRun: Sendable {
 
     private static func text(_ counts: Links.Counts) -> String {
         [
-            ("connections", counts.connections), ("MiB", counts.bytes >> 20),
-            ("broken", counts.broken), ("half closed", counts.halfClosed),
-            ("bits flipped", counts.bitsFlipped), ("packets retransmitted", counts.late),
-            ("duplicate connections", counts.duplicates), ("packets dropped", counts.dropped),
-        ]
-        .filter { $0.1 > 0 }.map { "\($0.1) \($0.0)" }.joined(separator: ", ")
+            ("connections", counts.connections), ("MiB", counts.bytes >> 20), ("broken", counts.broken),
+            ("half closed", counts.halfClosed), ("bits flipped", counts.bitsFlipped),
+            ("packets retransmitted", counts.late), ("duplicate connections", counts.duplicates),
+            ("packets dropped", counts.dropped),
+        ].filter { $0.1 > 0 }.map { "\($0.1) \($0.0)" }.joined(separator: ", ")
     }
 }
 
@@ -216,9 +213,8 @@ extension ChaosScenario {
     var faults: Int {
         self.events.reduce(0) { sum, event in
             switch event.action {
-            case .kill(let nodes), .stop(let nodes), .pause(let nodes), .empty(let nodes),
-                .skew(let nodes, _), .fill(let nodes), .slowDisk(let nodes, _),
-                .hangDisk(let nodes), .cutPower(let nodes):
+            case .kill(let nodes), .stop(let nodes), .pause(let nodes), .empty(let nodes), .skew(let nodes, _),
+                .fill(let nodes), .slowDisk(let nodes, _), .hangDisk(let nodes), .cutPower(let nodes):
                 sum + nodes.count
             case .flip(let bits, _, let nodes): sum + bits * nodes.count
             case .link(let links, _): sum + links.count

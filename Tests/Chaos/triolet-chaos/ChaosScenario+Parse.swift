@@ -12,9 +12,7 @@ struct ScenarioError: Error, Hashable, CustomStringConvertible {
 extension ChaosScenario {
     init(parsing text: String) throws(ScenarioError) {
         self.init()
-        for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)
-            .enumerated()
-        {
+        for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             let line = line.trimmingCharacters(in: .whitespaces)
             if line.hasPrefix("#"), self.title.isEmpty {
                 self.title = line.drop { $0 == "#" || $0 == " " }.description
@@ -142,10 +140,7 @@ extension ChaosScenario {
         }
     }
 
-    private func linkAction(
-        _ verb: String,
-        _ words: inout Words
-    ) throws(Words.Refusal) -> Action {
+    private func linkAction(_ verb: String, _ words: inout Words) throws(Words.Refusal) -> Action {
         let links = try words.links(of: self.nodes)
         switch verb {
         case "cut": return .link(links, .cut)
@@ -215,9 +210,7 @@ struct Words {
     mutating func number(in range: ClosedRange<Int>) throws(Refusal) -> Int {
         let word = try self.next()
         guard let number = Int(word), range.contains(number) else {
-            throw .init(
-                "invalid number \(word) (valid: \(range.lowerBound) to \(range.upperBound))"
-            )
+            throw .init("invalid number \(word) (valid: \(range.lowerBound) to \(range.upperBound))")
         }
         return number
     }
@@ -279,8 +272,9 @@ struct Words {
         if word == "all" { return Array(1...count) }
         var nodes: [Int] = []
         for name in word.split(separator: ",") {
-            guard name.hasPrefix("n"), let node = Int(name.dropFirst()), (1...count).contains(node)
-            else { throw .init("no such node: \(name) (valid: n1 to n\(count))") }
+            guard name.hasPrefix("n"), let node = Int(name.dropFirst()), (1...count).contains(node) else {
+                throw .init("no such node: \(name) (valid: n1 to n\(count))")
+            }
             nodes.append(node)
         }
         return nodes

@@ -82,10 +82,9 @@ struct ChaosScenario: Hashable, Sendable {
         /// Nodes whose processes it affects.
         var nodes: [Int] {
             switch self {
-            case .kill(let nodes), .start(let nodes), .stop(let nodes), .pause(let nodes),
-                .flip(_, _, let nodes), .empty(let nodes), .skew(let nodes, _), .fill(let nodes),
-                .slowDisk(let nodes, _), .hangDisk(let nodes), .cutPower(let nodes),
-                .writeBack(let nodes):
+            case .kill(let nodes), .start(let nodes), .stop(let nodes), .pause(let nodes), .flip(_, _, let nodes),
+                .empty(let nodes), .skew(let nodes, _), .fill(let nodes), .slowDisk(let nodes, _), .hangDisk(let nodes),
+                .cutPower(let nodes), .writeBack(let nodes):
                 nodes
             case .replace(let node): [node]
             case .link: []

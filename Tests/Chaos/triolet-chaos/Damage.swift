@@ -6,16 +6,12 @@ enum Damage {
     ///
     /// Only in bytes other than 0: preallocated space of volumes is unused.
     /// - Returns: The number of flipped bits.
-    static func flip(_ bits: Int, in files: ChaosScenario.Files, of directories: [String]) throws
-        -> Int
-    {
+    static func flip(_ bits: Int, in files: ChaosScenario.Files, of directories: [String]) throws -> Int {
         let paths = directories.flatMap { Self.paths(files, in: $0) }
         guard !paths.isEmpty else { return 0 }
         var turned = 0
         for _ in 0..<(bits * 200) where turned < bits {
-            guard let path = paths.randomElement(),
-                let file = FileHandle(forUpdatingAtPath: path)
-            else { continue }
+            guard let path = paths.randomElement(), let file = FileHandle(forUpdatingAtPath: path) else { continue }
             defer { try? file.close() }
             let size = try file.seekToEnd()
             // Without the header of a volume the node would not start.

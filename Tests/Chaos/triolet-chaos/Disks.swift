@@ -50,10 +50,7 @@ final class Disks: Sendable {
         }
         for node in cluster.numbers {
             for (disk, bytes) in zip(cluster.furtherDisks(node), self.scenario.furtherDisks) {
-                try FileManager.default.createDirectory(
-                    atPath: disk,
-                    withIntermediateDirectories: true
-                )
+                try FileManager.default.createDirectory(atPath: disk, withIntermediateDirectories: true)
                 try Self.mountImage(at: disk, bytes: bytes)
                 self.mounted.withLock { $0.append(disk) }
             }
@@ -77,8 +74,8 @@ final class Disks: Sendable {
 
     /// Power failure: keeps what the block device has, loses what only the page cache has.
     ///
-    /// Copies the images while the processes are stopped. So a copy has only what was synced or
-    /// written back by the kernel.
+    /// Copies the images while the processes are stopped. So a copy has only what was synced or written back by the
+    /// kernel.
     func cutPower(_ nodes: [Int], of cluster: ChaosCluster) async throws {
         let paths = nodes.flatMap { [cluster.data($0)] + cluster.furtherDisks($0) }
         for node in nodes { cluster.send(SIGSTOP, to: node) }
@@ -122,10 +119,7 @@ final class Disks: Sendable {
     func throttle(_ node: Int, _ pid: Int32?, _ bytesPerSecond: Int) throws {
         guard let pid else { return }
         let group = Self.groupsPath + "/triolet-chaos-\(pid)"
-        try FileManager.default.createDirectory(
-            atPath: group,
-            withIntermediateDirectories: true
-        )
+        try FileManager.default.createDirectory(atPath: group, withIntermediateDirectories: true)
         self.groups.withLock { $0[node] = group }
         for device in Self.devices() {
             try? "\(device) \(bytesPerSecond)".write(
@@ -139,14 +133,9 @@ final class Disks: Sendable {
 
     func endThrottling(_ node: Int) {
         guard let group = self.groups.withLock({ $0.removeValue(forKey: node) }) else { return }
-        let processes =
-            (try? String(contentsOfFile: group + "/cgroup.procs", encoding: .utf8)) ?? ""
+        let processes = (try? String(contentsOfFile: group + "/cgroup.procs", encoding: .utf8)) ?? ""
         for pid in processes.split(separator: "\n") {
-            try? String(pid).write(
-                toFile: Self.groupsPath + "/cgroup.procs",
-                atomically: false,
-                encoding: .utf8
-            )
+            try? String(pid).write(toFile: Self.groupsPath + "/cgroup.procs", atomically: false, encoding: .utf8)
         }
         _ = unsafe rmdir(group)
     }

@@ -36,9 +36,7 @@ final class MemoryWatch: Sendable {
     }
 
     /// Samples while `body` runs.
-    func watching<Result: Sendable>(
-        _ body: () async throws -> Result
-    ) async throws -> Result {
+    func watching<Result: Sendable>(_ body: () async throws -> Result) async throws -> Result {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask {
                 while !Task.isCancelled {
@@ -56,9 +54,9 @@ final class MemoryWatch: Sendable {
             let text = try? String(contentsOfFile: "/proc/\(pid)/status", encoding: .utf8)
         else { return }
         func bytes(_ name: String) -> Int? {
-            text.split(separator: "\n").first { $0.hasPrefix(name + ":") }
-                .flatMap { $0.split(whereSeparator: \.isWhitespace).dropFirst().first }
-                .flatMap { Int($0) }.map { $0 << 10 }
+            text.split(separator: "\n").first { $0.hasPrefix(name + ":") }.flatMap {
+                $0.split(whereSeparator: \.isWhitespace).dropFirst().first
+            }.flatMap { Int($0) }.map { $0 << 10 }
         }
         guard let resident = bytes("VmRSS"), let anonymous = bytes("RssAnon") else { return }
         self.samples.withLock {

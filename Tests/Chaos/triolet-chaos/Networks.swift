@@ -3,8 +3,8 @@ import Synchronization
 
 /// A network namespace with a packet filter for each node; needs root.
 ///
-/// One bridge connects the nodes and the runner. Faults drop packets, as a broken switch does:
-/// there are no acknowledgements and no refused connections. The proxies are not used.
+/// One bridge connects the nodes and the runner. Faults drop packets, as a broken switch does: there are no
+/// acknowledgements and no refused connections. The proxies are not used.
 final class Networks: Sendable {
     private static let table = "triolet"
 
@@ -63,19 +63,7 @@ final class Networks: Sendable {
         for node in 1...self.count {
             let (space, outside) = (self.space(node), self.outside(node))
             try Command.run("ip", "netns", "add", space)
-            try Command.run(
-                "ip",
-                "link",
-                "add",
-                outside,
-                "type",
-                "veth",
-                "peer",
-                "name",
-                "eth0",
-                "netns",
-                space
-            )
+            try Command.run("ip", "link", "add", outside, "type", "veth", "peer", "name", "eth0", "netns", space)
             try Command.run("ip", "link", "set", outside, "master", self.bridge, "up")
             let address = self.host(node) + "/24"
             try Command.run("ip", "-netns", space, "address", "add", address, "dev", "eth0")

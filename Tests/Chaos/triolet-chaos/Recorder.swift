@@ -122,8 +122,7 @@ final class Recorder: Sendable {
     /// The first read of a copy reveals the content of its source.
     func body(of tag: Int, etag: String) -> History.Body? {
         if let body = self.history.body(of: tag, etag: etag) { return body }
-        guard let copy = self.state.withLock({ $0.copies[tag] }), let body = self.body(etag: etag)
-        else { return nil }
+        guard let copy = self.state.withLock({ $0.copies[tag] }), let body = self.body(etag: etag) else { return nil }
         self.history.setBody(body, of: tag)
         self.dismissCopy(tag)
         self.history.add(

@@ -30,8 +30,7 @@ extension RunSummary {
         try String(whole).write(toFile: path, atomically: true, encoding: .utf8)
     }
 
-    /// Allowed growth of memory in the last quarter of a run, in bytes: the allocator returns pages
-    /// late.
+    /// Allowed growth of memory in the last quarter of a run, in bytes: the allocator returns pages late.
     private static let growthNoise = 16 << 20
 
     /// Describes how a run failed an expectation; empty if it did not.
@@ -44,8 +43,7 @@ extension RunSummary {
         case .slowDown:
             return self.whys["SlowDown", default: 0] > 0 ? [] : ["expected SlowDown: none"]
         case .success:
-            return self.errors == 0
-                ? [] : ["expected success: \(self.errors) operations failed each time"]
+            return self.errors == 0 ? [] : ["expected success: \(self.errors) operations failed each time"]
         case .memory(let bytes):
             return self.memory.flatMap { node in
                 var failures: [String] = []
@@ -59,8 +57,7 @@ extension RunSummary {
             }
         case .answersWithin(let time):
             let most = time / .milliseconds(1)
-            return self.answered.longest <= most
-                ? [] : ["expected answers within \(time): \(self.answered.longest) ms"]
+            return self.answered.longest <= most ? [] : ["expected answers within \(time): \(self.answered.longest) ms"]
         }
     }
 }

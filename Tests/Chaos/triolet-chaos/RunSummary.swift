@@ -86,9 +86,7 @@ struct RunSummary: Sendable, Codable {
             "\(($0.end - $0.start) / 1_000_000) ms: \($0.what) after"
                 + " \(String(format: "%.1f", Double($0.start) / 1e9)) s"
         }
-        self.answered = Latency(
-            single.flatMap(\.attempts).filter(\.isAnswered).map { $0.end - $0.start }
-        )
+        self.answered = Latency(single.flatMap(\.attempts).filter(\.isAnswered).map { $0.end - $0.start })
         self.load = MemoryWatch.load
         self.longestStallThroughWell = Double(well.map { $0.end - $0.start }.max() ?? 0) / 1e6
         for kind in OperationKind.allCases {
@@ -106,18 +104,12 @@ struct RunSummary: Sendable, Codable {
         }
     }
 
-    private static func divided(
-        _ samples: [Sample],
-        _ isFirst: (Sample) -> Bool
-    ) -> ([Sample], [Sample]) {
+    private static func divided(_ samples: [Sample], _ isFirst: (Sample) -> Bool) -> ([Sample], [Sample]) {
         (samples.filter(isFirst), samples.filter { !isFirst($0) })
     }
 
     /// Attempts through nodes that were running all the time.
-    private static func attempts(
-        of samples: [Sample],
-        _ windows: [Windows.Window]
-    ) -> [Sample.Attempt] {
+    private static func attempts(of samples: [Sample], _ windows: [Windows.Window]) -> [Sample.Attempt] {
         samples.flatMap(\.attempts).filter { !windows.isAway($0.node, $0.start, $0.end) }
     }
 }

@@ -166,10 +166,7 @@ struct StoreChecker: Sendable {
             }
             if now.repair.copiesMissing == 0, now.repair.waiting == 0 { return }
             guard ContinuousClock.now < deadline else {
-                return self.report(
-                    .notRepaired,
-                    "n\(node) still finds missing replicas: \(now.repair)"
-                )
+                return self.report(.notRepaired, "n\(node) still finds missing replicas: \(now.repair)")
             }
             try await Task.sleep(for: .milliseconds(200))
         }

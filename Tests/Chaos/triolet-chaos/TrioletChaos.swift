@@ -16,38 +16,28 @@ struct TrioletChaos: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "Scenario files.", completion: .file(extensions: ["chaos"]))
-    var files: [String] = []
+    @Argument(help: "Scenario files.", completion: .file(extensions: ["chaos"])) var files: [String] = []
 
-    @Option(help: "Instead of scenarios, measure how fast a node recovers after so many writes.")
-    var catchUp: Int?
+    @Option(help: "Instead of scenarios, measure how fast a node recovers after so many writes.") var catchUp: Int?
 
-    @Option(help: "Path of the triolet program.")
-    var binary = ".build/release/triolet"
+    @Option(help: "Path of the triolet program.") var binary = ".build/release/triolet"
 
-    @Option(help: "Seed of the workload; random and printed by default.")
-    var seed: UInt64?
+    @Option(help: "Seed of the workload; random and printed by default.") var seed: UInt64?
 
-    @Option(help: "Length of the workload, instead of that in the files.")
-    var seconds: Int?
+    @Option(help: "Length of the workload, instead of that in the files.") var seconds: Int?
 
-    @Option(help: "Parent of the nodes' directories, which are kept after a violation.")
-    var directory = NSTemporaryDirectory()
+    @Option(help: "Parent of the nodes' directories, which are kept after a violation.") var directory =
+        NSTemporaryDirectory()
 
-    @Option(help: "Environment variable of the nodes, as NAME=VALUE.")
-    var environment: [String] = []
+    @Option(help: "Environment variable of the nodes, as NAME=VALUE.") var environment: [String] = []
 
-    @Flag(help: "Print all results as a JSON array.")
-    var json = false
+    @Flag(help: "Print all results as a JSON array.") var json = false
 
-    @Option(help: "Replace the results table in this Markdown page.")
-    var write: String?
+    @Option(help: "Replace the results table in this Markdown page.") var write: String?
 
-    @Flag(help: "Expect a violation: the nodes have an injected bug.")
-    var broken = false
+    @Flag(help: "Expect a violation: the nodes have an injected bug.") var broken = false
 
-    @Flag(help: "Only parse the files.")
-    var check = false
+    @Flag(help: "Only parse the files.") var check = false
 
     func run() async throws {
         let signals = Self.endChildrenOnSignals()

@@ -32,8 +32,7 @@ final class Windows: Sendable {
     /// Closes all windows of a node.
     func close(node: Int, at now: UInt64) {
         self.state.withLock { windows in
-            for place in windows.indices
-            where windows[place].node == node && windows[place].end == nil {
+            for place in windows.indices where windows[place].node == node && windows[place].end == nil {
                 windows[place].end = now
             }
         }

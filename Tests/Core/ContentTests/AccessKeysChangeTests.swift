@@ -22,17 +22,8 @@ struct AccessKeysChangeTests {
 
         @discardableResult
         func refusal(_ edit: @escaping AccessKeysChange.Edit) throws -> AccessKeysChange.Refusal? {
-            let value = RegisterValue(
-                changeNumber: 1,
-                recentOperations: [],
-                body: self.body,
-                hasGarbage: false
-            )
-            let change = AccessKeysChange(
-                at: HybridTime(microseconds: 7),
-                format: self.format,
-                edit: edit
-            )
+            let value = RegisterValue(changeNumber: 1, recentOperations: [], body: self.body, hasGarbage: false)
+            let change = AccessKeysChange(at: HybridTime(microseconds: 7), format: self.format, edit: edit)
             switch try change.apply(to: value, ballot: AccessKeysChangeTests.ballot) {
             case .write(let body, _, _, _, _): self.body = body
             case .keep(.failure(let error)): return error as? AccessKeysChange.Refusal
@@ -46,15 +37,9 @@ struct AccessKeysChangeTests {
 
     @Test("A key is created once, and deleting the last one leaves no record")
     func life() throws {
-        #expect(
-            try self.register.refusal { $0.keys += [Self.key("AKIA2"), Self.key("AKIA1")] } == nil
-        )
-        #expect(
-            try AccessKeysRecord(body: self.register.body).keys.map(\.id) == ["AKIA1", "AKIA2"]
-        )
-        #expect(
-            try self.register.refusal { $0.keys.append(Self.key("AKIA1")) } == .idTaken("AKIA1")
-        )
+        #expect(try self.register.refusal { $0.keys += [Self.key("AKIA2"), Self.key("AKIA1")] } == nil)
+        #expect(try AccessKeysRecord(body: self.register.body).keys.map(\.id) == ["AKIA1", "AKIA2"])
+        #expect(try self.register.refusal { $0.keys.append(Self.key("AKIA1")) } == .idTaken("AKIA1"))
         try self.register.refusal { $0.keys = [] }
         #expect(self.register.body == nil)
     }
@@ -69,10 +54,7 @@ struct AccessKeysChangeTests {
     )
     func users(other: KeyUser) throws {
         try self.register.refusal { $0.keys = [Self.key("AKIA1")] }
-        #expect(
-            try self.register.refusal { $0.keys.append(Self.key("AKIA2", other)) }
-                == .userDiffers(Self.alice)
-        )
+        #expect(try self.register.refusal { $0.keys.append(Self.key("AKIA2", other)) } == .userDiffers(Self.alice))
         #expect(
             try self.register.refusal { $0.identities.users[other.name] = UserRecord(other) }
                 == (other.account == Self.alice.account ? nil : .userDiffers(Self.alice))
@@ -92,9 +74,7 @@ struct AccessKeysChangeTests {
     @Test("A full record takes no further user, but one can still be disabled")
     func full() throws {
         let text = String(repeating: " ", count: Limit.identityBytes - 40)
-        #expect(
-            try self.register.refusal { $0.identities.policies["p"] = StoredPolicy(text) } == nil
-        )
+        #expect(try self.register.refusal { $0.identities.policies["p"] = StoredPolicy(text) } == nil)
         for isDisabled in [false, true] {
             let refusal = try self.register.refusal {
                 $0.identities.users["alice"] = UserRecord(Self.alice)
@@ -110,9 +90,7 @@ struct AccessKeysChangeTests {
         try self.register.refusal { $0.keys = [Self.key("AKIA1")] }
         #expect(try self.register.refusal { $0.keys[0].expiry = 1 } == .olderRelease)
         #expect(try self.register.refusal { $0.keys[0].policy = .readWrite } == .olderRelease)
-        #expect(
-            try self.register.refusal { $0.identities.groups["g"] = GroupRecord() } == .olderRelease
-        )
+        #expect(try self.register.refusal { $0.identities.groups["g"] = GroupRecord() } == .olderRelease)
         #expect(self.register.body?.first == 1)
     }
 
@@ -122,9 +100,7 @@ struct AccessKeysChangeTests {
             {
                 $0.identities.users["alice"] = UserRecord(Self.alice)
                 $0.identities.issuers["i"] = IssuerRecord(url: "https://a")
-                $0.identities.roles["r"] = RoleRecord(
-                    trust: RoleTrust(issuer: "i", audience: "a", conditions: [])
-                )
+                $0.identities.roles["r"] = RoleRecord(trust: RoleTrust(issuer: "i", audience: "a", conditions: []))
             },
             { $0.identities.users["alice"]?.isDisabled = true },
             { $0.identities.users["alice"] = UserRecord(Self.alice) },
@@ -135,10 +111,7 @@ struct AccessKeysChangeTests {
         ]
         let epochs = try edits.map { edit in
             try self.register.refusal(edit)
-            return try [
-                self.register.identities.users["alice"]?.epoch,
-                self.register.identities.roles["r"]?.epoch,
-            ]
+            return try [self.register.identities.users["alice"]?.epoch, self.register.identities.roles["r"]?.epoch]
         }
         #expect(epochs == [[0, 7], [7, 7], [8, 7], [8, 7], [8, 8], [8, 9], [8, 10]])
     }

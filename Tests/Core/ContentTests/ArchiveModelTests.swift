@@ -18,28 +18,14 @@ struct ArchiveModelTests {
         }
 
         var ballot: Ballot {
-            Ballot(
-                round: self.clock * 2 * Ballot.ceilingRounds,
-                node: 0,
-                incarnation: 0,
-                sequence: 0
-            )
+            Ballot(round: self.clock * 2 * Ballot.ceilingRounds, node: 0, incarnation: 0, sequence: 0)
         }
 
         mutating func apply(_ change: some RegisterChange) throws {
             self.clock += 1
-            guard
-                case .write(let body, let hasGarbage, _, _, _) = try change.apply(
-                    to: self.value,
-                    ballot: self.ballot
-                )
+            guard case .write(let body, let hasGarbage, _, _, _) = try change.apply(to: self.value, ballot: self.ballot)
             else { return }
-            self.value = RegisterValue(
-                changeNumber: 1,
-                recentOperations: [],
-                body: body,
-                hasGarbage: hasGarbage
-            )
+            self.value = RegisterValue(changeNumber: 1, recentOperations: [], body: body, hasGarbage: hasGarbage)
         }
 
         mutating func write(_ planned: PlannedPage) -> PageReference {
@@ -50,10 +36,7 @@ struct ArchiveModelTests {
             case .index(let below):
                 page = ArchivePage(of: .layout, .pages(below.map { self.write($0) }))
             }
-            let segment = SegmentRun(
-                manifest: ManifestID(partition: .system, creationBallot: self.ballot),
-                length: 1
-            )
+            let segment = SegmentRun(manifest: ManifestID(partition: .system, creationBallot: self.ballot), length: 1)
             let reference = PageReference(page, id: self.newID(), segment: segment, ceiling: .zero)
             self.pages.insert(page, as: reference)
             return reference
@@ -91,13 +74,9 @@ struct ArchiveModelTests {
         var random = SplitMix64(seed: seed)
         var (key, expected, planned, wasArchived) = (Key(), [Version](), [CompactChange](), false)
         for step in 0..<300 {
-            let index =
-                Bool.random(using: &random)
-                ? 0 : expected.indices.randomElement(using: &random) ?? 0
+            let index = Bool.random(using: &random) ? 0 : expected.indices.randomElement(using: &random) ?? 0
             // Keys grow and become empty by turns.
-            switch expected.isEmpty
-                ? 0 : Int.random(in: step % 150 < 100 ? 0...9 : 5...14, using: &random)
-            {
+            switch expected.isEmpty ? 0 : Int.random(in: step % 150 < 100 ? 0...9 : 5...14, using: &random) {
             case 0...4:
                 let version = try key.put(isNull: step.isMultiple(of: 13))
                 expected = [version] + expected.filter { $0.name != version.name }
@@ -105,12 +84,7 @@ struct ArchiveModelTests {
             case 7: if !planned.isEmpty { try key.apply(planned.remove(at: index % planned.count)) }
             case 8:
                 expected[index].tags = [Tag(key: "step", value: "\(step)")]
-                try key.apply(
-                    ChangeWithPages(
-                        EditChange(expected[index].name, .tags(expected[index].tags)),
-                        key.pages
-                    )
-                )
+                try key.apply(ChangeWithPages(EditChange(expected[index].name, .tags(expected[index].tags)), key.pages))
             default:
                 let version = expected.remove(at: index)
                 let deletion = DeleteChange(
@@ -128,19 +102,12 @@ struct ArchiveModelTests {
                     ),
                     limit: 1_000
                 )
-                try #require(
-                    rest.map(\.id) == expected[index...].map(\.id)
-                )
+                try #require(rest.map(\.id) == expected[index...].map(\.id))
             }
             let record = try key.record
             let found = key.pages.versions(of: record, after: nil, limit: 1_000)
-            try #require(
-                found.map(\.id) == expected.map(\.id) && found.map(\.tags) == expected.map(\.tags)
-            )
-            try #require(
-                record.newest?.id == expected.first?.id
-                    && record.holders.isEmpty == expected.isEmpty
-            )
+            try #require(found.map(\.id) == expected.map(\.id) && found.map(\.tags) == expected.map(\.tags))
+            try #require(record.newest?.id == expected.first?.id && record.holders.isEmpty == expected.isEmpty)
             wasArchived = wasArchived || record.archive != nil
         }
         #expect(wasArchived)

@@ -32,11 +32,7 @@ struct DeleteVersionsTests {
         let deletions =
             Self.deletions([3, 9, 1, 3]) + [
                 DeleteChange(.null, condition: .none, now: Self.now),
-                DeleteChange(
-                    .version(entry(2)),
-                    condition: .matches(etag: "another"),
-                    now: Self.now
-                ),
+                DeleteChange(.version(entry(2)), condition: .matches(etag: "another"), now: Self.now),
             ]
         let record = Self.record(1...4)
         let all = try DeleteVersionsChange(deletions).apply(to: record.value, ballot: ballot(9_000))

@@ -8,9 +8,7 @@ struct DeletionOrderTests {
         HybridTime(microseconds: UInt64(seconds) * 1_000_000)
     }
 
-    private static func write(at seconds: Int, problem: ReplicationProblem? = nil)
-        -> PendingReplication
-    {
+    private static func write(at seconds: Int, problem: ReplicationProblem? = nil) -> PendingReplication {
         var note = PendingReplication(created: .zero, generation: 1, at: Self.time(seconds))
         note.since = note.time
         note.problem = problem
@@ -100,12 +98,8 @@ struct DeletionOrderTests {
         var note = Self.write(at: 50, problem: .refused)
         note.failed = Self.time(70)
         #expect(Self.limit(Self.order(of: [note], released: 60)) == 49)
-        #expect(
-            Self.limit(Self.order(of: [Self.gap(10...51), Self.write(at: 50)], released: 60)) == 9
-        )
-        #expect(
-            Self.limit(Self.order(of: [Self.gap(10...71), Self.write(at: 70)], released: 60)) == 60
-        )
+        #expect(Self.limit(Self.order(of: [Self.gap(10...51), Self.write(at: 50)], released: 60)) == 9)
+        #expect(Self.limit(Self.order(of: [Self.gap(10...71), Self.write(at: 70)], released: 60)) == 60)
     }
 
     @Test("The first copy, a doubt and the note of a comparison hold all deletions")

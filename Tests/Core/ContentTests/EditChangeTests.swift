@@ -5,11 +5,7 @@ import Testing
 
 struct EditChangeTests {
     private static func record(_ versions: [Version]) -> RegisterValue {
-        let record = ObjectRecord(
-            versions: versions,
-            garbage: [],
-            modified: HybridTime(microseconds: 9)
-        )
+        let record = ObjectRecord(versions: versions, garbage: [], modified: HybridTime(microseconds: 9))
         return RegisterValue.after(nil, body: record.encoded)
     }
 
@@ -27,9 +23,7 @@ struct EditChangeTests {
         )
     }
 
-    private static let versions = [
-        version(3, isNull: false), version(2, isNull: true), version(1, isNull: false),
-    ]
+    private static let versions = [version(3, isNull: false), version(2, isNull: true), version(1, isNull: false)]
 
     private static func apply(
         _ name: VersionName?,
@@ -44,9 +38,7 @@ struct EditChangeTests {
         let tags = [Tag(key: "kind", value: "cat")]
         let names: [VersionName?] = [nil, .null, .id(VersionID(high: 0, low: 1))]
         for (index, name) in names.enumerated() {
-            let changed = try #require(
-                written(try Self.apply(name, .tags(tags), to: Self.versions))
-            )
+            let changed = try #require(written(try Self.apply(name, .tags(tags), to: Self.versions)))
             var wanted = Self.versions
             wanted[index].tags = tags
             #expect(changed.outcome == .edited(wanted[index]))
@@ -61,8 +53,10 @@ struct EditChangeTests {
     func replaced() throws {
         let edit = VersionEdit.tags([Tag(key: "kind", value: "cat")])
         func apply(_ expected: UInt64) throws -> ChangeDecision<EditChange.Outcome> {
-            try EditChange(nil, edit, ifStill: VersionID(high: 0, low: expected))
-                .apply(to: Self.record(Self.versions), ballot: ballot(1))
+            try EditChange(nil, edit, ifStill: VersionID(high: 0, low: expected)).apply(
+                to: Self.record(Self.versions),
+                ballot: ballot(1)
+            )
         }
         #expect(kept(try apply(2)) == .replaced)
         #expect(written(try apply(3)) != nil)
@@ -72,9 +66,7 @@ struct EditChangeTests {
     func nothing() throws {
         let access = AccessList(grants: [Grant(.allUsers, .read)])
         // Clients do not see the internal id of the null version.
-        for name in [
-            VersionName.id(VersionID(high: 0, low: 2)), .id(VersionID(high: 9, low: 9)),
-        ] {
+        for name in [VersionName.id(VersionID(high: 0, low: 2)), .id(VersionID(high: 9, low: 9))] {
             #expect(kept(try Self.apply(name, .access(access), to: Self.versions)) == .absent)
         }
         #expect(kept(try Self.apply(nil, .access(access), to: [])) == .absent)
@@ -95,11 +87,7 @@ struct EditChangeTests {
         var version = Self.version(1, isNull: true)
         let tags = [Tag(key: "k", value: String(repeating: "v", count: 200))]
         version.tags = tags
-        var record = ObjectRecord(
-            versions: [version],
-            garbage: [],
-            modified: HybridTime(microseconds: 9)
-        )
+        var record = ObjectRecord(versions: [version], garbage: [], modified: HybridTime(microseconds: 9))
         // Filled with other versions until less is left than edits must leave.
         func append(_ number: UInt64, bytes: Int) {
             var filler = Self.version(number, isNull: false)

@@ -35,10 +35,7 @@ struct ForwardableChangeTests {
         try Self.expectOneEncoding(ObjectMutation(change))
     }
 
-    @Test(
-        "A deletion survives encoding",
-        arguments: [.null, .version(entry(7)), .hide(marker)] as [Deletion]
-    )
+    @Test("A deletion survives encoding", arguments: [.null, .version(entry(7)), .hide(marker)] as [Deletion])
     func delete(deletion: Deletion) throws {
         let now = HybridTime(microseconds: 5)
         let change = DeleteChange(deletion, condition: .absent, now: now)
@@ -69,9 +66,7 @@ struct ForwardableChangeTests {
 
     @Test("Every outcome survives encoding")
     func outcomes() throws {
-        let refusals: [WriteRefusal] = [
-            .preconditionFailed, .targetMissing, .garbageFull, .tooManyVersions,
-        ]
+        let refusals: [WriteRefusal] = [.preconditionFailed, .targetMissing, .garbageFull, .tooManyVersions]
         let puts = [PutChange.Outcome.stored(version(1))] + refusals.map { .refused($0) }
         for outcome in puts {
             #expect(try PutChange.Outcome(decoding: outcome.encoded) == outcome)

@@ -31,9 +31,7 @@ struct JobsChangeTests {
         key: String = "key",
         prefix: String = "a/",
         operation: JobDefinition.Operation = .move
-    ) throws
-        -> JobRecord
-    {
+    ) throws -> JobRecord {
         let bucket = try #require(BucketName("photos"))
         let definition = JobDefinition(
             operation,
@@ -128,10 +126,7 @@ struct JobsChangeTests {
             JobSender(
                 accessKey: "",
                 user: "",
-                context: .init(
-                    repeating: .init(name: "", value: value),
-                    count: JobSender.attributesMax
-                )
+                context: .init(repeating: .init(name: "", value: value), count: JobSender.attributesMax)
             )
         )
         (job.position, job.page) = (key.bytes, JobRecord.Page(last: key, count: KeyCount()))
@@ -155,14 +150,11 @@ struct JobsChangeTests {
     @Test(
         "Prefixes overlap if one begins with the other",
         arguments: [
-            ("a/", "a/b/", true), ("a/b", "a", true), ("", "a/", true), ("a/", "a/", true),
-            ("a/", "ab/", false),
+            ("a/", "a/b/", true), ("a/b", "a", true), ("", "a/", true), ("a/", "a/", true), ("a/", "ab/", false),
         ]
     )
     func overlap(source: String, target: String, overlaps: Bool) throws {
-        let (bucket, other) = (
-            try #require(BucketName("photos")), try #require(BucketName("other"))
-        )
+        let (bucket, other) = (try #require(BucketName("photos")), try #require(BucketName("other")))
         let from = try #require(KeyPrefix(source, in: bucket))
         var definition = JobDefinition(.copy, from, to: KeyPrefix(target, in: bucket))
         #expect(definition.overlaps == overlaps)

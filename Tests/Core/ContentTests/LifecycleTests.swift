@@ -16,9 +16,7 @@ struct LifecycleTests {
         LifecycleClock(now: HybridTime(microseconds: now), day: Self.day)
     }
 
-    private static func made(_ number: UInt64, at time: UInt64, tags: [StoreModel.Tag] = [])
-        -> Version
-    {
+    private static func made(_ number: UInt64, at time: UInt64, tags: [StoreModel.Tag] = []) -> Version {
         var made = version(number)
         made.isNull = false
         made.size = 10
@@ -28,12 +26,7 @@ struct LifecycleTests {
     }
 
     private static func marker(_ number: UInt64, at time: UInt64) -> Version {
-        Version(
-            marker: entry(number),
-            isNull: false,
-            modified: HybridTime(microseconds: time),
-            access: AccessList()
-        )
+        Version(marker: entry(number), isNull: false, modified: HybridTime(microseconds: time), access: AccessList())
     }
 
     private static func record(_ versions: [Version]) -> ObjectRecord {
@@ -45,16 +38,8 @@ struct LifecycleTests {
         )
     }
 
-    private static func dueEntries(
-        _ rule: LifecycleRule,
-        _ record: ObjectRecord,
-        now: UInt64
-    ) throws -> DueEntries {
-        LifecycleRules([rule]).dueEntries(
-            in: record,
-            of: try Self.objectKey(),
-            at: Self.clock(now)
-        )
+    private static func dueEntries(_ rule: LifecycleRule, _ record: ObjectRecord, now: UInt64) throws -> DueEntries {
+        LifecycleRules([rule]).dueEntries(in: record, of: try Self.objectKey(), at: Self.clock(now))
     }
 
     @Test("A day ends at the next midnight, and days beyond the range of time never end")
@@ -73,12 +58,7 @@ struct LifecycleTests {
         let tag = StoreModel.Tag(key: "k", value: "v")
         let record = Self.record([Self.made(1, at: 1_050, tags: [tag])])
         func goes(_ filter: LifecycleFilter, now: UInt64, isEnabled: Bool = true) throws -> Bool {
-            let rule = LifecycleRule(
-                id: "r",
-                isEnabled: isEnabled,
-                filter: filter,
-                expiration: .days(1)
-            )
+            let rule = LifecycleRule(id: "r", isEnabled: isEnabled, filter: filter, expiration: .days(1))
             let due = try Self.dueEntries(rule, record, now: now)
             #expect(due.isEmpty == (due.current == nil))
             return due.current == entry(1)
@@ -87,24 +67,20 @@ struct LifecycleTests {
         #expect(try !goes(LifecycleFilter(), now: 1_199))
         #expect(try !goes(LifecycleFilter(), now: 1_200, isEnabled: false))
         for right in [
-            LifecycleFilter(prefix: "logs/"), LifecycleFilter(tags: [tag]),
-            LifecycleFilter(sizeAbove: 9), LifecycleFilter(sizeBelow: 11),
+            LifecycleFilter(prefix: "logs/"), LifecycleFilter(tags: [tag]), LifecycleFilter(sizeAbove: 9),
+            LifecycleFilter(sizeBelow: 11),
             LifecycleFilter(form: .all, prefix: "logs/", tags: [tag], sizeAbove: 9, sizeBelow: 11),
         ] {
             #expect(try goes(right, now: 1_200), "\(right)")
         }
         for wrong in [
-            LifecycleFilter(prefix: "log/"),
-            LifecycleFilter(tags: [StoreModel.Tag(key: "k", value: "w")]),
+            LifecycleFilter(prefix: "log/"), LifecycleFilter(tags: [StoreModel.Tag(key: "k", value: "w")]),
             LifecycleFilter(sizeAbove: 10), LifecycleFilter(sizeBelow: 10),
             LifecycleFilter(form: .all, prefix: "x", tags: [tag]),
         ] {
             #expect(try !goes(wrong, now: 1_200), "\(wrong)")
         }
-        let dated = LifecycleRule(
-            id: "d",
-            expiration: .date(HybridTime(microseconds: 2_000))
-        )
+        let dated = LifecycleRule(id: "d", expiration: .date(HybridTime(microseconds: 2_000)))
         #expect(try Self.dueEntries(dated, record, now: 1_999).isEmpty)
         #expect(try Self.dueEntries(dated, record, now: 2_000).current == entry(1))
     }
@@ -112,8 +88,7 @@ struct LifecycleTests {
     @Test("Noncurrent versions expire by the time of their replacement, except for the newest ones")
     func noncurrent() throws {
         let record = Self.record([
-            Self.made(4, at: 1_350), Self.made(3, at: 1_250), Self.marker(2, at: 1_050),
-            Self.made(1, at: 1_000),
+            Self.made(4, at: 1_350), Self.made(3, at: 1_250), Self.marker(2, at: 1_050), Self.made(1, at: 1_000),
         ])
         func gone(kept: UInt32?, now: UInt64) throws -> [VersionID] {
             let rule = LifecycleRule(id: "r", noncurrent: .init(days: 1, kept: kept))
@@ -174,16 +149,9 @@ struct LifecycleTests {
     func hide() throws {
         let key = try Self.objectKey()
         let rules = LifecycleRules([LifecycleRule(id: "r", expiration: .days(1))])
-        let change = ExpireChange(
-            key,
-            by: rules,
-            at: Self.clock(1_250),
-            behind: Self.marker(9, at: 1_250)
-        )
+        let change = ExpireChange(key, by: rules, at: Self.clock(1_250), behind: Self.marker(9, at: 1_250))
         let record = Self.record([Self.made(1, at: 1_050)])
-        let hidden = try #require(
-            written(try change.apply(to: record.value, ballot: ballot(9_000)))
-        )
+        let hidden = try #require(written(try change.apply(to: record.value, ballot: ballot(9_000))))
         let after = try ObjectRecord(decoding: try #require(hidden.body))
         #expect(after.versions.map(\.id) == [entry(9), entry(1)] && after.current == nil)
         #expect(after.versions[0].modified > record.modified)
@@ -191,30 +159,19 @@ struct LifecycleTests {
         #expect(kept(again) == ExpireChange.Outcome())
     }
 
-    @Test(
-        "One change removes a bounded number of entries, above their ceilings, if there is room",
-        .slow
-    )
+    @Test("One change removes a bounded number of entries, above their ceilings, if there is room", .slow)
     func bounds() throws {
         let key = try Self.objectKey()
-        let rules = LifecycleRules([
-            LifecycleRule(id: "r", expiration: .days(1), noncurrent: .init(days: 1))
-        ])
+        let rules = LifecycleRules([LifecycleRule(id: "r", expiration: .days(1), noncurrent: .init(days: 1))])
         let many = (0..<Limit.versions).map { number -> Version in
             var old = version(UInt64(number), of: manifestID(UInt64(number)), upTo: 700)
             old.isNull = false
             old.modified = HybridTime(microseconds: 5_000 - UInt64(number))
             return old
         }
-        let change = ExpireChange(
-            key,
-            by: rules,
-            at: Self.clock(9_000),
-            behind: Self.marker(9_999, at: 9_000)
-        )
+        let change = ExpireChange(key, by: rules, at: Self.clock(9_000), behind: Self.marker(9_999, at: 9_000))
         var record = Self.record(many)
-        guard case .retry(let ceiling) = try change.apply(to: record.value, ballot: ballot(600))
-        else {
+        guard case .retry(let ceiling) = try change.apply(to: record.value, ballot: ballot(600)) else {
             Issue.record("The ballot is not above the ceilings.")
             return
         }
@@ -231,11 +188,7 @@ struct LifecycleTests {
         #expect(changes == 5 && record.versions.count == 2 && record.current == nil)
         var full = Self.record(Array(many.prefix(3)))
         full.garbage = (0..<Limit.garbage).map {
-            Garbage(
-                entry: .version(entry(UInt64($0))),
-                manifest: manifestID(1),
-                fence: ballot(1)
-            )
+            Garbage(entry: .version(entry(UInt64($0))), manifest: manifestID(1), fence: ballot(1))
         }
         let hidden = try #require(written(try change.apply(to: full.value, ballot: ballot(9_000))))
         #expect(hidden.outcome.objects == 1 && hidden.outcome.versions == 0)

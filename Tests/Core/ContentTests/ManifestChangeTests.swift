@@ -9,19 +9,10 @@ struct ManifestChangeTests {
         nil,
         body: sealed(manifest, reference(owner("s", 1), upTo: 20)).encoded
     )
-    private static let deleted = RegisterValue.after(
-        nil,
-        body: ManifestRecord.neverCreated.encoded,
-        hasGarbage: true
-    )
+    private static let deleted = RegisterValue.after(nil, body: ManifestRecord.neverCreated.encoded, hasGarbage: true)
     private static let tombstone = RegisterValue.after(nil, body: nil)
     /// The value after a recommit of an absent register.
-    private static let void = RegisterValue(
-        changeNumber: 0,
-        recentOperations: [],
-        body: nil,
-        hasGarbage: false
-    )
+    private static let void = RegisterValue(changeNumber: 0, recentOperations: [], body: nil, hasGarbage: false)
 
     @Test("A reference to an absent or deleted manifest is refused, and nothing is written")
     func referenceToAbsent() throws {
@@ -39,10 +30,7 @@ struct ManifestChangeTests {
         let wanted = digest(of: Self.manifest)
         let same = AddReferenceChange(reference(owner("s", 1), upTo: 15), .segments(digest: wanted))
         #expect(kept(try same.apply(to: Self.alive, ballot: ballot(50))) == .added)
-        let higher = AddReferenceChange(
-            reference(owner("s", 1), upTo: 25),
-            .segments(digest: wanted)
-        )
+        let higher = AddReferenceChange(reference(owner("s", 1), upTo: 25), .segments(digest: wanted))
         let write = try #require(written(try higher.apply(to: Self.alive, ballot: ballot(50))))
         #expect(write.outcome == .added)
         let record = try ManifestRecord(decoding: try #require(write.body))
@@ -52,10 +40,7 @@ struct ManifestChangeTests {
     @Test("A deleted manifest is marked for garbage collection")
     func release() throws {
         let early = ReleaseChange(owner("s", 1), fence: ballot(20))
-        #expect(
-            kept(try early.apply(to: Self.alive, ballot: ballot(50)))
-                == .kept(ceiling: ballot(20))
-        )
+        #expect(kept(try early.apply(to: Self.alive, ballot: ballot(50))) == .kept(ceiling: ballot(20)))
         let change = ReleaseChange(owner("s", 1), fence: ballot(21))
         let write = try #require(written(try change.apply(to: Self.alive, ballot: ballot(50))))
         #expect(write.outcome == .deleted)
@@ -65,49 +50,30 @@ struct ManifestChangeTests {
         }
     }
 
-    @Test(
-        "R7: an absent manifest is marked as deleted before its chunks are; an existing one stays"
-    )
+    @Test("R7: an absent manifest is marked as deleted before its chunks are; an existing one stays")
     func preventCreation() throws {
         for value in [nil, Self.void] {
-            let write = try #require(
-                written(try PreventCreationChange().apply(to: value, ballot: ballot(50)))
-            )
+            let write = try #require(written(try PreventCreationChange().apply(to: value, ballot: ballot(50))))
             #expect(write.outcome == .deleted(borrows: []))
             #expect(write.hasGarbage)
             #expect(try ManifestRecord(decoding: try #require(write.body)).state == .deleted)
         }
-        #expect(
-            kept(try PreventCreationChange().apply(to: Self.deleted, ballot: ballot(50)))
-                == .deleted(borrows: [])
-        )
-        #expect(
-            kept(try PreventCreationChange().apply(to: Self.tombstone, ballot: ballot(50)))
-                == .tombstoned
-        )
+        #expect(kept(try PreventCreationChange().apply(to: Self.deleted, ballot: ballot(50))) == .deleted(borrows: []))
+        #expect(kept(try PreventCreationChange().apply(to: Self.tombstone, ballot: ballot(50))) == .tombstoned)
         let record = sealed(Self.manifest, reference(owner("s", 1), upTo: 20))
-        #expect(
-            kept(try PreventCreationChange().apply(to: Self.alive, ballot: ballot(50)))
-                == .alive(record)
-        )
+        #expect(kept(try PreventCreationChange().apply(to: Self.alive, ballot: ballot(50))) == .alive(record))
     }
 
     @Test("Only a deleted manifest becomes a tombstone")
     func writeTombstone() throws {
         #expect(kept(try WriteTombstoneChange().apply(to: Self.alive, ballot: ballot(50))) == false)
-        #expect(
-            kept(try WriteTombstoneChange().apply(to: Self.tombstone, ballot: ballot(50))) == true
-        )
-        let write = try #require(
-            written(try WriteTombstoneChange().apply(to: Self.deleted, ballot: ballot(50)))
-        )
+        #expect(kept(try WriteTombstoneChange().apply(to: Self.tombstone, ballot: ballot(50))) == true)
+        let write = try #require(written(try WriteTombstoneChange().apply(to: Self.deleted, ballot: ballot(50))))
         #expect(write.body == nil)
         #expect(!write.hasGarbage)
     }
 
-    @Test(
-        "R8: a deleted manifest becomes a tombstone only after its borrowed references are released"
-    )
+    @Test("R8: a deleted manifest becomes a tombstone only after its borrowed references are released")
     func writeTombstoneOfBorrower() throws {
         var record = sealed(Self.manifest, reference(owner("s", 1), upTo: 20))
         record.borrows = [manifestID(11), manifestID(12)]

@@ -33,11 +33,7 @@ struct ManifestInvariantTests {
     }
 
     private static var old: ManifestRecord {
-        sealed(
-            manifestID(10),
-            reference(owner("d", 2), upTo: 20),
-            reference(owner("s", 1), upTo: 20)
-        )
+        sealed(manifestID(10), reference(owner("d", 2), upTo: 20), reference(owner("s", 1), upTo: 20))
     }
 
     @Test("A change that violates an invariant ends the process", arguments: Fault.allCases)

@@ -33,11 +33,7 @@ struct ManifestRulesTests {
 
     @Test("R6: removing the last reference deletes the manifest in the same change")
     func deletion() {
-        var record = sealed(
-            Self.manifest,
-            reference(owner("d", 2), upTo: 20),
-            reference(owner("s", 1), upTo: 20)
-        )
+        var record = sealed(Self.manifest, reference(owner("d", 2), upTo: 20), reference(owner("s", 1), upTo: 20))
         #expect(record.release(owner("s", 1), fence: ballot(21)) == .removed)
         #expect(record.state == .sealed)
         #expect(record.release(owner("d", 2), fence: ballot(21)) == .deleted)
@@ -71,9 +67,7 @@ struct ManifestRulesTests {
         let before = record
         let other = reference(owner("d", 2), upTo: 30)
         #expect(record.addReference(other, digest: 1) == .otherSegments)
-        #expect(
-            record.addReference(reference(owner("s", 1), upTo: 99), digest: 1) == .otherSegments
-        )
+        #expect(record.addReference(reference(owner("s", 1), upTo: 99), digest: 1) == .otherSegments)
         #expect(record == before)
     }
 
@@ -89,19 +83,13 @@ struct ManifestRulesTests {
         let version = reference(owner("s", 2), upTo: 30)
         let runs = segments(of: Self.manifest)
         let wanted = digest(of: Self.manifest)
-        #expect(
-            record.addReference(version, digest: wanted) == .otherSegments,
-            "An open manifest has no segments."
-        )
+        #expect(record.addReference(version, digest: wanted) == .otherSegments, "An open manifest has no segments.")
         let higher = reference(owner("s", 1), upTo: 25)
         #expect(record.addReference(higher, digest: wanted) == .added)
         #expect(record.seal(runs, for: version) == .added)
         #expect(record.state == .sealed)
         #expect(record.references == [higher, version])
-        #expect(
-            record.seal(runs, for: version) == .added,
-            "Sealing again with the same segments adds a reference."
-        )
+        #expect(record.seal(runs, for: version) == .added, "Sealing again with the same segments adds a reference.")
         let others = segments(of: manifestID(11))
         #expect(record.seal(others, for: version) == .otherSegments, "The first seal wins.")
         #expect(record.segments == runs)
@@ -127,10 +115,7 @@ struct ManifestRulesTests {
         }
         let child = Reference(owner: .manifest(manifestID(999)), ceiling: .zero)
         let children = (UInt64(100)..<132).reversed().map { manifestID($0) }
-        #expect(
-            record.addReference(child, digest: wanted) == .full(children),
-            "The newest child comes first."
-        )
+        #expect(record.addReference(child, digest: wanted) == .full(children), "The newest child comes first.")
         #expect(record.addReference(onceMore, digest: wanted) == .full(children))
         #expect(record.references.count == Limit.references)
         #expect(throws: Never.self) { try ManifestRecord(decoding: record.encoded) }
@@ -141,21 +126,13 @@ struct ManifestRulesTests {
         var record = sealed(Self.manifest, reference(owner("s", 0), upTo: 20))
         let wanted = digest(of: Self.manifest)
         for number in 1..<UInt64(Limit.versionReferences) {
-            let upload = Reference(
-                owner: .manifest(manifestID(number)),
-                ceiling: Reference.uploadCeiling
-            )
+            let upload = Reference(owner: .manifest(manifestID(number)), ceiling: Reference.uploadCeiling)
             #expect(record.addReference(upload, digest: wanted) == .added)
         }
-        #expect(
-            record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full([])
-        )
+        #expect(record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full([]))
         let child = Reference(owner: .manifest(manifestID(999)), ceiling: Reference.childCeiling)
         #expect(record.addReference(child, digest: wanted) == .added)
-        #expect(
-            record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted)
-                == .full([manifestID(999)])
-        )
+        #expect(record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full([manifestID(999)]))
     }
 
     @Test("Long keys reach the limit of bytes before that of references")
@@ -166,10 +143,7 @@ struct ManifestRulesTests {
         var number: UInt64 = 0
         while outcome == .added, number < 300 {
             number += 1
-            outcome = record.addReference(
-                reference(owner(long, number), upTo: 20),
-                digest: digest(of: Self.manifest)
-            )
+            outcome = record.addReference(reference(owner(long, number), upTo: 20), digest: digest(of: Self.manifest))
         }
         #expect(outcome == .full([]))
         #expect(record.references.count < 64)
@@ -189,10 +163,7 @@ struct ManifestRulesTests {
         #expect(ballot(5).ceiling.round == 1_000_005)
         #expect(ballot(Ballot.highestRound).ceiling.round == Ballot.highestRound)
         let held = ballot(5).ceiling
-        #expect(
-            ballot(1_000_000).ceiling(atLeast: held) == held,
-            "A ballot below the ceiling needs no new reference."
-        )
+        #expect(ballot(1_000_000).ceiling(atLeast: held) == held, "A ballot below the ceiling needs no new reference.")
         #expect(ballot(2_000_000).ceiling(atLeast: held) == ballot(2_000_000).ceiling)
     }
 }

@@ -5,13 +5,7 @@ import Testing
 
 struct NextLayoutChangeTests {
     private static func layout(epoch: UInt64) -> LayoutRecord {
-        let node = LayoutNode(
-            id: NodeID(high: 0, low: 1),
-            name: "n1",
-            zone: "a",
-            capacityBytes: 1,
-            address: "n1:7332"
-        )
+        let node = LayoutNode(id: NodeID(high: 0, low: 1), name: "n1", zone: "a", capacityBytes: 1, address: "n1:7332")
         return LayoutRecord(
             epoch: epoch,
             nodes: [node],

@@ -8,11 +8,7 @@ struct ObjectChangeTests {
     private static let manifest = manifestID(10)
 
     private static func record(_ versions: Version..., garbage: [Garbage] = []) -> ObjectRecord {
-        ObjectRecord(
-            versions: versions,
-            garbage: garbage,
-            modified: HybridTime(microseconds: 5_000)
-        )
+        ObjectRecord(versions: versions, garbage: garbage, modified: HybridTime(microseconds: 5_000))
     }
 
     private static func put(
@@ -24,9 +20,7 @@ struct ObjectChangeTests {
         try PutChange(version, condition: condition).apply(to: value, ballot: ballot(round))
     }
 
-    private static func recordWritten<Outcome>(
-        by decision: ChangeDecision<Outcome>
-    ) throws -> ObjectRecord {
+    private static func recordWritten<Outcome>(by decision: ChangeDecision<Outcome>) throws -> ObjectRecord {
         let write = try #require(written(decision))
         let record = try ObjectRecord(decoding: try #require(write.body))
         #expect(write.hasGarbage == !record.garbage.isEmpty)
@@ -43,22 +37,14 @@ struct ObjectChangeTests {
         #expect(second.garbage == [], "Inline content has no reference.")
     }
 
-    @Test(
-        "R9: a dropped reference goes to the garbage list, with the ballot of the change as fence"
-    )
+    @Test("R9: a dropped reference goes to the garbage list, with the ballot of the change as fence")
     func garbage() throws {
         let before = Self.record(version(1, of: Self.manifest, upTo: 500))
         let put = try Self.recordWritten(by: Self.put(version(2), on: before.value))
-        let dropped = Garbage(
-            entry: .version(entry(1)),
-            manifest: Self.manifest,
-            fence: ballot(2_000_000)
-        )
+        let dropped = Garbage(entry: .version(entry(1)), manifest: Self.manifest, fence: ballot(2_000_000))
         #expect(put.garbage == [dropped])
         let delete = DeleteChange(condition: .none, now: HybridTime(microseconds: 9))
-        let gone = try Self.recordWritten(
-            by: delete.apply(to: before.value, ballot: ballot(2_000_000))
-        )
+        let gone = try Self.recordWritten(by: delete.apply(to: before.value, ballot: ballot(2_000_000)))
         #expect(gone.versions == [])
         #expect(gone.garbage == [dropped])
     }
@@ -67,8 +53,7 @@ struct ObjectChangeTests {
     func fenceAboveCeilings() throws {
         let before = Self.record(version(1, of: Self.manifest, upTo: 500))
         for round in [UInt64(499), 500] {
-            guard case .retry(let above) = try Self.put(version(2), on: before.value, at: round)
-            else {
+            guard case .retry(let above) = try Self.put(version(2), on: before.value, at: round) else {
                 Issue.record("A fence of \(round) would not release a reference up to 500.")
                 continue
             }
@@ -103,9 +88,7 @@ struct ObjectChangeTests {
     @Test("Conditions are evaluated on the value that the change replaces")
     func conditions() throws {
         let before = Self.record(version(1)).value
-        #expect(
-            kept(try Self.put(version(2), .absent, on: before)) == .refused(.preconditionFailed)
-        )
+        #expect(kept(try Self.put(version(2), .absent, on: before)) == .refused(.preconditionFailed))
         #expect(written(try Self.put(version(2), .absent, on: nil)) != nil)
         let matching = WriteCondition.matches(etag: "etag1")
         #expect(written(try Self.put(version(2), matching, on: before)) != nil)
@@ -113,9 +96,7 @@ struct ObjectChangeTests {
         #expect(kept(try Self.put(version(2), other, on: before)) == .refused(.preconditionFailed))
         #expect(kept(try Self.put(version(2), other, on: nil)) == .refused(.targetMissing))
         let delete = DeleteChange(condition: other, now: HybridTime(microseconds: 9))
-        #expect(
-            kept(try delete.apply(to: before, ballot: ballot(9))) == .refused(.preconditionFailed)
-        )
+        #expect(kept(try delete.apply(to: before, ballot: ballot(9))) == .refused(.preconditionFailed))
         #expect(kept(try delete.apply(to: nil, ballot: ballot(9))) == .refused(.targetMissing))
     }
 
@@ -123,13 +104,10 @@ struct ObjectChangeTests {
     func delete() throws {
         let delete = DeleteChange(condition: .none, now: HybridTime(microseconds: 9))
         #expect(kept(try delete.apply(to: nil, ballot: ballot(9))) == .absent)
-        let empty = Self.record(
-            garbage: [Garbage(entry: .version(entry(1)), manifest: Self.manifest, fence: ballot(3))]
+        let empty = Self.record(garbage: [Garbage(entry: .version(entry(1)), manifest: Self.manifest, fence: ballot(3))]
         )
         #expect(kept(try delete.apply(to: empty.value, ballot: ballot(9))) == .absent)
-        let write = try #require(
-            written(try delete.apply(to: Self.record(version(1)).value, ballot: ballot(9)))
-        )
+        let write = try #require(written(try delete.apply(to: Self.record(version(1)).value, ballot: ballot(9))))
         #expect(write.outcome == .deleted)
         #expect(write.body == nil)
     }
@@ -167,9 +145,7 @@ struct ObjectChangeTests {
         let after = try Self.recordWritten(by: some.apply(to: before.value, ballot: ballot(9)))
         #expect(after.garbage == [garbage[1]])
         #expect(kept(try some.apply(to: after.value, ballot: ballot(9))) != nil)
-        let rest = try #require(
-            written(try RemoveGarbageChange(garbage).apply(to: after.value, ballot: ballot(9)))
-        )
+        let rest = try #require(written(try RemoveGarbageChange(garbage).apply(to: after.value, ballot: ballot(9))))
         #expect(rest.body == nil, "The key is empty.")
         #expect(!rest.hasGarbage)
     }

@@ -21,19 +21,13 @@ struct ObjectInvariantTests {
         /// The record after a faulty change of ``old`` at ballot 20.
         func record() -> ObjectRecord {
             var record = ObjectInvariantTests.old
-            let dropped = Garbage(
-                entry: .version(entry(2)),
-                manifest: manifestID(2),
-                fence: ballot(20)
-            )
+            let dropped = Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(20))
             switch self {
             case .noGarbage: record.versions.removeLast()
             case .releasedWhileNamed: record.garbage = [dropped]
             case .lowFence:
                 record.versions.removeFirst()
-                record.garbage = [
-                    Garbage(entry: .version(entry(3)), manifest: manifestID(3), fence: ballot(20))
-                ]
+                record.garbage = [Garbage(entry: .version(entry(3)), manifest: manifestID(3), fence: ballot(20))]
             case .otherContent: record.versions[1].etag = "another"
             case .otherOrder: record.versions.reverse()
             case .timeGoesBack: record.modified = HybridTime(microseconds: 1)
@@ -68,9 +62,7 @@ struct ObjectInvariantTests {
     func sound() {
         var record = Self.old
         record.versions.removeLast()
-        record.garbage = [
-            Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(20))
-        ]
+        record.garbage = [Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(20))]
         #expect(Self.keepsRules(record))
     }
 }

@@ -6,9 +6,7 @@ package import StoreModel
 package protocol RecordChange: PagedChange, RegisterChange {}
 
 extension RecordChange {
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var pages = PageSet()
         return try self.apply(to: value, ballot: ballot, pages: &pages)
     }

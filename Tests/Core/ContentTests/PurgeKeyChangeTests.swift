@@ -10,15 +10,9 @@ struct PurgeKeyChangeTests {
         var newer = version(2, of: manifestID(2), upTo: 20)
         newer.isNull = false
         var record = ObjectRecord(
-            versions: [
-                newer, version(1, of: manifestID(1), upTo: 10),
-            ],
+            versions: [newer, version(1, of: manifestID(1), upTo: 10)],
             garbage: (0..<garbage).map {
-                Garbage(
-                    entry: .version(entry(UInt64(100 + $0))),
-                    manifest: manifestID(9),
-                    fence: ballot(5)
-                )
+                Garbage(entry: .version(entry(UInt64(100 + $0))), manifest: manifestID(9), fence: ballot(5))
             },
             modified: HybridTime(microseconds: 1)
         )
@@ -47,10 +41,7 @@ struct PurgeKeyChangeTests {
     func ceilings() throws {
         for round: UInt64 in [10, 20, 30] {
             guard
-                case .retry(let above) = try PurgeKeyChange().apply(
-                    to: try Self.record().value,
-                    ballot: ballot(round)
-                )
+                case .retry(let above) = try PurgeKeyChange().apply(to: try Self.record().value, ballot: ballot(round))
             else {
                 Issue.record("Dropped at ballot \(round)")
                 continue

@@ -58,9 +58,7 @@ struct RecentRequestsTests {
         var value: RegisterValue?
         let change = CombinedChange([self.put(1, .absent), self.put(2), self.put(1, .absent)])
         let results = try #require(try self.apply(change, to: &value))
-        guard case .kept(let outcome)? = results[2],
-            case .repeated(let first)? = outcome as? PutChange.Outcome
-        else {
+        guard case .kept(let outcome)? = results[2], case .repeated(let first)? = outcome as? PutChange.Outcome else {
             Issue.record("\(results)")
             return
         }
@@ -115,22 +113,13 @@ struct RecentRequestsTests {
         #expect(value?.recentRequests.byteCount == 98)
     }
 
-    @Test(
-        "Forwarded changes carry their requests",
-        arguments: [nil, VersionName.null, .id(entry(7))]
-    )
+    @Test("Forwarded changes carry their requests", arguments: [nil, VersionName.null, .id(entry(7))])
     func forwarded(source: VersionName?) throws {
-        for request in [
-            nil, self.request(.put), self.request(.copy(source: source)),
-        ] {
+        for request in [nil, self.request(.put), self.request(.copy(source: source))] {
             let change = PutChange(version(1), condition: .absent, request: request)
             #expect(try PutChange(decoding: change.encoded).request == request)
         }
-        let deletion = DeleteChange(
-            condition: .none,
-            now: Self.start,
-            attempt: RequestTry(self.name(1), isFirst: true)
-        )
+        let deletion = DeleteChange(condition: .none, now: Self.start, attempt: RequestTry(self.name(1), isFirst: true))
         #expect(try DeleteChange(decoding: deletion.encoded).attempt == deletion.attempt)
     }
 

@@ -45,12 +45,11 @@ struct UnitRegister {
     }
 }
 
-/// Model of coordinators, garbage collection and orphan search on two keys, in steps whose order is
-/// drawn from a seed.
+/// Model of coordinators, garbage collection and orphan search on two keys, in steps whose order is drawn from a seed.
 ///
-/// The invariants are checked after each step; the final collection must leave exactly the content
-/// in use. The decisions are those of the module; only the injected bugs of ``BrokenRule`` and the
-/// orphan search belong to the model.
+/// The invariants are checked after each step; the final collection must leave exactly the content in use. The
+/// decisions are those of the module; only the injected bugs of ``BrokenRule`` and the orphan search belong to the
+/// model.
 final class ReferenceModel: @unchecked Sendable {
     // Unchecked: all access happens on the one thread of the stepper.
     struct Crashed: Error {}
@@ -114,12 +113,7 @@ final class ReferenceModel: @unchecked Sendable {
     private func draw(above other: Ballot) -> Ballot {
         self.nextNumber += 1
         let jump = self.stepper.random.chance(30) ? 2_000_000 : self.stepper.random.next() % 9 + 1
-        return Ballot(
-            round: other.round + jump,
-            node: UInt16(self.nextNumber),
-            incarnation: 1,
-            sequence: 1
-        )
+        return Ballot(round: other.round + jump, node: UInt16(self.nextNumber), incarnation: 1, sequence: 1)
     }
 
     private func newEntry() -> VersionID {
@@ -131,18 +125,13 @@ final class ReferenceModel: @unchecked Sendable {
 
     private func put(_ target: RegisterKey) async throws {
         let ballot = self.draw(above: self.objects[target]?.promised ?? .zero)
-        let manifest = ManifestID(
-            partition: PartitionID(index: 7),
-            creationBallot: self.draw(above: .zero)
-        )
+        let manifest = ManifestID(partition: PartitionID(index: 7), creationBallot: self.draw(above: .zero))
         let reference = Reference(owner: .version(target, self.newEntry()), ceiling: ballot.ceiling)
         self.chunks.insert(manifest)
         try await self.step()
         let record = sealed(manifest, reference)
         var register = self.manifests[manifest] ?? UnitRegister()
-        guard register.accept(manifest.creationBallot, .after(nil, body: record.encoded)) else {
-            return
-        }
+        guard register.accept(manifest.creationBallot, .after(nil, body: record.encoded)) else { return }
         self.manifests[manifest] = register
         self.check()
         try await self.step()
@@ -151,9 +140,7 @@ final class ReferenceModel: @unchecked Sendable {
 
     private func copy(_ source: RegisterKey, to target: RegisterKey) async throws {
         let ballot = self.draw(above: self.objects[target]?.promised ?? .zero)
-        guard case .manifest(let manifest, _, _, _)? = self.record(source).current?.content else {
-            return
-        }
+        guard case .manifest(let manifest, _, _, _)? = self.record(source).current?.content else { return }
         let reference = Reference(owner: .version(target, self.newEntry()), ceiling: ballot.ceiling)
         try await self.step()
         if self.broken != .referenceAfterAccept {
@@ -165,9 +152,7 @@ final class ReferenceModel: @unchecked Sendable {
     }
 
     private func addReference(_ reference: Reference, _ manifest: ManifestID) -> Bool {
-        if self.broken == .referenceToDeleted, var record = self.manifest(manifest),
-            record.state == .deleted
-        {
+        if self.broken == .referenceToDeleted, var record = self.manifest(manifest), record.state == .deleted {
             record.state = .sealed
             record.references = [reference]
             let value = RegisterValue.after(self.manifests[manifest]?.value, body: record.encoded)
@@ -209,10 +194,7 @@ final class ReferenceModel: @unchecked Sendable {
             named: OperationID(entry.low)
         ) { ballot in
             guard ballot > reference.ceiling, self.broken != .ceilingNotRaised else { return true }
-            return self.addReference(
-                Reference(owner: reference.owner, ceiling: ballot.ceiling),
-                manifest
-            )
+            return self.addReference(Reference(owner: reference.owner, ceiling: ballot.ceiling), manifest)
         }
         if isDone { return }
         // It had no effect: the reference is released, with proof.
@@ -237,9 +219,7 @@ final class ReferenceModel: @unchecked Sendable {
                 continue
             }
             let base = self.objects[target]?.value
-            if base?.recentOperations.contains(operation) == true,
-                self.broken != .retryWithoutDeduplication
-            {
+            if base?.recentOperations.contains(operation) == true, self.broken != .retryWithoutDeduplication {
                 return true
             }
             try await self.step()
@@ -264,11 +244,7 @@ final class ReferenceModel: @unchecked Sendable {
 
     private func delete(_ target: RegisterKey) async throws {
         _ = try await self.propose(
-            DeleteChange(
-                self.deletion(of: target),
-                condition: .none,
-                now: HybridTime(microseconds: 1)
-            ),
+            DeleteChange(self.deletion(of: target), condition: .none, now: HybridTime(microseconds: 1)),
             to: target,
             from: nil,
             named: OperationID(self.newEntry().low)
@@ -317,32 +293,19 @@ final class ReferenceModel: @unchecked Sendable {
         self.check()
     }
 
-    private func release(_ owner: ReferenceOwner, _ manifest: ManifestID, fence: Ballot)
-        async throws
-    {
-        let highest = Ballot(
-            round: Ballot.highestRound,
-            node: .max,
-            incarnation: .max,
-            sequence: .max
-        )
+    private func release(_ owner: ReferenceOwner, _ manifest: ManifestID, fence: Ballot) async throws {
+        let highest = Ballot(round: Ballot.highestRound, node: .max, incarnation: .max, sequence: .max)
         if self.broken == .emptyThenDead, var record = self.manifest(manifest),
             record.release(owner, fence: fence) == .deleted
         {
             try await self.step()
-            self.write(
-                .after(self.manifests[manifest]?.value, body: record.encoded, hasGarbage: true),
-                manifest
-            )
+            self.write(.after(self.manifests[manifest]?.value, body: record.encoded, hasGarbage: true), manifest)
             self.chunks.remove(manifest)
             self.check()
             return
         }
         let ignores = self.broken == .releaseIgnoresCeiling
-        let outcome = self.change(
-            manifest,
-            ReleaseChange(owner, fence: ignores ? highest : fence)
-        )
+        let outcome = self.change(manifest, ReleaseChange(owner, fence: ignores ? highest : fence))
         try await self.step()
         if outcome == .deleted { self.chunks.remove(manifest) }
         self.check()
@@ -354,11 +317,7 @@ final class ReferenceModel: @unchecked Sendable {
         guard !self.record(target).names(manifest, in: entry) else { return }
         if self.broken == .orphanSearchWithoutFence {
             try await self.step()
-            try await self.release(
-                reference.owner,
-                manifest,
-                fence: self.draw(above: reference.ceiling)
-            )
+            try await self.release(reference.owner, manifest, fence: self.draw(above: reference.ceiling))
             return
         }
         let seen = max(reference.ceiling, self.objects[target]?.promised ?? .zero)
@@ -368,9 +327,7 @@ final class ReferenceModel: @unchecked Sendable {
         guard self.objects[target]?.prepare(fence) == true else { return }
         let base = self.objects[target]?.value
         try await self.step()
-        let recommit =
-            base
-            ?? RegisterValue(changeNumber: 0, recentOperations: [], body: nil, hasGarbage: false)
+        let recommit = base ?? RegisterValue(changeNumber: 0, recentOperations: [], body: nil, hasGarbage: false)
         guard self.accept(target, fence, recommit) else { return }
         guard try !ObjectRecord(base).names(manifest, in: entry) else { return }
         try await self.step()
@@ -382,9 +339,7 @@ final class ReferenceModel: @unchecked Sendable {
             try await self.step()
             guard let value = self.manifests[manifest]?.value else {
                 if self.broken != .absentMeansDead {
-                    guard case .deleted? = self.change(manifest, PreventCreationChange()) else {
-                        continue
-                    }
+                    guard case .deleted? = self.change(manifest, PreventCreationChange()) else { continue }
                 }
                 try await self.step()
                 self.chunks.remove(manifest)
@@ -422,10 +377,7 @@ final class ReferenceModel: @unchecked Sendable {
     }
 
     /// Applies a change to a manifest's register, atomically.
-    private func change<Change: RegisterChange>(
-        _ manifest: ManifestID,
-        _ change: Change
-    ) -> Change.Outcome? {
+    private func change<Change: RegisterChange>(_ manifest: ManifestID, _ change: Change) -> Change.Outcome? {
         let base = self.manifests[manifest]?.value
         let promised = self.manifests[manifest]?.promised ?? .zero
         let ballot = self.draw(above: max(promised, manifest.creationBallot))
@@ -447,21 +399,14 @@ final class ReferenceModel: @unchecked Sendable {
 
     // MARK: - Invariants
 
-    /// I1: the manifest of a current version exists, is sealed with its segments, and has its
-    /// reference.
+    /// I1: the manifest of a current version exists, is sealed with its segments, and has its reference.
     private func check() {
         for target in Self.keys {
             for version in self.record(target).versions {
-                guard case .manifest(let manifest, _, let digest, _) = version.content else {
-                    continue
-                }
+                guard case .manifest(let manifest, _, let digest, _) = version.content else { continue }
                 let record = self.manifest(manifest)
-                if record?.state != .sealed
-                    || record.map({ ManifestRecord.digest(of: $0.segments) }) != digest
-                {
-                    self.violations.append(
-                        "I1: a current version names a manifest that is not sealed"
-                    )
+                if record?.state != .sealed || record.map({ ManifestRecord.digest(of: $0.segments) }) != digest {
+                    self.violations.append("I1: a current version names a manifest that is not sealed")
                 } else if record?.references.contains(where: {
                     $0.owner == .version(target, version.id)
                 }) != true {
@@ -473,8 +418,7 @@ final class ReferenceModel: @unchecked Sendable {
         }
     }
 
-    /// I3: garbage collection, and the orphan search after crashes, leave exactly the content in
-    /// use.
+    /// I3: garbage collection, and the orphan search after crashes, leave exactly the content in use.
     private func cleanUp() {
         self.isQuiet = true
         for _ in 0..<12 {

@@ -19,36 +19,22 @@ struct ReferenceModelTests {
     )
     func versions(group: Int) {
         for seed in UInt64(group * 50)..<UInt64(group * 50 + 50) {
-            let model = ReferenceModel(
-                seed: seed,
-                broken: .none,
-                crashes: true,
-                keepsVersions: true
-            )
+            let model = ReferenceModel(seed: seed, broken: .none, crashes: true, keepsVersions: true)
             #expect(model.run() == [], "seed \(seed)")
         }
     }
 
-    @Test(
-        "With versioned keys, too, the checks detect a broken rule",
-        .slow
-    )
+    @Test("With versioned keys, too, the checks detect a broken rule", .slow)
     func brokenVersions() {
-        for rule in [
-            BrokenRule.releaseIgnoresCeiling, .orphanSearchWithoutFence, .referenceAfterAccept,
-        ] {
+        for rule in [BrokenRule.releaseIgnoresCeiling, .orphanSearchWithoutFence, .referenceAfterAccept] {
             let caught = (UInt64(0)..<3_000).first {
-                !ReferenceModel(seed: $0, broken: rule, crashes: true, keepsVersions: true).run()
-                    .isEmpty
+                !ReferenceModel(seed: $0, broken: rule, crashes: true, keepsVersions: true).run().isEmpty
             }
             #expect(caught != nil, "\(rule)")
         }
     }
 
-    @Test(
-        "In the model operations succeed, and some content is deleted",
-        .slow
-    )
+    @Test("In the model operations succeed, and some content is deleted", .slow)
     func progress() {
         var successes = 0
         var (made, left) = (0, 0)
@@ -64,11 +50,7 @@ struct ReferenceModelTests {
         #expect(made > 2 * left)
     }
 
-    @Test(
-        "The checks detect each broken rule",
-        .slow,
-        arguments: BrokenRule.allCases.filter { $0 != .none }
-    )
+    @Test("The checks detect each broken rule", .slow, arguments: BrokenRule.allCases.filter { $0 != .none })
     func broken(rule: BrokenRule) {
         let caught = (UInt64(0)..<3_000).first {
             !ReferenceModel(seed: $0, broken: rule, crashes: true).run().isEmpty

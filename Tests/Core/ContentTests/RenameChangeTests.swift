@@ -13,28 +13,16 @@ struct RenameChangeTests {
         return key
     }
 
-    private static func value(
-        _ versions: [Version],
-        pending: PendingRename? = nil,
-        fence: UInt64 = 0
-    ) -> RegisterValue {
-        var record = ObjectRecord(
-            versions: versions,
-            garbage: [],
-            modified: HybridTime(microseconds: 9)
-        )
+    private static func value(_ versions: [Version], pending: PendingRename? = nil, fence: UInt64 = 0) -> RegisterValue
+    {
+        var record = ObjectRecord(versions: versions, garbage: [], modified: HybridTime(microseconds: 9))
         record.pending = pending
         record.fence = fence
         return RegisterValue.after(nil, body: record.encoded)
     }
 
     private static func incoming(_ number: UInt64, _ manifest: UInt64 = 1) -> IncomingVersion {
-        IncomingVersion(
-            version(number, of: manifestID(manifest), upTo: 10),
-            from: Self.source,
-            entry(1),
-            fence: 0
-        )
+        IncomingVersion(version(number, of: manifestID(manifest), upTo: 10), from: Self.source, entry(1), fence: 0)
     }
 
     private static func offer(
@@ -42,15 +30,13 @@ struct RenameChangeTests {
         isAllowed: Bool = true,
         _ refusal: WriteRefusal? = nil
     ) throws -> ChangeDecision<PrepareRenameChange.Outcome> {
-        try PrepareRenameChange(
-            Self.incoming(7),
-            isAllowed: isAllowed,
-            now: Self.now
-        ) { _ in refusal }.apply(to: value, ballot: ballot(20))
+        try PrepareRenameChange(Self.incoming(7), isAllowed: isAllowed, now: Self.now) { _ in refusal }.apply(
+            to: value,
+            ballot: ballot(20)
+        )
     }
 
-    private static func record<Outcome>(_ decision: ChangeDecision<Outcome>) throws -> ObjectRecord
-    {
+    private static func record<Outcome>(_ decision: ChangeDecision<Outcome>) throws -> ObjectRecord {
         let change = try #require(written(decision))
         return try ObjectRecord(decoding: try #require(change.body))
     }
@@ -96,8 +82,10 @@ struct RenameChangeTests {
         at value: RegisterValue?,
         _ round: UInt64 = 20
     ) throws -> ChangeDecision<CommitRenameChange.Outcome> {
-        try CommitRenameChange(read, fence: fence, to: Self.target, as: entry(7), now: Self.now)
-            .apply(to: value, ballot: ballot(round))
+        try CommitRenameChange(read, fence: fence, to: Self.target, as: entry(7), now: Self.now).apply(
+            to: value,
+            ballot: ballot(round)
+        )
     }
 
     @Test("The commit drops the version like a deletion, and records the target")
@@ -118,10 +106,7 @@ struct RenameChangeTests {
         let read = version(1)
         var edited = read
         edited.tags = [Tag(key: "k", value: "v")]
-        for found in [
-            Self.value([edited]), Self.value([version(2)]), Self.value([]),
-            Self.value([read], fence: 1),
-        ] {
+        for found in [Self.value([edited]), Self.value([version(2)]), Self.value([]), Self.value([read], fence: 1)] {
             #expect(kept(try Self.move(read, at: found)) == .changed)
         }
         #expect(kept(try Self.move(read, at: nil)) == .changed)
@@ -178,16 +163,13 @@ struct RenameChangeTests {
         #expect(written(try withdrawn.apply(to: value, ballot: ballot(20))) != nil)
     }
 
-    @Test(
-        "The record of the target is removed by the id of its rename, and an empty key is deleted"
-    )
+    @Test("The record of the target is removed by the id of its rename, and an empty key is deleted")
     func forget() throws {
         let value = Self.value([], pending: .moved(entry(7), to: Self.target))
         let decision = try ForgetRenameChange(entry(7)).apply(to: value, ballot: ballot(20))
         let change = try #require(written(decision))
         #expect(change.body == nil && !change.hasGarbage)
-        guard case .keep = try ForgetRenameChange(entry(8)).apply(to: value, ballot: ballot(20))
-        else {
+        guard case .keep = try ForgetRenameChange(entry(8)).apply(to: value, ballot: ballot(20)) else {
             Issue.record("The record of another rename is removed.")
             return
         }
@@ -196,13 +178,8 @@ struct RenameChangeTests {
     @Test("Every other change waits for the end of a rename, and is forwarded with that outcome")
     func pending() throws {
         let put = ObjectMutation(PutChange(version(9), condition: .none))
-        for pending in [
-            PendingRename.incoming(Self.incoming(7)), .moved(entry(7), to: Self.target),
-        ] {
-            let decision = try put.apply(
-                to: Self.value([version(2)], pending: pending),
-                ballot: ballot(20)
-            )
+        for pending in [PendingRename.incoming(Self.incoming(7)), .moved(entry(7), to: Self.target)] {
+            let decision = try put.apply(to: Self.value([version(2)], pending: pending), ballot: ballot(20))
             let outcome = try #require(kept(decision))
             guard case .pending(pending) = outcome else {
                 Issue.record("\(outcome)")
@@ -217,9 +194,6 @@ struct RenameChangeTests {
             Issue.record("\(made.outcome)")
             return
         }
-        #expect(
-            try ObjectMutation<PutChange>.Outcome(decoding: made.outcome.encoded).encoded
-                == made.outcome.encoded
-        )
+        #expect(try ObjectMutation<PutChange>.Outcome(decoding: made.outcome.encoded).encoded == made.outcome.encoded)
     }
 }

@@ -15,11 +15,10 @@ struct RenameCell: Hashable {
     var incomingFence: UInt8 = 0
 }
 
-/// Model checker of renames: plain steps on two cells, each one register change or read, and an
-/// exhaustive search of the interleavings of a few operations.
+/// Model checker of renames: plain steps on two cells, each one register change or read, and an exhaustive search of
+/// the interleavings of a few operations.
 ///
-/// Every state is compared with all linearizations of the operations. Source:
-/// docs/protocol/renaming.md.
+/// Every state is compared with all linearizations of the operations. Source: docs/protocol/renaming.md.
 struct RenameModel {
     /// Injected bugs: each breaks one rule.
     enum Broken: CaseIterable {
@@ -58,8 +57,7 @@ struct RenameModel {
 
     struct Process: Hashable {
         var step: UInt8 = 0
-        /// The rename step to execute on a cell before the operation's own step is repeated; 0:
-        /// none.
+        /// The rename step to execute on a cell before the operation's own step is repeated; 0: none.
         var finishing: UInt8 = 0
         var finishingCell: UInt8 = 0
         var finishingMove: UInt8 = 0
@@ -74,9 +72,8 @@ struct RenameModel {
         var hasEnded: Bool { self.step == 255 }
     }
 
-    /// The keys and operations as clients can observe them, in one number: four bits for each key,
-    /// one byte for each operation: 0 before it takes effect, then its result plus 1; 255 after it
-    /// has finished.
+    /// The keys and operations as clients can observe them, in one number: four bits for each key, one byte for each
+    /// operation: 0 before it takes effect, then its result plus 1; 255 after it has finished.
     typealias View = UInt64
 
     struct State: Hashable {
@@ -129,9 +126,7 @@ struct RenameModel {
     /// The value that a reader of a cell would find if no other operation ran.
     private func logical(_ state: State, _ cell: Int) -> UInt8 {
         let found = state.cells[cell]
-        guard found.incoming != 0, state.cells[1 - cell].moved == found.incoming else {
-            return found.tag
-        }
+        guard found.incoming != 0, state.cells[1 - cell].moved == found.incoming else { return found.tag }
         return found.incomingTag
     }
 
@@ -166,8 +161,7 @@ struct RenameModel {
         var waiting = state.views
         while let view = waiting.popLast() {
             for place in self.operations.indices where state.begun >> UInt8(place) & 1 == 1 {
-                guard view >> Self.shift(place) & 0xff == 0,
-                    let next = self.take(self.operations[place], in: view)
+                guard view >> Self.shift(place) & 0xff == 0, let next = self.take(self.operations[place], in: view)
                 else { continue }
                 let placed = next.view | View(next.result + 1) << Self.shift(place)
                 if views.insert(placed).inserted { waiting.append(placed) }
@@ -238,8 +232,7 @@ private struct Run {
 
     // MARK: - Finishing pending renames
 
-    /// Starts to finish a pending rename of a cell before the cell is changed; false if there is
-    /// none.
+    /// Starts to finish a pending rename of a cell before the cell is changed; false if there is none.
     private mutating func finishPending(_ cell: Int, sparing: Bool = false) -> Bool {
         let found = self.state.cells[cell]
         let skipsMoved = sparing && self.model.broken == .dropsMoved
@@ -291,9 +284,7 @@ private struct Run {
     private mutating func decide(_ move: UInt8, at source: Int) -> Bool {
         let found = self.state.cells[source]
         if found.moved == move { return true }
-        if found.id == self.process.id, found.fence == self.process.fence,
-            self.model.broken != .fenceIgnored
-        {
+        if found.id == self.process.id, found.fence == self.process.fence, self.model.broken != .fenceIgnored {
             self.state.cells[source].fence += 1
         }
         return false

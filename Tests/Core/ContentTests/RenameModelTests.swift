@@ -19,16 +19,10 @@ struct RenameModelTests {
         ([.crashing(1, from: 0), .rename(2, from: 1), .write(3, to: 0)], [:]),
         ([.crashing(1, from: 0), .rename(2, from: 0), .read(1), .finish], [:]),
         ([.rename(1, from: 0), .rename(2, from: 1), .finish, .read(1)], [:]),
-        (
-            [.crashing(1, from: 0), .write(3, to: 0), .write(4, to: 1), .read(1), .read(0)],
-            [4: 3]
-        ),
+        ([.crashing(1, from: 0), .write(3, to: 0), .write(4, to: 1), .read(1), .read(0)], [4: 3]),
     ]
 
-    @Test(
-        "In every interleaving a rename is atomic for both keys, whatever crashes",
-        .slow
-    )
+    @Test("In every interleaving a rename is atomic for both keys, whatever crashes", .slow)
     func rules() {
         var states = 0
         for (operations, after) in Self.mixes {
@@ -39,15 +33,10 @@ struct RenameModelTests {
         #expect(states > 10_000, "The search covers only \(states) states.")
     }
 
-    @Test(
-        "Without any one of its rules a rename is not atomic",
-        .slow,
-        arguments: RenameModel.Broken.allCases
-    )
+    @Test("Without any one of its rules a rename is not atomic", .slow, arguments: RenameModel.Broken.allCases)
     private func broken(_ rule: RenameModel.Broken) {
         let isCaught = Self.mixes.contains { operations, after in
-            RenameModel(operations: operations, after: after, broken: rule).search().violation
-                != nil
+            RenameModel(operations: operations, after: after, broken: rule).search().violation != nil
         }
         #expect(isCaught, "\(rule) is not detected.")
     }

@@ -48,12 +48,7 @@ func digest(of manifest: ManifestID) -> UInt64 {
 func version(_ number: UInt64, of manifest: ManifestID, upTo round: UInt64) -> Version {
     version(
         number,
-        .manifest(
-            manifest,
-            segments: segments(of: manifest),
-            digest: digest(of: manifest),
-            ceiling: ballot(round)
-        )
+        .manifest(manifest, segments: segments(of: manifest), digest: digest(of: manifest), ceiling: ballot(round))
     )
 }
 
@@ -80,9 +75,7 @@ extension RegisterValue {
     ) -> RegisterValue {
         RegisterValue(
             changeNumber: (base?.changeNumber ?? 0) + 1,
-            recentOperations: ((base?.recentOperations ?? []) + [operation]).suffix(
-                Limit.recentOperations
-            ),
+            recentOperations: ((base?.recentOperations ?? []) + [operation]).suffix(Limit.recentOperations),
             body: body,
             hasGarbage: hasGarbage
         )
@@ -96,9 +89,7 @@ extension ObjectRecord {
 }
 
 /// The written value and the outcome of a decision; nil if nothing is written.
-func written<Outcome>(
-    _ decision: ChangeDecision<Outcome>
-) -> (body: [UInt8]?, hasGarbage: Bool, outcome: Outcome)? {
+func written<Outcome>(_ decision: ChangeDecision<Outcome>) -> (body: [UInt8]?, hasGarbage: Bool, outcome: Outcome)? {
     guard case .write(let body, let hasGarbage, _, _, let outcome) = decision else { return nil }
     return (body, hasGarbage, outcome)
 }

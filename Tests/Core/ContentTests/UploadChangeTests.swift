@@ -34,26 +34,18 @@ struct UploadChangeTests {
         on record: ObjectRecord,
         at round: UInt64 = 2_000_000
     ) throws -> ChangeDecision<CompleteUploadChange.Outcome> {
-        let change = try #require(
-            CompleteUploadChange(version, manifest: Self.manifest, condition: condition)
-        )
+        let change = try #require(CompleteUploadChange(version, manifest: Self.manifest, condition: condition))
         return try change.apply(to: record.value, ballot: ballot(round))
     }
 
-    private static func recordWritten<Outcome>(
-        by decision: ChangeDecision<Outcome>
-    ) throws -> ObjectRecord {
+    private static func recordWritten<Outcome>(by decision: ChangeDecision<Outcome>) throws -> ObjectRecord {
         let write = try #require(written(decision))
         let record = try ObjectRecord(decoding: try #require(write.body))
         #expect(write.hasGarbage == !record.garbage.isEmpty)
         return record
     }
 
-    private static let closed = Garbage(
-        entry: .upload(id),
-        manifest: manifest,
-        fence: ballot(2_000_000)
-    )
+    private static let closed = Garbage(entry: .upload(id), manifest: manifest, fence: ballot(2_000_000))
 
     @Test("One change closes the upload, drops the old version and adds the new one")
     func complete() throws {
@@ -62,19 +54,14 @@ struct UploadChangeTests {
         let after = try Self.recordWritten(by: Self.complete(Self.made(), on: before))
         #expect(after.versions.map(\.id) == [entry(9)])
         #expect(
-            after.garbage == [
-                Self.closed,
-                Garbage(entry: .version(entry(1)), manifest: old, fence: ballot(2_000_000)),
-            ]
+            after.garbage == [Self.closed, Garbage(entry: .version(entry(1)), manifest: old, fence: ballot(2_000_000))]
         )
         #expect(after.names(Self.manifest, in: entry(9)) && after.hasClosed(Self.id))
     }
 
     @Test("A repeated completion returns the same version; with other parts the upload is closed")
     func again() throws {
-        let after = try Self.recordWritten(
-            by: Self.complete(Self.made(), on: Self.record())
-        )
+        let after = try Self.recordWritten(by: Self.complete(Self.made(), on: Self.record()))
         guard case .completed(let found)? = kept(try Self.complete(Self.made(11), on: after)) else {
             Issue.record("A repeated completion has another outcome.")
             return
@@ -89,16 +76,11 @@ struct UploadChangeTests {
     @Test("A false condition leaves the upload open")
     func conditions() throws {
         let before = Self.record([version(1)])
-        #expect(
-            kept(try Self.complete(Self.made(), .absent, on: before))
-                == .refused(.preconditionFailed)
-        )
+        #expect(kept(try Self.complete(Self.made(), .absent, on: before)) == .refused(.preconditionFailed))
         let matching = WriteCondition.matches(etag: "etag1")
         #expect(written(try Self.complete(Self.made(), matching, on: before)) != nil)
         let empty = Self.record()
-        #expect(
-            kept(try Self.complete(Self.made(), matching, on: empty)) == .refused(.targetMissing)
-        )
+        #expect(kept(try Self.complete(Self.made(), matching, on: empty)) == .refused(.targetMissing))
         #expect(written(try Self.complete(Self.made(), .absent, on: empty)) != nil)
     }
 
@@ -132,9 +114,7 @@ struct UploadManifestTests {
         var record = Self.open()
         let reference = reference(owner("k", 1), upTo: 30)
         let lender = manifestID(3)
-        #expect(
-            record.seal(segments(of: Self.manifest), borrows: [lender], for: reference) == .added
-        )
+        #expect(record.seal(segments(of: Self.manifest), borrows: [lender], for: reference) == .added)
         #expect(record.references.map(\.owner) == [owner("k", 1), Self.upload])
         #expect(record.borrows == [lender])
         #expect(record.release(owner("k", 1), fence: ballot(99)) == .removed)
@@ -153,10 +133,7 @@ struct UploadManifestTests {
         #expect(record.seal(list, for: reference(owner("k", 2), upTo: 30)) == .added)
         // H4: raising a reference needs the list's digest, too.
         let digest = ManifestRecord.digest(of: other)
-        #expect(
-            record.addReference(reference(owner("k", 1), upTo: 90), digest: digest)
-                == .otherSegments
-        )
+        #expect(record.addReference(reference(owner("k", 1), upTo: 90), digest: digest) == .otherSegments)
     }
 
     @Test("A list of other parts is refused, even if their segments are equal")
@@ -215,21 +192,14 @@ struct UploadManifestTests {
     func openReferences() {
         var record = Self.open()
         let borrower = Reference(owner: .manifest(manifestID(11)), ceiling: .zero)
-        #expect(
-            record.addReference(borrower, digest: ManifestRecord.digest(of: [])) == .otherSegments
-        )
-        #expect(
-            record.addReference(Reference(owner: Self.upload, ceiling: ballot(90)), digest: 0)
-                == .added
-        )
+        #expect(record.addReference(borrower, digest: ManifestRecord.digest(of: [])) == .otherSegments)
+        #expect(record.addReference(Reference(owner: Self.upload, ceiling: ballot(90)), digest: 0) == .added)
         #expect(record.references.map(\.ceiling) == [ballot(90)])
     }
 }
 
 struct PartChangeTests {
-    private static func part(_ etag: String, _ source: ManifestID? = nil, at time: UInt64 = 9)
-        -> PartRecord
-    {
+    private static func part(_ etag: String, _ source: ManifestID? = nil, at time: UInt64 = 9) -> PartRecord {
         PartRecord(
             of: manifestID(10),
             etag: etag,
@@ -249,8 +219,7 @@ struct PartChangeTests {
         return try PartChange(part).apply(to: value, ballot: ballot(5))
     }
 
-    private static func stored(_ decision: ChangeDecision<PartChange.Outcome>) throws -> PartRecord
-    {
+    private static func stored(_ decision: ChangeDecision<PartChange.Outcome>) throws -> PartRecord {
         let write = try #require(written(decision))
         let part = try PartRecord(decoding: try #require(write.body))
         #expect(write.hasGarbage == !part.replaced.isEmpty)
@@ -278,17 +247,13 @@ struct PartChangeTests {
             part.segments = [SegmentRun(manifest: manifestID(10), attempt: attempt, length: 1)]
             return part
         }
-        let (one, two) = (
-            Checksum(algorithm: .crc64nvme, value: [1]), Checksum(algorithm: .crc64nvme, value: [2])
-        )
+        let (one, two) = (Checksum(algorithm: .crc64nvme, value: [1]), Checksum(algorithm: .crc64nvme, value: [2]))
         let first = part("a", attempt: 1, [one])
         let again = try Self.stored(Self.put(part("a", attempt: 2, [one]), on: first))
         #expect(again.segments == first.segments && again.replaced.isEmpty)
         #expect(again.modified > first.modified)
         // One matching hash does not prove that the bytes are equal.
-        for other in [
-            part("b", attempt: 2, [one]), part("a", attempt: 2, [two]), part("a", attempt: 2, []),
-        ] {
+        for other in [part("b", attempt: 2, [one]), part("a", attempt: 2, [two]), part("a", attempt: 2, [])] {
             #expect(try Self.stored(Self.put(other, on: first)).segments == other.segments)
         }
         let second = part("a", attempt: 2, [one])
@@ -310,9 +275,7 @@ struct PartChangeTests {
     @Test("Removing a part leaves a tombstone; removing it again writes nothing")
     func remove() throws {
         let value = RegisterValue.after(nil, body: Self.part("a").encoded)
-        let write = try #require(
-            written(try RemovePartChange().apply(to: value, ballot: ballot(5)))
-        )
+        let write = try #require(written(try RemovePartChange().apply(to: value, ballot: ballot(5))))
         #expect(write.body == nil)
         let tombstone = RegisterValue.after(value, body: nil)
         #expect(kept(try RemovePartChange().apply(to: tombstone, ballot: ballot(6))) == false)

@@ -6,11 +6,7 @@ import Testing
 /// Changes of versioned keys.
 struct VersionChangeTests {
     private static func record(_ versions: [Version], garbage: [Garbage] = []) -> ObjectRecord {
-        ObjectRecord(
-            versions: versions,
-            garbage: garbage,
-            modified: HybridTime(microseconds: 5_000)
-        )
+        ObjectRecord(versions: versions, garbage: garbage, modified: HybridTime(microseconds: 5_000))
     }
 
     /// A version of a versioned bucket, with content in a manifest and a reference up to `round`.
@@ -21,12 +17,7 @@ struct VersionChangeTests {
     }
 
     private static func marker(_ number: UInt64, isNull: Bool = false) -> Version {
-        Version(
-            marker: entry(number),
-            isNull: isNull,
-            modified: HybridTime(microseconds: 1),
-            access: AccessList()
-        )
+        Version(marker: entry(number), isNull: isNull, modified: HybridTime(microseconds: 1), access: AccessList())
     }
 
     private static func put(
@@ -45,15 +36,10 @@ struct VersionChangeTests {
         at round: UInt64 = 2_000_000
     ) throws -> ChangeDecision<DeleteChange.Outcome> {
         let now = HybridTime(microseconds: 9_000)
-        return try DeleteChange(deletion, condition: condition, now: now).apply(
-            to: record.value,
-            ballot: ballot(round)
-        )
+        return try DeleteChange(deletion, condition: condition, now: now).apply(to: record.value, ballot: ballot(round))
     }
 
-    private static func after<Outcome>(
-        _ decision: ChangeDecision<Outcome>
-    ) throws -> ObjectRecord {
+    private static func after<Outcome>(_ decision: ChangeDecision<Outcome>) throws -> ObjectRecord {
         let write = try #require(written(decision))
         return try ObjectRecord(decoding: try #require(write.body))
     }
@@ -79,11 +65,7 @@ struct VersionChangeTests {
         #expect(above == ballot(500), "Versions that stay do not matter.")
         let after = try Self.after(Self.put(version(4), on: before, at: 501))
         #expect(after.versions.map(\.id) == [entry(4), entry(3), entry(1)])
-        #expect(
-            after.garbage == [
-                Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(501))
-            ]
-        )
+        #expect(after.garbage == [Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(501))])
     }
 
     /// This number of versions without content in manifests.
@@ -102,19 +84,13 @@ struct VersionChangeTests {
         #expect(kept(try Self.put(more, on: full)) == .refused(.tooManyVersions))
         let hidden = try Self.after(Self.delete(.hide(Self.marker(9_999)), on: full))
         #expect(hidden.versions.count == Limit.versions && hidden.current == nil)
-        #expect(
-            kept(try Self.delete(.hide(Self.marker(10_000)), on: hidden)) == .absent,
-            "It is hidden already."
-        )
+        #expect(kept(try Self.delete(.hide(Self.marker(10_000)), on: hidden)) == .absent, "It is hidden already.")
         let room = try Self.after(Self.delete(.version(entry(7)), on: full))
         #expect(try Self.after(Self.put(more, on: room)).versions.count == Limit.objectVersions)
         var withNull = full
         withNull.versions[3].isNull = true
         let replaced = try Self.after(Self.put(version(9_999), on: withNull))
-        #expect(
-            replaced.versions.count == Limit.objectVersions,
-            "The new version replaces another."
-        )
+        #expect(replaced.versions.count == Limit.objectVersions, "The new version replaces another.")
     }
 
     @Test("A key with 1,000 versions in its record takes another change only after a deletion")
@@ -161,11 +137,7 @@ struct VersionChangeTests {
         #expect(hidden.current == nil && hidden.newest?.isMarker == true)
         let put = try Self.put(Self.versioned(3), .absent, on: hidden)
         #expect(written(put) != nil)
-        let other = try Self.put(
-            Self.versioned(3),
-            .matches(etag: hidden.versions[1].etag),
-            on: hidden
-        )
+        let other = try Self.put(Self.versioned(3), .matches(etag: hidden.versions[1].etag), on: hidden)
         #expect(kept(other) == .refused(.targetMissing))
         let absent = try Self.delete(.hide(Self.marker(1)), on: Self.record([]))
         #expect(try Self.after(absent).versions.map(\.isMarker) == [true])
@@ -186,9 +158,7 @@ struct VersionChangeTests {
         let hidden = try Self.after(decision)
         #expect(hidden.versions.map(\.id) == [entry(3), entry(1)])
         #expect(hidden.garbage.map(\.entry) == [.version(entry(2))])
-        let again = try Self.after(
-            Self.delete(.hide(Self.marker(4, isNull: true)), on: hidden, at: 502)
-        )
+        let again = try Self.after(Self.delete(.hide(Self.marker(4, isNull: true)), on: hidden, at: 502))
         #expect(again.versions.map(\.id) == [entry(4), entry(1)], "A key has one null version.")
     }
 
@@ -204,24 +174,14 @@ struct VersionChangeTests {
         }
         let one = try Self.after(Self.delete(.version(entry(2)), on: before, at: 101))
         #expect(one.versions.map(\.id) == [entry(4), entry(3), entry(1)])
-        #expect(
-            one.garbage == [
-                Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(101))
-            ]
-        )
+        #expect(one.garbage == [Garbage(entry: .version(entry(2)), manifest: manifestID(2), fence: ballot(101))])
         let marker = try Self.delete(.version(entry(4)), on: before, at: 1)
         #expect(written(marker)?.outcome == .markerDeleted)
-        #expect(
-            try Self.after(marker).current?.id == entry(3),
-            "The hidden version is current again."
-        )
+        #expect(try Self.after(marker).current?.id == entry(3), "The hidden version is current again.")
         let null = try Self.delete(.null, on: before, at: 51)
         #expect(written(null)?.outcome == .deleted)
         #expect(try Self.after(null).versions.map(\.id) == [entry(4), entry(3), entry(2)])
-        #expect(
-            kept(try Self.delete(.version(entry(1)), on: before)) == .absent,
-            "It is the null version."
-        )
+        #expect(kept(try Self.delete(.version(entry(1)), on: before)) == .absent, "It is the null version.")
         #expect(kept(try Self.delete(.version(entry(9)), on: before)) == .absent)
     }
 
@@ -231,30 +191,20 @@ struct VersionChangeTests {
         (old.etag, new.etag) = ("old", "new")
         let before = Self.record([new, old])
         let first = Deletion.version(entry(1))
-        #expect(
-            kept(try Self.delete(first, .matches(etag: "new"), on: before))
-                == .refused(.preconditionFailed)
-        )
+        #expect(kept(try Self.delete(first, .matches(etag: "new"), on: before)) == .refused(.preconditionFailed))
         #expect(written(try Self.delete(first, .matches(etag: "old"), on: before)) != nil)
         let hide = Deletion.hide(Self.marker(3))
-        #expect(
-            kept(try Self.delete(hide, .matches(etag: "old"), on: before))
-                == .refused(.preconditionFailed)
-        )
+        #expect(kept(try Self.delete(hide, .matches(etag: "old"), on: before)) == .refused(.preconditionFailed))
         #expect(written(try Self.delete(hide, .matches(etag: "new"), on: before)) != nil)
     }
 
-    @Test(
-        "A key with too much garbage keeps its version until garbage collection has released some"
-    )
+    @Test("A key with too much garbage keeps its version until garbage collection has released some")
     func garbageFull() throws {
         let waiting = (0..<UInt64(Limit.garbage)).map {
             Garbage(entry: .version(entry(100 + $0)), manifest: manifestID($0), fence: ballot(3))
         }
         let full = Self.record([Self.versioned(2), Self.versioned(1)], garbage: waiting)
-        #expect(
-            kept(try Self.delete(.version(entry(1)), on: full)) == .refused(.garbageFull)
-        )
+        #expect(kept(try Self.delete(.version(entry(1)), on: full)) == .refused(.garbageFull))
         #expect(written(try Self.put(Self.versioned(3), on: full)) != nil, "It drops no version.")
         #expect(written(try Self.delete(.hide(Self.marker(3)), on: full)) != nil)
     }
@@ -263,11 +213,7 @@ struct VersionChangeTests {
     func forms() throws {
         let deletions: [Deletion] = [.null, .version(entry(7)), .hide(Self.marker(8))]
         for deletion in deletions {
-            let change = DeleteChange(
-                deletion,
-                condition: .matches(etag: "e"),
-                now: HybridTime(microseconds: 3)
-            )
+            let change = DeleteChange(deletion, condition: .matches(etag: "e"), now: HybridTime(microseconds: 3))
             let again = try DeleteChange(decoding: change.encoded)
             #expect(again.deletion == deletion && again.condition == change.condition)
             #expect(again.encoded == change.encoded)
@@ -298,9 +244,7 @@ struct VersionChangeTests {
             var made = version(3, of: manifestID(9), upTo: 100)
             made.upload = upload.id
             made.isNull = isNull
-            let change = try #require(
-                CompleteUploadChange(made, manifest: upload.manifest, condition: .none)
-            )
+            let change = try #require(CompleteUploadChange(made, manifest: upload.manifest, condition: .none))
             let after = try Self.after(change.apply(to: before.value, ballot: ballot(200)))
             let left = isNull ? [entry(3), entry(2)] : [entry(3), entry(2), entry(1)]
             #expect(after.versions.map(\.id) == left)

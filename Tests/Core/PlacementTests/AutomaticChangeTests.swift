@@ -17,15 +17,11 @@ struct AutomaticChangeTests {
         try LayoutPlan.first(nodes: (1...count).map { self.node($0) })
     }
 
-    private func decide(_ layout: LayoutRecord, up: [UInt64], waiting: LayoutNode...)
-        -> MembershipChange?
-    {
+    private func decide(_ layout: LayoutRecord, up: [UInt64], waiting: LayoutNode...) -> MembershipChange? {
         .automatic(in: layout, up: Set(up.map { self.node($0).id }), waiting: waiting)
     }
 
-    private func applying(_ change: MembershipChange, to layout: LayoutRecord) throws
-        -> LayoutRecord
-    {
+    private func applying(_ change: MembershipChange, to layout: LayoutRecord) throws -> LayoutRecord {
         LayoutPlan.stable(after: try change.joint(after: layout))
     }
 
@@ -40,9 +36,7 @@ struct AutomaticChangeTests {
         #expect(self.decide(joint, up: [1, 2, 3, 4], waiting: self.node(5)) == nil)
     }
 
-    @Test(
-        "An emptied node replaces its namesake only if that alone is down, and a majority is left"
-    )
+    @Test("An emptied node replaces its namesake only if that alone is down, and a majority is left")
     func replacement() throws {
         let (five, empty) = (try self.layout(of: 5), self.node(9, named: "n2"))
         let change = MembershipChange.replace(self.node(2).id, by: empty)
@@ -55,9 +49,7 @@ struct AutomaticChangeTests {
         #expect(self.decide(replaced, up: [1, 3, 4, 5], waiting: self.node(2)) == nil)
     }
 
-    @Test(
-        "The name of a removed node is barred until it is forgotten, with its old disk or a new one"
-    )
+    @Test("The name of a removed node is barred until it is forgotten, with its old disk or a new one")
     func removal() throws {
         let old = self.node(4)
         let removed = try self.applying(.remove(old.id), to: self.layout(of: 4))

@@ -4,9 +4,7 @@ import Testing
 
 /// The coded sets of layouts (rules E4 and E19).
 struct CodedSetTests {
-    private static func apply(_ change: MembershipChange, to layout: LayoutRecord) throws
-        -> LayoutRecord
-    {
+    private static func apply(_ change: MembershipChange, to layout: LayoutRecord) throws -> LayoutRecord {
         let joint = try change.joint(after: layout)
         #expect(try LayoutRecord(decoding: joint.encoded) == joint && change.isDone(in: joint))
         return LayoutPlan.stable(after: joint)
@@ -34,25 +32,20 @@ struct CodedSetTests {
     @Test(
         "A list has each node and each zone as rarely as the members allow",
         arguments: [
-            ("aaa", 2, 6), ("abc", 2, 2), ("aabbc", 2, 2), ("aaaaaa", 1, 6), ("aabbcc", 1, 2),
-            ("abcccc", 2, 2), ("aaabbb", 1, 3), ("abcdefg", 1, 1),
+            ("aaa", 2, 6), ("abc", 2, 2), ("aabbc", 2, 2), ("aaaaaa", 1, 6), ("aabbcc", 1, 2), ("abcccc", 2, 2),
+            ("aaabbb", 1, 3), ("abcdefg", 1, 1),
         ]
     )
     func limits(zones: String, ofNode: Int, ofZone: Int) throws {
         let layout = try Self.coded(nodes(inZones: zones.map { "\($0)" }))
         for list in layout.codes[0].lists {
-            #expect(
-                list.count == 6 && list.allSatisfy { node in list.count { $0 == node } <= ofNode }
-            )
+            #expect(list.count == 6 && list.allSatisfy { node in list.count { $0 == node } <= ofNode })
             let zones = list.map { layout.nodes[Int($0)].zone }
             #expect(zones.allSatisfy { zone in zones.count { $0 == zone } <= ofZone })
         }
     }
 
-    @Test(
-        "Equal nodes have equal loads, and a new one moves only its share",
-        arguments: [3, 4, 6, 11]
-    )
+    @Test("Equal nodes have equal loads, and a new one moves only its share", arguments: [3, 4, 6, 11])
     func growth(count: Int) throws {
         let members = nodes(inZones: Array(repeating: "a", count: count + 1))
         let before = try Self.coded(members.dropLast())

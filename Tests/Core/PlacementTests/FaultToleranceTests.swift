@@ -20,8 +20,8 @@ struct FaultToleranceTests {
     @Test(
         "Three replicas stand the loss of one node, and of a zone that has no majority",
         arguments: [
-            ("A", 0, ""), ("AB", 0, ""), ("ABC", 1, "ABC"), ("AAB", 1, "B"), ("AABC", 1, "BC"),
-            ("ABCD", 1, "ABCD"), ("AABBCC", 1, "ABC"),
+            ("A", 0, ""), ("AB", 0, ""), ("ABC", 1, "ABC"), ("AAB", 1, "B"), ("AABC", 1, "BC"), ("ABCD", 1, "ABCD"),
+            ("AABBCC", 1, "ABC"),
         ]
     )
     func allUp(zones: String, nodes: Int, tolerated: String) throws {
@@ -42,9 +42,7 @@ struct FaultToleranceTests {
     func changesInPlace() throws {
         var record = try self.layout("ABCD").record
         let (first, last) = (record.nodes[0], record.nodes[3])
-        record = LayoutPlan.stable(
-            after: try MembershipChange.remove(first.id).joint(after: record)
-        )
+        record = LayoutPlan.stable(after: try MembershipChange.remove(first.id).joint(after: record))
         let moved = LayoutNode(
             id: last.id,
             name: last.name,
@@ -58,9 +56,6 @@ struct FaultToleranceTests {
             #expect(joint.old == joint.sets && change.isDone(in: joint))
             record = LayoutPlan.stable(after: joint)
         }
-        #expect(
-            record.nodes[0].id == first.id && record.nodes[0].isForgotten
-                && record.nodes[3] == moved
-        )
+        #expect(record.nodes[0].id == first.id && record.nodes[0].isForgotten && record.nodes[3] == moved)
     }
 }

@@ -10,10 +10,7 @@ struct JointLayoutTests {
 
     private static func replacement() throws -> (first: LayoutRecord, joint: LayoutRecord) {
         let first = try LayoutPlan.first(nodes: Self.old)
-        let joint = try LayoutPlan.joint(
-            after: first,
-            nodes: [Self.four[0], Self.four[1], Self.four[3]]
-        )
+        let joint = try LayoutPlan.joint(after: first, nodes: [Self.four[0], Self.four[1], Self.four[3]])
         return (first, joint)
     }
 
@@ -74,20 +71,14 @@ struct JointLayoutTests {
         for partition in PartitionID.all {
             let layout = Layout(back)
             #expect(layout.entryEpoch(of: third, in: partition) == 4)
-            #expect(
-                layout.entryEpoch(of: fourth, in: partition) == 2,
-                "It is still an old replica."
-            )
+            #expect(layout.entryEpoch(of: fourth, in: partition) == 2, "It is still an old replica.")
         }
         let end = LayoutPlan.stable(after: back)
         #expect(end.entries.allSatisfy { $0.epoch == 4 })
         #expect(try LayoutRecord(decoding: back.encoded) == back)
     }
 
-    @Test(
-        "Random chains of changes keep replica entries valid",
-        arguments: Thoroughness.seeds(UInt64(0)..<10)
-    )
+    @Test("Random chains of changes keep replica entries valid", arguments: Thoroughness.seeds(UInt64(0)..<10))
     func chains(seed: UInt64) throws {
         var random = TestRandom(seed: seed)
         var record = try LayoutPlan.first(nodes: random.cluster())

@@ -7,9 +7,8 @@ import Testing
 struct LayoutChangeTests {
     /// Least number of moves of any layout with the same invariants.
     ///
-    /// A node below its share, rounded down, must get the difference, and one above its share,
-    /// rounded up, must lose it; the replicas of a leaving node need a new one; and a set that
-    /// lacks zones must get them.
+    /// A node below its share, rounded down, must get the difference, and one above its share, rounded up, must lose
+    /// it; the replicas of a leaving node need a new one; and a set that lacks zones must get them.
     static func leastMoves(from old: LayoutRecord, to new: LayoutRecord) -> Int {
         let members = Members(new.nodes)
         let shares = FairShare.shares(of: members)
@@ -30,8 +29,8 @@ struct LayoutChangeTests {
         return max(missing, surplus + vacant, forced)
     }
 
-    /// Nodes that must join one set: one for each vacancy, and for each node and each zone that
-    /// must be in every set but is not in this one.
+    /// Nodes that must join one set: one for each vacancy, and for each node and each zone that must be in every set
+    /// but is not in this one.
     private static func leastJoining(
         to set: [UInt16],
         _ members: Members,
@@ -64,8 +63,7 @@ struct LayoutChangeTests {
         #expect(!Self.couldMoveLess(from: old, to: new), "\(moved) moved")
     }
 
-    /// Whether a node or a zone must be in nearly all sets: then the zone rule moves more than the
-    /// loads do.
+    /// Whether a node or a zone must be in nearly all sets: then the zone rule moves more than the loads do.
     private static func isTight(_ layout: LayoutRecord) -> Bool {
         let members = Members(layout.nodes)
         let shares = FairShare.shares(of: members)
@@ -79,30 +77,23 @@ struct LayoutChangeTests {
 
     /// Whether fewer moves could give the same loads.
     ///
-    /// If so there is a cycle of exchanges, each valid alone, that returns to every node what it
-    /// takes and saves moves in all: a cycle of negative cost, found by the Bellman-Ford algorithm.
+    /// If so there is a cycle of exchanges, each valid alone, that returns to every node what it takes and saves moves
+    /// in all: a cycle of negative cost, found by the Bellman-Ford algorithm.
     private static func couldMoveLess(from old: LayoutRecord, to new: LayoutRecord) -> Bool {
         let members = Members(new.nodes)
         let before = old.replicaSets.map { members.members(of: $0) }
-        let table = ReplicaTable(
-            members,
-            sets: new.replicaSets.map { members.members(of: $0) }
-        )
+        let table = ReplicaTable(members, sets: new.replicaSets.map { members.members(of: $0) })
         func cost(_ member: Int, _ partition: Int) -> Int {
             before[partition].contains(member) ? 0 : 1
         }
-        var edges: [[Int]] = Array(
-            repeating: Array(repeating: 2, count: members.count),
-            count: members.count
-        )
+        var edges: [[Int]] = Array(repeating: Array(repeating: 2, count: members.count), count: members.count)
         for partition in table.sets.indices {
             for leaving in table.sets[partition] {
                 for joining in 0..<members.count {
                     let saved = cost(joining, partition) - cost(leaving, partition)
-                    guard
-                        saved < edges[leaving][joining],
-                        table.accepts(joining, in: partition, for: leaving)
-                    else { continue }
+                    guard saved < edges[leaving][joining], table.accepts(joining, in: partition, for: leaving) else {
+                        continue
+                    }
                     edges[leaving][joining] = saved
                 }
             }
@@ -124,10 +115,7 @@ struct LayoutChangeTests {
         return true
     }
 
-    @Test(
-        "Adding a node moves at most 1.2 times the minimum",
-        arguments: Thoroughness.seeds(UInt64(0)..<40)
-    )
+    @Test("Adding a node moves at most 1.2 times the minimum", arguments: Thoroughness.seeds(UInt64(0)..<40))
     func add(seed: UInt64) throws {
         var random = TestRandom(seed: 1_000 + seed)
         let nodes = random.cluster()
@@ -138,10 +126,7 @@ struct LayoutChangeTests {
         #expect(next.nodes.last?.id == grown.last?.id, "The new node has the next number.")
     }
 
-    @Test(
-        "Removing a node moves at most 1.2 times the minimum",
-        arguments: Thoroughness.seeds(UInt64(0)..<40)
-    )
+    @Test("Removing a node moves at most 1.2 times the minimum", arguments: Thoroughness.seeds(UInt64(0)..<40))
     func remove(seed: UInt64) throws {
         var random = TestRandom(seed: 2_000 + seed)
         var nodes = random.cluster() + [random.node(zones: 6, largest: 10)]
@@ -153,10 +138,7 @@ struct LayoutChangeTests {
         #expect(Layout(next).index(of: gone.id) == Layout(first).index(of: gone.id))
     }
 
-    @Test(
-        "Layout invariants hold after many changes in a row",
-        arguments: Thoroughness.seeds(UInt64(0)..<8)
-    )
+    @Test("Layout invariants hold after many changes in a row", arguments: Thoroughness.seeds(UInt64(0)..<8))
     func history(seed: UInt64) throws {
         var random = TestRandom(seed: 3_000 + seed)
         var nodes = random.cluster()

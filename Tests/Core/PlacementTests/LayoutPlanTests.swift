@@ -69,10 +69,7 @@ struct LayoutPlanTests {
         try Self.check(layout)
     }
 
-    @Test(
-        "A first layout depends only on the set of nodes",
-        arguments: Thoroughness.seeds(UInt64(0)..<10)
-    )
+    @Test("A first layout depends only on the set of nodes", arguments: Thoroughness.seeds(UInt64(0)..<10))
     func order(seed: UInt64) throws {
         var random = TestRandom(seed: seed)
         let nodes = random.cluster()
@@ -131,13 +128,7 @@ struct LayoutPlanTests {
         }
         let layout = try LayoutPlan.first(nodes: three)
         let others = (0..<Limit.nodes - 2).map { number in
-            LayoutNode(
-                id: NodeID(high: 1, low: UInt64(number)),
-                name: "m",
-                zone: "a",
-                capacityBytes: 1,
-                address: "m:1"
-            )
+            LayoutNode(id: NodeID(high: 1, low: UInt64(number)), name: "m", zone: "a", capacityBytes: 1, address: "m:1")
         }
         #expect(throws: LayoutPlanError.tooManyNodes(count: 1_025, limit: 1_024)) {
             try LayoutPlan.next(after: layout, nodes: others)
@@ -148,13 +139,7 @@ struct LayoutPlanTests {
     func extremes() throws {
         var uneven = nodes(inZones: ["a", "b", "c", "d"], capacityBytes: .max)
         uneven += [
-            LayoutNode(
-                id: NodeID(high: 9, low: 9),
-                name: "tiny",
-                zone: "e",
-                capacityBytes: 1,
-                address: "tiny:1"
-            )
+            LayoutNode(id: NodeID(high: 9, low: 9), name: "tiny", zone: "e", capacityBytes: 1, address: "tiny:1")
         ]
         let layout = try LayoutPlan.first(nodes: uneven)
         try Self.check(layout)

@@ -26,13 +26,7 @@ struct MembershipChangeTests {
     @Test("Adding a member again updates its address and capacity, without a duplicate")
     func addAgain() throws {
         let layout = try Self.layout(Self.four)
-        let moved = LayoutNode(
-            id: Self.ids[0],
-            name: "n1",
-            zone: "z",
-            capacityBytes: 5,
-            address: "elsewhere:7332"
-        )
+        let moved = LayoutNode(id: Self.ids[0], name: "n1", zone: "z", capacityBytes: 5, address: "elsewhere:7332")
         let members = MembershipChange.add(moved).members(after: layout)
         #expect(members.count == 4 && members.last == moved)
     }
@@ -48,10 +42,7 @@ struct MembershipChangeTests {
             let joint = try LayoutPlan.joint(after: before, nodes: change.members(after: before))
             let stable = LayoutPlan.stable(after: joint)
             #expect(change.isDone(in: joint) && change.isDone(in: stable))
-            #expect(
-                Set(change.members(after: stable)) == Set(stable.present),
-                "A repeated change has no effect."
-            )
+            #expect(Set(change.members(after: stable)) == Set(stable.present), "A repeated change has no effect.")
         }
     }
 

@@ -79,9 +79,7 @@ struct RedundancyTests {
             if isDisk { cluster[1]?.events.diskLoss = 7 } else { cluster[1]?.events.damage = 7 }
             cluster.survey(on: [0, 1])
             #expect((0...2).allSatisfy { cluster.verdict(without: $0) == .unknown })
-            #expect(
-                !cluster.redundancy.isKnown && cluster.redundancy.deficit(of: cluster.ids[0]) == nil
-            )
+            #expect(!cluster.redundancy.isKnown && cluster.redundancy.deficit(of: cluster.ids[0]) == nil)
             #expect(FaultTolerance(cluster.redundancy).nodes == 0)
             cluster.survey(on: [2])
             #expect(FaultTolerance(cluster.redundancy).nodes == 1)
@@ -112,11 +110,7 @@ struct RedundancyTests {
         cluster[1]?.events.diskLoss = 7
         cluster.survey(finding: [cluster.stripe(on: 0, 0, 1, 2, 2)])
         for _ in 0..<2 {
-            #expect(
-                (0...2).map { cluster.verdict(without: $0) } == [
-                    .losesContent, .safe, .losesContent,
-                ]
-            )
+            #expect((0...2).map { cluster.verdict(without: $0) } == [.losesContent, .safe, .losesContent])
             #expect(cluster.redundancy.deficit(of: cluster.ids[0])?.missingCopies == 1)
             for index in 0...2 { cluster.restart(index) }
         }

@@ -30,26 +30,15 @@ struct AcceptorRowTests {
         var row = Self.row(accepted: 5, promised: 7)
         #expect(row.prepare(ballot(7), floor: .zero) == .conflict(newest: ballot(7)))
         #expect(row.prepare(ballot(6), floor: .zero) == .conflict(newest: ballot(7)))
-        #expect(
-            row.prepare(ballot(8), floor: .zero)
-                == .promised(accepted: ballot(5), value: value([1]))
-        )
+        #expect(row.prepare(ballot(8), floor: .zero) == .promised(accepted: ballot(5), value: value([1])))
         #expect(row.promised == ballot(8))
     }
 
-    @Test(
-        "An accept can also promise a higher ballot; lower ones are refused from then on"
-    )
+    @Test("An accept can also promise a higher ballot; lower ones are refused from then on")
     func acceptWithNext() {
         var row = AcceptorRow()
         let rules = AcceptorRules()
-        let first = row.accept(
-            ballot(5),
-            value([1]),
-            generation: 0,
-            next: ballot(8),
-            rules: rules
-        )
+        let first = row.accept(ballot(5), value([1]), generation: 0, next: ballot(8), rules: rules)
         #expect(first == .accepted)
         #expect(row.promised == ballot(8) && row.accepted == ballot(5))
         #expect(row.prepare(ballot(7), floor: .zero) == .conflict(newest: ballot(8)))
@@ -59,13 +48,7 @@ struct AcceptorRowTests {
     @Test("A repeated accept renews the promise of the next ballot")
     func repeatedAcceptRenewsPromise() {
         var row = Self.row(accepted: 5)
-        let reply = row.accept(
-            ballot(5),
-            value([1]),
-            generation: 0,
-            next: ballot(9),
-            rules: AcceptorRules()
-        )
+        let reply = row.accept(ballot(5), value([1]), generation: 0, next: ballot(9), rules: AcceptorRules())
         #expect(reply == .accepted)
         #expect(row.promised == ballot(9))
     }
@@ -74,22 +57,13 @@ struct AcceptorRowTests {
     func floor() {
         var empty = AcceptorRow()
         #expect(empty.prepare(ballot(9), floor: ballot(9)) == .conflict(newest: ballot(9)))
-        #expect(
-            empty.prepare(ballot(10), floor: ballot(9)) == .promised(accepted: .zero, value: nil)
-        )
+        #expect(empty.prepare(ballot(10), floor: ballot(9)) == .promised(accepted: .zero, value: nil))
         var row = Self.row(accepted: 5)
-        #expect(
-            row.prepare(ballot(6), floor: ballot(9))
-                == .promised(accepted: ballot(5), value: value([1]))
-        )
-        #expect(
-            Self.accept(&row, 6, value([2]), rules: AcceptorRules(floor: ballot(9))) == .accepted
-        )
+        #expect(row.prepare(ballot(6), floor: ballot(9)) == .promised(accepted: ballot(5), value: value([1])))
+        #expect(Self.accept(&row, 6, value([2]), rules: AcceptorRules(floor: ballot(9))) == .accepted)
     }
 
-    @Test(
-        "A register without a value accepts only ballots above the floor, whatever it has promised"
-    )
+    @Test("A register without a value accepts only ballots above the floor, whatever it has promised")
     func acceptAboveFloor() {
         let rules = AcceptorRules(floor: ballot(9))
         var row = AcceptorRow()
@@ -146,10 +120,7 @@ struct AcceptorRowTests {
         var row = Self.row(accepted: 5)
         let before = row
         let rules = AcceptorRules(leastGeneration: 4)
-        #expect(
-            Self.accept(&row, 6, value([2]), generation: 3, rules: rules)
-                == .fenced(generation: 4)
-        )
+        #expect(Self.accept(&row, 6, value([2]), generation: 3, rules: rules) == .fenced(generation: 4))
         #expect(row == before)
         #expect(Self.accept(&row, 6, value([2]), generation: 4, rules: rules) == .accepted)
         #expect(Self.accept(&row, 7, value([3]), generation: .max, rules: rules) == .accepted)
@@ -184,10 +155,7 @@ struct AcceptorRowTests {
         #expect(!promised.isNeeded(floor: ballot(5)))
     }
 
-    @Test(
-        "Promised and accepted ballots only grow, and a refusal changes nothing",
-        arguments: UInt64(0)..<50
-    )
+    @Test("Promised and accepted ballots only grow, and a refusal changes nothing", arguments: UInt64(0)..<50)
     func anySequence(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var row = AcceptorRow()
@@ -199,10 +167,7 @@ struct AcceptorRowTests {
             if random.chance(40) {
                 reply = row.prepare(next, floor: ballot(random.next() % 4))
             } else {
-                let rules = AcceptorRules(
-                    floor: ballot(random.next() % 4),
-                    leastGeneration: random.next() % 2
-                )
+                let rules = AcceptorRules(floor: ballot(random.next() % 4), leastGeneration: random.next() % 2)
                 reply = row.accept(
                     next,
                     value([next.round, UInt64(next.node)]),

@@ -15,10 +15,7 @@ struct Append: RegisterChange {
         case left([UInt64])
     }
 
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Outcome> {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         let list = try Self.list(in: value?.body)
         if self.onlyToEven, !list.count.isMultiple(of: 2) { return .keep(.left(list)) }
         let longer = list + [self.item]

@@ -8,12 +8,7 @@ struct ChangeProgressTests {
     typealias Progress = ChangeProgress<Append>
 
     private static func progress(onlyToEven: Bool = false) -> Progress {
-        Progress(
-            Append(item: 7, onlyToEven: onlyToEven),
-            key: testKey,
-            operation: OperationID(500),
-            generation: 3
-        )
+        Progress(Append(item: 7, onlyToEven: onlyToEven), key: testKey, operation: OperationID(500), generation: 3)
     }
 
     private static func prepared(
@@ -32,10 +27,7 @@ struct ChangeProgressTests {
     }
 
     /// Expects a proposal and records it as sent.
-    private static func propose(
-        _ progress: inout Progress,
-        _ prepared: PreparedBallot
-    ) throws -> RegisterValue {
+    private static func propose(_ progress: inout Progress, _ prepared: PreparedBallot) throws -> RegisterValue {
         let step = progress.step(prepared, canTrustAbsence: true)
         guard case .propose(let value, _, let outcome) = step else {
             Issue.record("\(step)")
@@ -69,19 +61,13 @@ struct ChangeProgressTests {
         #expect(changed.outcome == .left([1]))
         #expect(changed.state == RegisterState(ballot: ballot(5), value: odd))
 
-        let step = progress.step(
-            Self.prepared(9, on: 5, odd, isChosen: false),
-            canTrustAbsence: true
-        )
+        let step = progress.step(Self.prepared(9, on: 5, odd, isChosen: false), canTrustAbsence: true)
         guard case .recommit(let recommit, let generation, .done(let committed)) = step else {
             Issue.record("\(step)")
             return
         }
         #expect(recommit == odd)
-        #expect(
-            generation == 3,
-            "A minority's value is completed under the operation's own generation."
-        )
+        #expect(generation == 3, "A minority's value is completed under the operation's own generation.")
         #expect(committed.state == RegisterState(ballot: ballot(9), value: odd))
     }
 
@@ -127,9 +113,7 @@ struct ChangeProgressTests {
         #expect(recommit == value([1]))
     }
 
-    @Test(
-        "An operation that finds its id in the recent operations has succeeded, even if abandoned"
-    )
+    @Test("An operation that finds its id in the recent operations has succeeded, even if abandoned")
     func ownOperations() throws {
         var progress = Self.progress()
         let sent = try Self.propose(&progress, Self.prepared(9, on: 5, value([1])))
@@ -141,10 +125,7 @@ struct ChangeProgressTests {
         }
         #expect(changed.outcome == .appended([1, 7]))
         // If only a minority shows it, it is committed first.
-        let minority = progress.step(
-            Self.prepared(12, on: 9, sent, isChosen: false),
-            canTrustAbsence: true
-        )
+        let minority = progress.step(Self.prepared(12, on: 9, sent, isChosen: false), canTrustAbsence: true)
         guard case .recommit(let value, 3, .done) = minority else {
             Issue.record("\(minority)")
             return
@@ -156,14 +137,8 @@ struct ChangeProgressTests {
     func attempts() throws {
         var progress = Self.progress()
         // Two changes competed for place 1: 10 is seen first, then 20.
-        let first = try Self.propose(
-            &progress,
-            Self.prepared(5, on: 3, value([10], after: [10]), isChosen: false)
-        )
-        let second = try Self.propose(
-            &progress,
-            Self.prepared(7, on: 4, value([20], after: [20]), isChosen: false)
-        )
+        let first = try Self.propose(&progress, Self.prepared(5, on: 3, value([10], after: [10]), isChosen: false))
+        let second = try Self.propose(&progress, Self.prepared(7, on: 4, value([20], after: [20]), isChosen: false))
         #expect(first.changeNumber == second.changeNumber)
         #expect(first.recentOperations.last != second.recentOperations.last)
         // A third proposer found the first attempt and continued from it.
@@ -190,10 +165,7 @@ struct ChangeProgressTests {
             progress.refuse(.withdrawn)
             let others = Array(1...(count + 1))
             let now = value(others, after: others)
-            let step = progress.step(
-                Self.prepared(40, on: 30, now),
-                canTrustAbsence: canTrustAbsence
-            )
+            let step = progress.step(Self.prepared(40, on: 30, now), canTrustAbsence: canTrustAbsence)
             switch step {
             case .finish(.refused(.withdrawn)): return "not applied"
             case .finish(.refused(.error(.unknownOutcome))): return "unknown"
@@ -211,22 +183,13 @@ struct ChangeProgressTests {
         var progress = Self.progress()
         let first = try Self.propose(&progress, Self.prepared(9, on: 5, value([1], after: [1])))
         // Chosen at 10, without the attempt at 9: no proposer can complete that one any more.
-        let second = try Self.propose(
-            &progress,
-            Self.prepared(12, on: 10, value([2], after: [1, 2]))
-        )
-        #expect(
-            second.recentOperations.last != first.recentOperations.last,
-            "Ids are not reused."
-        )
+        let second = try Self.propose(&progress, Self.prepared(12, on: 10, value([2], after: [1, 2])))
+        #expect(second.recentOperations.last != first.recentOperations.last, "Ids are not reused.")
         #expect(progress.attempts.map(\.ballot) == [ballot(12)])
         // 16 changes after the first attempt, but only 15 after the second.
         let others = Array(UInt64(1)...18)
         progress.refuse(.withdrawn)
-        let step = progress.step(
-            Self.prepared(40, on: 30, value(others, after: others)),
-            canTrustAbsence: true
-        )
+        let step = progress.step(Self.prepared(40, on: 30, value(others, after: others)), canTrustAbsence: true)
         guard case .finish(.refused(.withdrawn)) = step else {
             Issue.record("\(step)")
             return
@@ -237,10 +200,7 @@ struct ChangeProgressTests {
     @Test("An operation id that another operation has used gives an unknown outcome")
     func reusedName() {
         var progress = Self.progress()
-        let step = progress.step(
-            Self.prepared(9, on: 5, value([1], after: [500])),
-            canTrustAbsence: true
-        )
+        let step = progress.step(Self.prepared(9, on: 5, value([1], after: [500])), canTrustAbsence: true)
         guard case .finish(.refused(.error(.unknownOutcome))) = step else {
             Issue.record("\(step)")
             return
@@ -274,20 +234,12 @@ struct ChangeProgressTests {
     @Test("A value above the size limit is not sent")
     func tooLarge() {
         struct Huge: RegisterChange {
-            func apply(
-                to value: RegisterValue?,
-                ballot: Ballot
-            ) throws(RecordError) -> ChangeDecision<Int> {
+            func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Int> {
                 let body = [UInt8](repeating: 0, count: Limit.registerValueBytes + 1)
                 return .write(body: body, hasGarbage: false, 1)
             }
         }
-        var progress = ChangeProgress(
-            Huge(),
-            key: testKey,
-            operation: OperationID(1),
-            generation: 0
-        )
+        var progress = ChangeProgress(Huge(), key: testKey, operation: OperationID(1), generation: 0)
         let step = progress.step(Self.prepared(9, on: 0, nil), canTrustAbsence: true)
         guard case .finish(.refused(.error(.damaged(testKey)))) = step else {
             Issue.record("expected an error")

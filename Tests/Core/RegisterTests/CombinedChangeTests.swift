@@ -14,10 +14,7 @@ struct CombinedChangeTests {
         let kind: Kind
         let item: UInt64
 
-        func apply(
-            to value: RegisterValue?,
-            ballot: Ballot
-        ) throws(RecordError) -> ChangeDecision<Append.Outcome> {
+        func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Append.Outcome> {
             switch self.kind {
             case .append, .appendToEven:
                 let change = Append(item: self.item, onlyToEven: self.kind == .appendToEven)
@@ -82,10 +79,7 @@ struct CombinedChangeTests {
         }
     }
 
-    @Test(
-        "Any three combined changes have the results of three single ones",
-        arguments: Kind.allCases
-    )
+    @Test("Any three combined changes have the results of three single ones", arguments: Kind.allCases)
     func oneByOne(first: Kind) throws {
         for second in Kind.allCases {
             for third in Kind.allCases {
@@ -124,10 +118,7 @@ struct CombinedChangeTests {
     func without() throws {
         let change = CombinedChange((0..<3).map { Sample(kind: .append, item: $0) })
         let rest = change.without([1])
-        guard
-            case .write(let body, _, _, _, let results) =
-                try rest.apply(to: value([]), ballot: ballot(9))
-        else {
+        guard case .write(let body, _, _, _, let results) = try rest.apply(to: value([]), ballot: ballot(9)) else {
             Issue.record("no write")
             return
         }
@@ -140,22 +131,16 @@ struct CombinedChangeTests {
     @Test("Large values end a proposal: the discarded intermediate values are bounded")
     func bounded() throws {
         struct Large: RegisterChange {
-            func apply(
-                to value: RegisterValue?,
-                ballot: Ballot
-            ) throws(RecordError) -> ChangeDecision<Int> {
+            func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Int> {
                 .write(body: [UInt8](repeating: 0, count: 300_000), hasGarbage: false, 1)
             }
         }
         let change = CombinedChange((0..<8).map { _ in Large() })
-        guard case .write(_, _, _, _, let results) = try change.apply(to: nil, ballot: ballot(9))
-        else {
+        guard case .write(_, _, _, _, let results) = try change.apply(to: nil, ballot: ballot(9)) else {
             Issue.record("no write")
             return
         }
-        #expect(
-            results.map { $0 != nil } == [true, true, true, true] + [false, false, false, false]
-        )
+        #expect(results.map { $0 != nil } == [true, true, true, true] + [false, false, false, false])
     }
 
     @Test("The outcome of each change is that of the attempt that took effect")
@@ -166,9 +151,7 @@ struct CombinedChangeTests {
             operation: OperationID(500),
             generation: 0
         )
-        func prepared(_ round: UInt64, on accepted: UInt64, _ value: RegisterValue)
-            -> PreparedBallot
-        {
+        func prepared(_ round: UInt64, on accepted: UInt64, _ value: RegisterValue) -> PreparedBallot {
             PreparedBallot(
                 ballot: ballot(round),
                 accepted: ballot(accepted),
@@ -178,10 +161,9 @@ struct CombinedChangeTests {
             )
         }
         func propose(_ prepared: PreparedBallot) throws -> RegisterValue {
-            guard
-                case .propose(let value, _, let outcome) =
-                    progress.step(prepared, canTrustAbsence: true)
-            else { throw Stuck() }
+            guard case .propose(let value, _, let outcome) = progress.step(prepared, canTrustAbsence: true) else {
+                throw Stuck()
+            }
             progress.sent(at: prepared.ballot, value, outcome)
             return value
         }
@@ -193,8 +175,7 @@ struct CombinedChangeTests {
         _ = try propose(prepared(7, on: 4, value([20], after: [20])))
         // Another proposer has completed the first attempt.
         guard
-            case .recommit(_, _, .done(let changed)) =
-                progress.step(prepared(11, on: 5, first), canTrustAbsence: true)
+            case .recommit(_, _, .done(let changed)) = progress.step(prepared(11, on: 5, first), canTrustAbsence: true)
         else {
             Issue.record("not found")
             return
@@ -211,35 +192,16 @@ struct CombinedChangeTests {
             generation: 0
         )
         let base = value([10], after: [10])
-        let early = PreparedBallot(
-            ballot: ballot(5),
-            accepted: ballot(3),
-            value: base,
-            isChosen: true,
-            group: .of(3)
-        )
-        guard
-            case .propose(let sent, _, let outcome) =
-                progress.step(early, canTrustAbsence: true)
-        else {
+        let early = PreparedBallot(ballot: ballot(5), accepted: ballot(3), value: base, isChosen: true, group: .of(3))
+        guard case .propose(let sent, _, let outcome) = progress.step(early, canTrustAbsence: true) else {
             Issue.record("no proposal")
             return
         }
         progress.sent(at: ballot(5), sent, outcome)
         progress.replace(with: progress.change.without([0]))
-        // The other change is not needed now: that result waits until the first attempt cannot take
-        // effect.
-        let late = PreparedBallot(
-            ballot: ballot(9),
-            accepted: ballot(3),
-            value: base,
-            isChosen: true,
-            group: .of(3)
-        )
-        guard
-            case .recommit(let recommit, _, .done(let changed)) =
-                progress.step(late, canTrustAbsence: true)
-        else {
+        // The other change is not needed now: that result waits until the first attempt cannot take effect.
+        let late = PreparedBallot(ballot: ballot(9), accepted: ballot(3), value: base, isChosen: true, group: .of(3))
+        guard case .recommit(let recommit, _, .done(let changed)) = progress.step(late, canTrustAbsence: true) else {
             Issue.record("no recommit")
             return
         }

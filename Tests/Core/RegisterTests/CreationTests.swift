@@ -8,10 +8,7 @@ struct CreationTests {
     private static let key = RegisterKey.manifest(
         ManifestID(partition: PartitionID(index: 3), creationBallot: creationBallot)
     )
-    private static let first = RegisterValue.first(
-        body: Append.body([1]),
-        operation: OperationID(1)
-    )
+    private static let first = RegisterValue.first(body: Append.body([1]), operation: OperationID(1))
 
     private static func create(_ world: World) throws -> CreateOutcome {
         try Proposer(world).perform {
@@ -46,9 +43,7 @@ struct CreationTests {
         #expect(world.rows.allSatisfy { $0.isEmpty })
     }
 
-    @Test(
-        "Other proposers use ballots above the creation ballot, so that a later creation is refused"
-    )
+    @Test("Other proposers use ballots above the creation ballot, so that a later creation is refused")
     func laterBallots() throws {
         let world = World(seed: 1)
         let state = try Proposer(world, node: 2).perform {
@@ -79,12 +74,7 @@ struct CreationTests {
         world.put(accept(Self.creationBallot, Self.first), about: Self.key, at: 0)
         world.isUp[2] = false
         let changed = try Proposer(world, node: 2).perform {
-            try await $0.change(
-                Self.key,
-                operation: OperationID(9),
-                generation: 0,
-                Append(item: 9)
-            )
+            try await $0.change(Self.key, operation: OperationID(9), generation: 0, Append(item: 9))
         }
         #expect(changed.outcome == .appended([1, 9]))
     }

@@ -6,11 +6,7 @@ import Testing
 /// An erased tombstone stays absent, whatever messages arrive late.
 struct EraseTests {
     /// A row with this accepted ballot, and optionally a higher promise.
-    private static func row(
-        _ round: UInt64,
-        _ value: RegisterValue,
-        promised: UInt64? = nil
-    ) -> AcceptorRow {
+    private static func row(_ round: UInt64, _ value: RegisterValue, promised: UInt64? = nil) -> AcceptorRow {
         var row = AcceptorRow()
         let rules = AcceptorRules()
         #expect(row.accept(ballot(round), value, generation: 0, rules: rules) == .accepted)
@@ -73,10 +69,7 @@ struct EraseTests {
         _ = row.erase(ballot(5), floor: &floor)
         let rules = AcceptorRules(floor: floor)
         for round in UInt64(1)...5 {
-            #expect(
-                row.accept(ballot(round), value([1]), generation: 0, rules: rules)
-                    == .conflict(newest: ballot(5))
-            )
+            #expect(row.accept(ballot(round), value([1]), generation: 0, rules: rules) == .conflict(newest: ballot(5)))
             #expect(row.prepare(ballot(round), floor: floor) == .conflict(newest: ballot(5)))
         }
         #expect(row.accept(ballot(6), value([1]), generation: 0, rules: rules) == .accepted)
@@ -85,9 +78,7 @@ struct EraseTests {
     @Test("Each injected bug of erasing changes the row")
     func injectedBugs() {
         var (row, floor) = (Self.row(5, Self.tombstone, promised: 6), ballot(3))
-        #expect(
-            row.erase(ballot(5), floor: &floor, ignoresPromise: true, leavesFloor: true) == .erased
-        )
+        #expect(row.erase(ballot(5), floor: &floor, ignoresPromise: true, leavesFloor: true) == .erased)
         (row, floor) = (Self.row(5, Self.tombstone), ballot(3))
         #expect(row.erase(ballot(5), floor: &floor, leavesFloor: false) == .erased)
         #expect(floor == ballot(3))
@@ -110,10 +101,7 @@ struct EraseTests {
         world.put(accept(ballot(6), Self.tombstone), about: testKey, at: 0, 1, 2)
     }
 
-    private static func erase(
-        _ world: World,
-        needsAll: Bool = true
-    ) throws -> EraseOutcome {
+    private static func erase(_ world: World, needsAll: Bool = true) throws -> EraseOutcome {
         try Proposer(world).perform {
             try await $0.erase(testKey, generation: 0, needsAll: needsAll, mayBeJoint: false)
         }
@@ -197,10 +185,7 @@ struct EraseTests {
         var floor = Ballot.zero
         #expect(row.erase(ballot(5), floor: &floor) == .conflict(newest: ballot(8)))
         let rules = AcceptorRules(floor: floor)
-        #expect(
-            row.accept(ballot(7), value([1]), generation: 0, rules: rules)
-                == .conflict(newest: ballot(8))
-        )
+        #expect(row.accept(ballot(7), value([1]), generation: 0, rules: rules) == .conflict(newest: ballot(8)))
     }
 
     @Test("After a partial erasure a read commits the tombstone again")
@@ -219,21 +204,14 @@ struct EraseTests {
         }
     }
 
-    @Test(
-        "A value created after an erasure lies above the floor, whatever the proposer's clock says"
-    )
+    @Test("A value created after an erasure lies above the floor, whatever the proposer's clock says")
     func createdAgain() throws {
         let world = World(seed: 1)
         Self.deleted(world)
         _ = try Self.erase(world)
         let slow = Proposer(world, node: 3, round: 0)
         let changed = try slow.perform {
-            try await $0.change(
-                testKey,
-                operation: OperationID(7),
-                generation: 0,
-                Append(item: 7)
-            )
+            try await $0.change(testKey, operation: OperationID(7), generation: 0, Append(item: 7))
         }
         #expect(changed.outcome == .appended([7]))
         #expect(changed.state.ballot > world.floors[0])

@@ -16,10 +16,7 @@ struct InterleavingTests {
         }
     }
 
-    @Test(
-        "It stays linearizable with combined and withdrawn changes",
-        arguments: Thoroughness.seeds(0..<24)
-    )
+    @Test("It stays linearizable with combined and withdrawn changes", arguments: Thoroughness.seeds(0..<24))
     func combined(group: Int) throws {
         for seed in UInt64(group * 10)..<UInt64(group * 10 + 10) {
             let scenario = Scenario(seed: seed, combines: true)
@@ -46,10 +43,7 @@ struct InterleavingTests {
         #expect(counts[2] > 0, "Some operations must have been interrupted.")
     }
 
-    @Test(
-        "Ten proposers far from the replicas seldom preempt each other",
-        .slow
-    )
+    @Test("Ten proposers far from the replicas seldom preempt each other", .slow)
     func contention() throws {
         var (failures, count) = (0, 0)
         for seed in UInt64(0)..<10 {
@@ -77,12 +71,7 @@ struct InterleavingTests {
         // A promise is kept only if one proposer has made two changes in a row.
         let clients = injectedBug == .staleAnswers ? 2 : 4
         let caught = try (UInt64(0)..<200).first {
-            let scenario = Scenario(
-                seed: $0,
-                injectedBug: injectedBug,
-                clients: clients,
-                operationsEach: 24 / clients
-            )
+            let scenario = Scenario(seed: $0, injectedBug: injectedBug, clients: clients, operationsEach: 24 / clients)
             return !(try scenario.run()).isEmpty
         }
         #expect(caught != nil)
@@ -100,17 +89,8 @@ struct InterleavingTests {
 
     @Test("The checker rejects histories that are not linearizable")
     func badHistories() {
-        func operation(
-            _ item: UInt64,
-            _ times: ClosedRange<Int>,
-            _ result: History.Result
-        ) -> History.Operation {
-            History.Operation(
-                item: item,
-                start: times.lowerBound,
-                end: times.upperBound,
-                result: result
-            )
+        func operation(_ item: UInt64, _ times: ClosedRange<Int>, _ result: History.Result) -> History.Operation {
+            History.Operation(item: item, start: times.lowerBound, end: times.upperBound, result: result)
         }
         let first = operation(1, 0...5, .appended([1]))
         let bad: [(History.Operation, [UInt64])] = [

@@ -10,10 +10,7 @@ struct MigrationStepTests {
     }
 
     private static func step(_ rows: ReplicaRow..., floors: [UInt64]? = nil) -> MigrationStep {
-        MigrationStep(
-            rows,
-            floors: (floors ?? rows.map { _ in 0 }).map { $0 == 0 ? .zero : ballot($0) }
-        )
+        MigrationStep(rows, floors: (floors ?? rows.map { _ in 0 }).map { $0 == 0 ? .zero : ballot($0) })
     }
 
     @Test("A value that a majority has accepted at one ballot is chosen, and copied")

@@ -29,9 +29,7 @@ struct PartitionFloorsTests {
     @Test("A row migrates with or without its value; a corrupt one is reported, not absent")
     func heldRow() throws {
         var row = AcceptorRow()
-        #expect(
-            ReplicaRow(row, withValue: true) == .row(promised: .zero, accepted: .zero, value: nil)
-        )
+        #expect(ReplicaRow(row, withValue: true) == .row(promised: .zero, accepted: .zero, value: nil))
         _ = row.accept(ballot(5), value([1]), generation: 0, rules: AcceptorRules())
         let whole = ReplicaRow(row, withValue: true)
         #expect(whole == .row(promised: ballot(5), accepted: ballot(5), value: value([1])))

@@ -75,8 +75,7 @@ struct QuorumTests {
         let some = RegisterReply.promised(accepted: ballot(3), value: value([1]))
         let row = RegisterReply.row(accepted: ballot(3), value: value([1]))
         func prepared(_ replies: [(Int, RegisterReply)]) -> PreparedBallot? {
-            PrepareTally(replies.map { (replica: $0.0, reply: $0.1) }, of: group)
-                .prepared(ballot(9))
+            PrepareTally(replies.map { (replica: $0.0, reply: $0.1) }, of: group).prepared(ballot(9))
         }
         #expect(prepared([(0, none), (2, none)]) == nil, "Only one of the new replicas.")
         #expect(prepared([(1, none), (3, none)]) == nil, "Only one of the old replicas.")
@@ -95,10 +94,7 @@ struct QuorumTests {
         #expect(accepted([0, 2, 3]).round == .accepted)
         #expect(accepted([2, 3], refused: [0]).round == .conflict(newest: ballot(7)))
         #expect(!accepted([2, 3], refused: [0]).isDecided, "Replica 1 may still reply.")
-        #expect(
-            accepted([], refused: [1, 3]).isDecided,
-            "No majority of the new replicas is left."
-        )
+        #expect(accepted([], refused: [1, 3]).isDecided, "No majority of the new replicas is left.")
         #expect(!accepted([], refused: [0, 1, 2]).isRefusedByAll)
         #expect(accepted([], refused: [0, 1, 2, 3]).isRefusedByAll)
         func agreed(_ places: [Int]) -> RegisterState? {
@@ -112,12 +108,7 @@ struct QuorumTests {
     @Test("No row is erased in a joint layout")
     func eraseInJoint() throws {
         let world = World(seed: 1, count: 4)
-        let tombstone = RegisterValue(
-            changeNumber: 2,
-            recentOperations: [],
-            body: nil,
-            hasGarbage: false
-        )
+        let tombstone = RegisterValue(changeNumber: 2, recentOperations: [], body: nil, hasGarbage: false)
         world.put(accept(ballot(5), tombstone), about: testKey, at: 0, 1, 2, 3)
         final class Joint: RegisterReplicas, @unchecked Sendable {
             // Unchecked: used on the executor's one thread.
@@ -134,13 +125,7 @@ struct QuorumTests {
                 _ options: RoundOptions,
                 enough: ([(replica: Int, reply: RegisterReply)]) -> Bool
             ) async -> [(replica: Int, reply: RegisterReply)] {
-                await self.inner.gather(
-                    request,
-                    about: key,
-                    of: group,
-                    options,
-                    enough: enough
-                )
+                await self.inner.gather(request, about: key, of: group, options, enough: enough)
             }
 
             func send(
@@ -178,9 +163,7 @@ struct QuorumTests {
     func promiseOfAnotherLayout() throws {
         let world = World(seed: 1)
         let proposer = Proposer(world)
-        let prepared = try proposer.perform {
-            registers throws(RegisterError) in try await registers.prepare(testKey)
-        }
+        let prepared = try proposer.perform { registers throws(RegisterError) in try await registers.prepare(testKey) }
         #expect(prepared.group.epoch == 1)
         world.epoch = 2
         let before = world.rounds

@@ -24,10 +24,9 @@ struct RegisterMessagesTests {
     )
 
     static let replies: [RegisterReply] = [
-        .promised(accepted: .zero, value: nil), .promised(accepted: ballot(3), value: value([1])),
-        .accepted, .conflict(newest: ballot(4)), .fenced(generation: 9),
-        .row(accepted: .zero, value: nil), .row(accepted: ballot(3), value: value([])), .corrupt,
-        .erased, .detachedListMissing, .unchanged,
+        .promised(accepted: .zero, value: nil), .promised(accepted: ballot(3), value: value([1])), .accepted,
+        .conflict(newest: ballot(4)), .fenced(generation: 9), .row(accepted: .zero, value: nil),
+        .row(accepted: ballot(3), value: value([])), .corrupt, .erased, .detachedListMissing, .unchanged,
     ]
 
     private static func check<Message: BinaryRecord & Hashable>(_ message: Message) throws {

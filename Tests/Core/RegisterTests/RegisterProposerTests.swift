@@ -20,8 +20,9 @@ struct RegisterProposerTests {
         }
     }
 
-    private static let read: @Sendable (RegisterProposer<Proposer>) async throws -> RegisterState =
-        { try await $0.read(testKey, generation: 0) }
+    private static let read: @Sendable (RegisterProposer<Proposer>) async throws -> RegisterState = {
+        try await $0.read(testKey, generation: 0)
+    }
 
     @Test("A change takes two rounds: prepare and accept, six messages")
     func change() throws {
@@ -41,13 +42,7 @@ struct RegisterProposerTests {
         let prepared = try proposer.perform { try await $0.prepare(testKey) }
         #expect(world.rounds == 1)
         let changed = try proposer.perform {
-            try await $0.change(
-                testKey,
-                operation: OperationID(7),
-                generation: 0,
-                from: prepared,
-                Append(item: 7)
-            )
+            try await $0.change(testKey, operation: OperationID(7), generation: 0, from: prepared, Append(item: 7))
         }
         #expect(changed.state.ballot == prepared.ballot)
         #expect(world.rounds == 2)
@@ -62,13 +57,7 @@ struct RegisterProposerTests {
         _ = try Proposer(world, node: 2).perform(Self.append(1))
         let before = world.rounds
         let changed = try proposer.perform {
-            try await $0.change(
-                testKey,
-                operation: OperationID(7),
-                generation: 0,
-                from: prepared,
-                Append(item: 7)
-            )
+            try await $0.change(testKey, operation: OperationID(7), generation: 0, from: prepared, Append(item: 7))
         }
         #expect(changed.outcome == .appended([1, 7]))
         // The refused accept, then at most one prepare below the ballots seen, then both rounds.
@@ -108,9 +97,7 @@ struct RegisterProposerTests {
         }
     }
 
-    @Test(
-        "The third change in a row of one proposer takes one round: its ballot was promised before"
-    )
+    @Test("The third change in a row of one proposer takes one round: its ballot was promised before")
     func keptPromise() throws {
         let world = World(seed: 1)
         let proposer = Proposer(world)
@@ -287,9 +274,7 @@ struct RegisterProposerTests {
         #expect(world.rounds == 2)
     }
 
-    @Test(
-        "Operations succeed with one replica down; with two down they fail, and nothing was written"
-    )
+    @Test("Operations succeed with one replica down; with two down they fail, and nothing was written")
     func replicasDown() throws {
         let world = World(seed: 1)
         world.isUp[0] = false
@@ -354,22 +339,13 @@ struct RegisterProposerTests {
         struct Above: RegisterChange {
             let ceiling: Ballot
 
-            func apply(
-                to value: RegisterValue?,
-                ballot: Ballot
-            ) throws(RecordError) -> ChangeDecision<Ballot> {
-                ballot > self.ceiling
-                    ? .write(body: [], hasGarbage: false, ballot) : .retry(above: self.ceiling)
+            func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Ballot> {
+                ballot > self.ceiling ? .write(body: [], hasGarbage: false, ballot) : .retry(above: self.ceiling)
             }
         }
         let world = World(seed: 1)
         let changed = try Proposer(world).perform {
-            try await $0.change(
-                testKey,
-                operation: OperationID(1),
-                generation: 0,
-                Above(ceiling: ballot(1_000))
-            )
+            try await $0.change(testKey, operation: OperationID(1), generation: 0, Above(ceiling: ballot(1_000)))
         }
         #expect(changed.outcome > ballot(1_000))
         #expect(world.rounds == 3)
@@ -418,8 +394,7 @@ struct RegisterProposerTests {
             Self.append(7) { _ in
                 counter.calls += 1
                 if counter.calls == 2 { return [0] }
-                // A higher ballot overtakes: two replicas refuse the first accept, the third is
-                // unreachable.
+                // A higher ballot overtakes: two replicas refuse the first accept, the third is unreachable.
                 world.put(.prepare(ballot(1_000)), about: testKey, at: 0, 1)
                 world.isUp[2] = false
                 return []
@@ -438,10 +413,7 @@ struct RegisterProposerTests {
             Self.append(7) { ballot in
                 guard ballot.round < 500 else { return [] }
                 // One replica accepts; then another proposer prepares and continues from there.
-                let sent = RegisterValue.first(
-                    body: Append.body([7]),
-                    operation: OperationID(7)
-                )
+                let sent = RegisterValue.first(body: Append.body([7]), operation: OperationID(7))
                 world.put(accept(ballot, sent), about: testKey, at: 0)
                 world.put(.prepare(testBallot(1_000)), about: testKey, at: 0, 1, 2)
                 let next = RegisterValue.following(
@@ -468,9 +440,7 @@ struct RegisterProposerTests {
         let world = World(seed: 1)
         for replica in 0..<3 {
             world.put(
-                .prepare(
-                    Ballot(round: 1 << 60, node: 1, incarnation: 1, sequence: 1)
-                ),
+                .prepare(Ballot(round: 1 << 60, node: 1, incarnation: 1, sequence: 1)),
                 about: testKey,
                 at: replica
             )

@@ -60,11 +60,7 @@ struct RoundsTests {
         #expect(rounds.isOver(at: .nanoseconds(5_010)))
         let endless = Rounds(now: .nanoseconds(5_000), deadline: .seconds(Int64.max), above: .zero)
         #expect(!endless.isOver(at: .nanoseconds(Int64.max)))
-        #expect(
-            Rounds(now: .nanoseconds(5), deadline: .seconds(-1), above: .zero).isOver(
-                at: .nanoseconds(5)
-            )
-        )
+        #expect(Rounds(now: .nanoseconds(5), deadline: .seconds(-1), above: .zero).isOver(at: .nanoseconds(5)))
     }
 
     @Test("A missing row proves that an operation had no effect, for one minute")

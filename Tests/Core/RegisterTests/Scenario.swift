@@ -50,12 +50,7 @@ final class Scenario: @unchecked Sendable {
 
     private func start(_ client: Int, operations: Int) {
         self.incarnations[client] += 1
-        let proposer = Proposer(
-            self.world,
-            node: UInt16(client),
-            incarnation: self.incarnations[client],
-            round: 0
-        )
+        let proposer = Proposer(self.world, node: UInt16(client), incarnation: self.incarnations[client], round: 0)
         self.proposers.removeAll { $0.node == proposer.node }
         self.proposers.append(proposer)
         self.world.executor.start {
@@ -158,9 +153,7 @@ final class Scenario: @unchecked Sendable {
         }
         let number = self.history.operations.count
         let item = UInt64(number + 1) << 32
-        self.history.operations.append(
-            History.Operation(item: item, start: self.world.executor.steps)
-        )
+        self.history.operations.append(History.Operation(item: item, start: self.world.executor.steps))
         let kind = self.world.executor.random.next() % 8
         let result = await self.perform(kind, item, proposer)
         self.history.operations[number].result = result
@@ -168,11 +161,7 @@ final class Scenario: @unchecked Sendable {
         await proposer.sleep(.microseconds(self.world.executor.random.next() % 5_000))
     }
 
-    private func perform(
-        _ kind: UInt64,
-        _ item: UInt64,
-        _ proposer: Proposer
-    ) async -> History.Result {
+    private func perform(_ kind: UInt64, _ item: UInt64, _ proposer: Proposer) async -> History.Result {
         let registers = proposer.registers
         do throws(RegisterError) {
             switch kind {

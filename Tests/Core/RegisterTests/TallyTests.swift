@@ -4,9 +4,7 @@ import Testing
 @testable import Register
 
 struct TallyTests {
-    private static func replies(
-        _ replies: RegisterReply...
-    ) -> [(replica: Int, reply: RegisterReply)] {
+    private static func replies(_ replies: RegisterReply...) -> [(replica: Int, reply: RegisterReply)] {
         replies.enumerated().map { (replica: $0.offset, reply: $0.element) }
     }
 
@@ -50,10 +48,7 @@ struct TallyTests {
         }
         #expect(try isChosen(same, same))
         #expect(try isChosen(older, same, same))
-        #expect(
-            try !isChosen(older, same),
-            "The same value at another ballot does not count."
-        )
+        #expect(try !isChosen(older, same), "The same value at another ballot does not count.")
         #expect(try !isChosen(none, same))
         #expect(try isChosen(none, none), "The absence of a row can be chosen, too.")
     }
@@ -122,12 +117,7 @@ struct TallyTests {
         let none = RegisterReply.row(accepted: .zero, value: nil)
         let tombstone = RegisterReply.row(
             accepted: ballot(5),
-            value: RegisterValue(
-                changeNumber: 2,
-                recentOperations: [],
-                body: nil,
-                hasGarbage: false
-            )
+            value: RegisterValue(changeNumber: 2, recentOperations: [], body: nil, hasGarbage: false)
         )
         #expect(ReadTally(Self.replies(none, tombstone), of: .of(3)).agreed == nil)
         let absent = ReadTally(Self.replies(none, none), of: .of(3)).agreed

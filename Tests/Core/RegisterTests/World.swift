@@ -78,12 +78,7 @@ final class World: @unchecked Sendable {
 
     var timeout: Duration { .milliseconds(self.faults.isFar ? 1_000 : 50) }
 
-    init(
-        seed: UInt64,
-        count: Int = 3,
-        faults: Faults = .none,
-        injectedBug: InjectedBug = .none
-    ) {
+    init(seed: UInt64, count: Int = 3, faults: Faults = .none, injectedBug: InjectedBug = .none) {
         self.executor = SeededExecutor(seed: seed)
         self.count = count
         self.quorum = Quorum(majorityOf: count)
@@ -98,11 +93,7 @@ final class World: @unchecked Sendable {
 
     /// Executes a request on replicas, without the network.
     @discardableResult
-    func put(
-        _ request: RegisterRequest,
-        about key: RegisterKey,
-        at replicas: Int...
-    ) -> [RegisterReply] {
+    func put(_ request: RegisterRequest, about key: RegisterKey, at replicas: Int...) -> [RegisterReply] {
         replicas.map { self.answer(request, key, $0) }
     }
 
@@ -145,11 +136,7 @@ final class World: @unchecked Sendable {
         return isLate ? .microseconds(random % 1_000_000) : .microseconds(500 + random % 2_000)
     }
 
-    private func answer(
-        _ request: RegisterRequest,
-        _ key: RegisterKey,
-        _ replica: Int
-    ) -> RegisterReply {
+    private func answer(_ request: RegisterRequest, _ key: RegisterKey, _ replica: Int) -> RegisterReply {
         if self.isDamaged[replica] { return .corrupt }
         var row = self.rows[replica][key] ?? AcceptorRow()
         var rules = self.rules
@@ -157,11 +144,7 @@ final class World: @unchecked Sendable {
         defer { self.rows[replica][key] = row.isNeeded(floor: rules.floor) ? row : nil }
         switch request {
         case .erase(let tombstone):
-            return row.erase(
-                tombstone,
-                floor: &self.floors[replica],
-                leavesFloor: self.leavesFloor
-            )
+            return row.erase(tombstone, floor: &self.floors[replica], leavesFloor: self.leavesFloor)
         case .repair(let ballot, let value):
             return row.accept(ballot, value, generation: .max, rules: rules)
         case .prepare(let ballot): return row.prepare(ballot, floor: rules.floor)
@@ -170,13 +153,7 @@ final class World: @unchecked Sendable {
         case .accept(let ballot, var value, let generation, let next):
             if self.injectedBug == .brokenPromises { row = AcceptorRow() }
             if self.injectedBug == .retryWithoutDeduplication { value.recentOperations = [] }
-            let reply = row.accept(
-                ballot,
-                value,
-                generation: generation,
-                next: next,
-                rules: rules
-            )
+            let reply = row.accept(ballot, value, generation: generation, next: next, rules: rules)
             if reply == .accepted { self.rowsWithoutPromises[replica][key] = row }
             return reply
         }
@@ -257,9 +234,7 @@ final class Proposer: RegisterReplicas, @unchecked Sendable {
                 if let reply { replies.append((replica, reply)) }
             }
             if heard.count == world.count || enough(replies) { break }
-            if let patience = options.stragglerTimeout, !isWaiting,
-                group.quorum.isMet(by: replies.map(\.replica))
-            {
+            if let patience = options.stragglerTimeout, !isWaiting, group.quorum.isMet(by: replies.map(\.replica)) {
                 isWaiting = true
                 world.executor.schedule(after: patience) { inbox.yield(.stragglersTimedOut) }
             }
@@ -287,12 +262,7 @@ final class Proposer: RegisterReplicas, @unchecked Sendable {
     func ballot(above other: Ballot, for key: RegisterKey) -> Ballot {
         self.sequence += 1
         self.round = max(self.round, other.round) + 1
-        return Ballot(
-            round: self.round,
-            node: self.node,
-            incarnation: self.incarnation,
-            sequence: self.sequence
-        )
+        return Ballot(round: self.round, node: self.node, incarnation: self.incarnation, sequence: self.sequence)
     }
 
     func pause(upTo longest: Duration) async {

@@ -31,10 +31,7 @@ struct BinaryRecordTests {
         #expect(throws: RecordError.trailingBytes(1)) { try kind.again(bytes + [0]) }
     }
 
-    @Test(
-        "Damaged bytes are refused, or are the only encoding of another record",
-        arguments: RecordKind.all
-    )
+    @Test("Damaged bytes are refused, or are the only encoding of another record", arguments: RecordKind.all)
     func damage(kind: RecordKind) throws {
         for seed in Thoroughness.seeds(UInt64(0)..<6) {
             var random = SplitMix64(seed: seed)

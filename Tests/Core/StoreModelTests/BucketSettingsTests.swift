@@ -5,13 +5,10 @@ struct BucketSettingsTests {
     @Test("A bucket has one document of each kind, sorted by kind")
     func documents() {
         var settings = BucketSettings(documents: [
-            BucketDocument(.tagging, [4]), BucketDocument(.policy, [1]),
-            BucketDocument(.tagging, [5]),
+            BucketDocument(.tagging, [4]), BucketDocument(.policy, [1]), BucketDocument(.tagging, [5]),
         ])
         #expect(settings[.tagging] == [5] && settings[.policy] == [1] && settings[.cors] == nil)
-        let ordered = BucketSettings(documents: [
-            BucketDocument(.policy, [1]), BucketDocument(.tagging, [5]),
-        ])
+        let ordered = BucketSettings(documents: [BucketDocument(.policy, [1]), BucketDocument(.tagging, [5])])
         #expect(settings == ordered && settings.encoded == ordered.encoded)
         settings[.policy] = nil
         #expect(settings[.policy] == nil && settings[.tagging] == [5])
@@ -34,9 +31,7 @@ struct BucketSettingsTests {
         }
     }
 
-    @Test(
-        "A document is replaced only if it is unchanged since the client read it (compare-and-swap)"
-    )
+    @Test("A document is replaced only if it is unchanged since the client read it (compare-and-swap)")
     func replacement() {
         var settings = BucketSettings()
         settings.set(.replacement(.cors, of: [1], by: [2]))
@@ -64,11 +59,8 @@ struct BucketSettingsTests {
     @Test("Only the settings that writes depend on fence them")
     func fencing() {
         for kind in BucketDocument.Kind.allCases {
-            let isFenced = [
-                .lifecycle, .objectLock, .encryption, .upstream, .notification, .replication,
-                .pointTarget,
-            ]
-            .contains(kind)
+            let isFenced = [.lifecycle, .objectLock, .encryption, .upstream, .notification, .replication, .pointTarget]
+                .contains(kind)
             #expect(BucketSetting.document(kind, nil).bindsWrites == isFenced)
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }

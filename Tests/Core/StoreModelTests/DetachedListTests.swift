@@ -32,9 +32,7 @@ struct DetachedListTests {
         #expect(split.detachedList.count == 5 * SegmentList.runBytes)
         #expect(split.head.detachedList == DetachedListName(of: split.detachedList))
         #expect(split.head.body?.count == (value.body?.count ?? 0) - split.detachedList.count)
-        #expect(
-            split.head.changeNumber == 4 && split.head.recentOperations == value.recentOperations
-        )
+        #expect(split.head.changeNumber == 4 && split.head.recentOperations == value.recentOperations)
         #expect(split.head.joined(split.detachedList) == value)
         #expect(try RegisterValue(decoding: split.head.encoded) == split.head)
     }
@@ -46,10 +44,7 @@ struct DetachedListTests {
         #expect(value.split(Self.key, from: bytes) != nil)
         #expect(value.split(Self.key, from: bytes + 1) == nil)
         #expect(value.split(.layout, from: 1) == nil)
-        #expect(
-            Self.value(runs: 0).split(Self.key, from: 0) == nil,
-            "An empty list is not detached."
-        )
+        #expect(Self.value(runs: 0).split(Self.key, from: 0) == nil, "An empty list is not detached.")
         let split = try #require(value.split(Self.key, from: 1))
         #expect(split.head.split(Self.key, from: 1) == nil, "It is detached already.")
     }
@@ -69,12 +64,7 @@ struct DetachedListTests {
         var body = random.bytes(Int.random(in: 0...60, using: &random))
         // A plausible number of runs, with too few bytes for them or enough.
         if body.count >= 7 { body.replaceSubrange(3..<7, with: [0, 0, 0, UInt8(seed % 3)]) }
-        let value = RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: body,
-            hasGarbage: false
-        )
+        let value = RegisterValue(changeNumber: 1, recentOperations: [], body: body, hasGarbage: false)
         if let split = value.split(Self.key, from: 1) {
             #expect(split.head.joined(split.detachedList) == value)
             #expect(split.detachedList.count.isMultiple(of: SegmentList.runBytes))

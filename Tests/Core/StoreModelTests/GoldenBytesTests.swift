@@ -4,28 +4,12 @@ import Testing
 
 /// Golden files: the examples of docs/format/records.md, read from the page.
 struct GoldenBytesTests {
-    private static let creationBallot = Ballot(
-        round: 1_700_000_000_000_000,
-        node: 2,
-        incarnation: 7,
-        sequence: 5
-    )
-    private static let ceiling = Ballot(
-        round: 1_700_000_000_000_100,
-        node: 1,
-        incarnation: 3,
-        sequence: 9
-    )
+    private static let creationBallot = Ballot(round: 1_700_000_000_000_000, node: 2, incarnation: 7, sequence: 5)
+    private static let ceiling = Ballot(round: 1_700_000_000_000_100, node: 1, incarnation: 3, sequence: 9)
     private static let time = HybridTime(microseconds: 1_700_000_000_000_000)
-    private static let manifest = ManifestID(
-        partition: PartitionID(index: 66),
-        creationBallot: creationBallot
-    )
+    private static let manifest = ManifestID(partition: PartitionID(index: 66), creationBallot: creationBallot)
     private static let bucket = BucketID(0x0102_0304_0506_0708)
-    private static let version = VersionID(
-        high: 0x1111_1111_1111_1111,
-        low: 0x2222_2222_2222_2222
-    )
+    private static let version = VersionID(high: 0x1111_1111_1111_1111, low: 0x2222_2222_2222_2222)
     private static let entry = ReplicaEntry(partition: .system, node: 3, epoch: 2)
     private static let upload = UploadID(high: 0x3333_3333_3333_3333, low: 0x4444_4444_4444_4444)
     private static let run = SegmentRun(manifest: manifest, length: 5_000_000)
@@ -61,10 +45,7 @@ struct GoldenBytesTests {
         return metadata
     }
 
-    private static let checksum = Checksum(
-        algorithm: .crc32c,
-        value: [0xE3, 0x06, 0x92, 0x83]
-    )
+    private static let checksum = Checksum(algorithm: .crc32c, value: [0xE3, 0x06, 0x92, 0x83])
 
     private static func parts() throws -> PartList {
         let part = PartList.Part(
@@ -88,11 +69,7 @@ struct GoldenBytesTests {
         tags: [Tag(key: "kind", value: "cat")]
     )
 
-    private static let garbage = Garbage(
-        entry: .version(version),
-        manifest: manifest,
-        fence: ceiling
-    )
+    private static let garbage = Garbage(entry: .version(version), manifest: manifest, fence: ceiling)
 
     private static let deletion = RecentRequest(
         IdempotencyKey(high: 0xAA, low: 0xBB),
@@ -129,12 +106,7 @@ struct GoldenBytesTests {
                 body: nil,
                 hasGarbage: false
             ),
-            "bucket": BucketRecord(
-                state: .active,
-                id: Self.bucket,
-                generation: 1,
-                created: Self.time
-            ),
+            "bucket": BucketRecord(state: .active, id: Self.bucket, generation: 1, created: Self.time),
             "access-keys": AccessKeysRecord([
                 AccessKey(
                     id: "TRIO2",
@@ -152,12 +124,7 @@ struct GoldenBytesTests {
             "lifecycle": LifecycleRules([
                 LifecycleRule(
                     id: "a",
-                    filter: LifecycleFilter(
-                        form: .all,
-                        prefix: "p/",
-                        tags: [Tag(key: "k", value: "v")],
-                        sizeAbove: 9
-                    ),
+                    filter: LifecycleFilter(form: .all, prefix: "p/", tags: [Tag(key: "k", value: "v")], sizeAbove: 9),
                     expiration: .days(30),
                     noncurrent: .init(days: 2, kept: 5)
                 ),
@@ -284,22 +251,14 @@ struct GoldenBytesTests {
             "manifest": Self.manifestRecord(.sealed, [Self.run], [try Self.reference()]),
             "manifest-dead": Self.manifestRecord(.deleted, [], []),
             "part-list": try Self.parts(),
-            "manifest-parts": Self.manifestRecord(
-                .sealed,
-                [Self.run],
-                [try Self.reference()],
-                parts: try Self.parts()
-            ),
+            "manifest-parts": Self.manifestRecord(.sealed, [Self.run], [try Self.reference()], parts: try Self.parts()),
         ]
     }
 
     private static func examples() throws -> [String: [UInt8]] {
         var examples: [String: [UInt8]] = [:]
         for (name, digits) in try DocumentedRows.examples(page: "docs/format/records.md") {
-            let bytes: [UInt8] = try #require(
-                Hexadecimal.bytes(digits),
-                "\(name): invalid hexadecimal"
-            )
+            let bytes: [UInt8] = try #require(Hexadecimal.bytes(digits), "\(name): invalid hexadecimal")
             examples[name] = bytes
         }
         return examples
@@ -329,13 +288,7 @@ struct GoldenBytesTests {
     @Test("A joint layout is encoded with its new sets, the old ones, and the entries")
     func jointLayout() throws {
         let nodes = (0..<4).map { number in
-            LayoutNode(
-                id: NodeID(high: 0, low: number),
-                name: "n",
-                zone: "z",
-                capacityBytes: 1,
-                address: "a:1"
-            )
+            LayoutNode(id: NodeID(high: 0, low: number), name: "n", zone: "z", capacityBytes: 1, address: "a:1")
         }
         func ring(_ set: [UInt16]) -> [[UInt16]] { Array(repeating: set, count: 256) }
         let layout = LayoutRecord(
@@ -349,14 +302,9 @@ struct GoldenBytesTests {
         func list(_ bytes: [UInt8]) -> [UInt8] {
             [0, 0, 1, 0] + Array(repeating: bytes, count: 256).joined()
         }
-        let head: [UInt8] =
-            [2] + [0, 0, 0, 0, 0, 0, 0, 2] + [0, 0, 0, 4] + nodes.flatMap(\.encoded)
+        let head: [UInt8] = [2] + [0, 0, 0, 0, 0, 0, 0, 2] + [0, 0, 0, 4] + nodes.flatMap(\.encoded)
         let new = list([2, 0, 0, 0, 1]) + [2, 0, 0, 0, 3]
         let old = [1] + list([2, 0, 0, 0, 2]) + [1, 0, 0]
-        try Self.check(
-            layout,
-            head + new + old + [0, 0, 0, 1] + Self.entry.encoded,
-            "joint layout"
-        )
+        try Self.check(layout, head + new + old + [0, 0, 0, 1] + Self.entry.encoded, "joint layout")
     }
 }

@@ -30,12 +30,7 @@ struct ImportRecordTests {
     func remotes() throws {
         var record = AccessKeysRecord()
         #expect(record.encoded.first == 1)
-        record.remotes["old"] = RemoteRecord(
-            url: "u",
-            region: "r",
-            accessKey: "a",
-            secret: SecretText("password")
-        )
+        record.remotes["old"] = RemoteRecord(url: "u", region: "r", accessKey: "a", secret: SecretText("password"))
         record.remotes["old"]?.importedNames = ["ann"]
         #expect(record.encoded.first == 3 && record.format == .second)
         #expect(try AccessKeysRecord(decoding: record.encoded) == record)

@@ -28,10 +28,7 @@ struct ListedRecordTests {
         return record
     }
 
-    @Test(
-        "The fast path of a listing returns the result of decoding",
-        arguments: Thoroughness.seeds(UInt64(0)..<300)
-    )
+    @Test("The fast path of a listing returns the result of decoding", arguments: Thoroughness.seeds(UInt64(0)..<300))
     func cut(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         for body in [random.objectRecord().encoded, Self.typical(&random).encoded] {
@@ -39,10 +36,7 @@ struct ListedRecordTests {
         }
     }
 
-    @Test(
-        "The fast path refuses the same damaged records as decoding",
-        arguments: Thoroughness.seeds(UInt64(0)..<40)
-    )
+    @Test("The fast path refuses the same damaged records as decoding", arguments: Thoroughness.seeds(UInt64(0)..<40))
     func damage(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let body = Self.typical(&random).encoded

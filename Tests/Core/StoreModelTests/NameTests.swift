@@ -6,8 +6,8 @@ struct NameTests {
     @Test(
         "Bucket names that S3 allows are valid",
         arguments: [
-            "abc", "a-b", "a.b", "0.0", "my-bucket.with.dots", "123", "1.2.3", "1.2.3.4.5",
-            "1.2.3.256", "a--b", "a-.b", String(repeating: "a", count: 63),
+            "abc", "a-b", "a.b", "0.0", "my-bucket.with.dots", "123", "1.2.3", "1.2.3.4.5", "1.2.3.256", "a--b", "a-.b",
+            String(repeating: "a", count: 63),
         ]
     )
     func goodBuckets(text: String) throws {
@@ -19,8 +19,8 @@ struct NameTests {
     @Test(
         "All other bucket names are refused",
         arguments: [
-            "", "a", "ab", String(repeating: "a", count: 64), "Abc", "ab_c", "ab c", "-abc", "abc-",
-            ".abc", "abc.", "a..b", "192.168.5.4", "1.2.3.4", "äbc", "ab/c", "abc\u{0}", "ab%63",
+            "", "a", "ab", String(repeating: "a", count: 64), "Abc", "ab_c", "ab c", "-abc", "abc-", ".abc", "abc.",
+            "a..b", "192.168.5.4", "1.2.3.4", "äbc", "ab/c", "abc\u{0}", "ab%63",
         ]
     )
     func badBuckets(text: String) {
@@ -74,8 +74,7 @@ struct NameTests {
         let name = try #require(BucketName("zzz"))
         let rows: [RegisterKey] = [
             .object(BucketID(1), key), .object(BucketID(2), key), .object(BucketID(.max), key),
-            .manifest(ManifestID(partition: PartitionID(index: 0), creationBallot: .zero)),
-            .bucket(name), .layout,
+            .manifest(ManifestID(partition: PartitionID(index: 0), creationBallot: .zero)), .bucket(name), .layout,
         ]
         #expect(rows == rows.sorted())
         let first = try #require(ObjectKey("\u{0}"))
@@ -86,8 +85,8 @@ struct NameTests {
     @Test(
         "Bytes that are not a row key are refused",
         arguments: [
-            [], [0x10], [0x11], [0x10, 0, 0, 0, 0, 0, 0, 0, 1],
-            [0x10, 0, 0, 0, 0, 0, 0, 0, 1, 0xFF], [0x40, 0x41], [0x50, 0], [0x20, 0, 0],
+            [], [0x10], [0x11], [0x10, 0, 0, 0, 0, 0, 0, 0, 1], [0x10, 0, 0, 0, 0, 0, 0, 0, 1, 0xFF], [0x40, 0x41],
+            [0x50, 0], [0x20, 0, 0],
         ] as [[UInt8]]
     )
     func badRows(row: [UInt8]) {
@@ -95,12 +94,7 @@ struct NameTests {
     }
 
     private static func part(of key: ObjectKey) throws -> RegisterKey {
-        .part(
-            BucketID(0),
-            key,
-            UploadID(high: 1, low: 2),
-            try #require(PartNumber(Limit.parts))
-        )
+        .part(BucketID(0), key, UploadID(high: 1, low: 2), try #require(PartNumber(Limit.parts)))
     }
 
     @Test("The parts of an upload are adjacent, in order, and separate from objects")
@@ -128,10 +122,7 @@ struct NameTests {
     func uploadText() throws {
         let id = UploadID(high: 0xABC, low: .max)
         #expect(UploadID("\(id)") == id)
-        for text in [
-            "", "\(id)0", "\(id)".uppercased(), String("\(id)".dropLast()),
-            "x" + "\(id)".dropFirst(),
-        ] {
+        for text in ["", "\(id)0", "\(id)".uppercased(), String("\(id)".dropLast()), "x" + "\(id)".dropFirst()] {
             #expect(UploadID(text) == nil, "\(text)")
         }
         #expect([0, -1, Limit.parts + 1].allSatisfy { PartNumber($0) == nil })
@@ -142,17 +133,12 @@ struct NameTests {
         let key = try #require(ObjectKey(String(repeating: "k", count: Limit.keyBytes)))
         #expect(try Self.part(of: key).row.count == RegisterKey.longestRow)
         let long = [UInt8](repeating: 0x10, count: RegisterKey.longestRow + 1)
-        #expect(
-            throws: RecordError.tooLong(
-                bytes: RegisterKey.longestRow + 1,
-                limit: RegisterKey.longestRow
-            )
-        ) { try RegisterKey(row: long) }
+        #expect(throws: RecordError.tooLong(bytes: RegisterKey.longestRow + 1, limit: RegisterKey.longestRow)) {
+            try RegisterKey(row: long)
+        }
     }
 
-    @Test(
-        "Buckets, the layout and access keys are in the system partition, the others on the ring"
-    )
+    @Test("Buckets, the layout and access keys are in the system partition, the others on the ring")
     func partitions() throws {
         let key = try #require(ObjectKey("k"))
         let name = try #require(BucketName("abc"))

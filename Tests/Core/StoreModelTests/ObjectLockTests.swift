@@ -27,10 +27,7 @@ struct ObjectLockTests {
         #expect(ObjectLock(legalHold: false).refusalOfDeletion(by: authority) == nil)
     }
 
-    @Test(
-        "A retention in force may be repeated or extended, and nothing else",
-        arguments: Retention.Mode.allCases
-    )
+    @Test("A retention in force may be repeated or extended, and nothing else", arguments: Retention.Mode.allCases)
     func replacement(mode: Retention.Mode) {
         let (lock, authority) = (Self.lock(mode), LockAuthority(now: 1))
         for until: UInt64 in [100, 101] {

@@ -22,21 +22,14 @@ struct ObjectRecordTests {
     }
 
     private static func marker(_ number: UInt64) -> Version {
-        Version(
-            marker: VersionID(high: 0, low: number),
-            isNull: false,
-            modified: Self.time,
-            access: AccessList()
-        )
+        Version(marker: VersionID(high: 0, low: number), isNull: false, modified: Self.time, access: AccessList())
     }
 
     private static func record(_ versions: Version...) -> ObjectRecord {
         ObjectRecord(versions: versions, garbage: [], modified: Self.time)
     }
 
-    @Test(
-        "A key with a delete marker as newest version has no current version, and keeps older ones"
-    )
+    @Test("A key with a delete marker as newest version has no current version, and keeps older ones")
     func deleteMarker() {
         #expect(Self.record().newest == nil && Self.record().current == nil)
         #expect(Self.record(Self.version(2), Self.version(1)).current == Self.version(2))
@@ -62,8 +55,8 @@ struct ObjectRecordTests {
         #expect("\(VersionName.id(id))" == "000000000000000affffffffffffffff")
         let text = "\(id)"
         for wrong in [
-            "", "NULL", "null ", text.uppercased(), text + "0", String(text.dropLast()),
-            "+" + text.dropFirst(), text.prefix(16) + "+" + text.dropFirst(17),
+            "", "NULL", "null ", text.uppercased(), text + "0", String(text.dropLast()), "+" + text.dropFirst(),
+            text.prefix(16) + "+" + text.dropFirst(17),
         ] {
             #expect(VersionName(wrong) == nil, "\(wrong)")
         }
@@ -80,10 +73,7 @@ struct ObjectRecordTests {
         record.pending = .incoming(incoming)
         #expect(record.incoming == incoming)
         #expect(record.arrived == Self.record(arriving, Self.version(2)))
-        #expect(
-            record.holders.map(\.id.low) == [2, 1, 5],
-            "Until then all of them reference their content."
-        )
+        #expect(record.holders.map(\.id.low) == [2, 1, 5], "Until then all of them reference their content.")
         record.pending = .moved(arriving.id, to: source)
         #expect(record.incoming == nil && record.arrived == record)
     }
@@ -107,9 +97,7 @@ struct ObjectRecordTests {
     @Test("The owner of a reference identifies the entry of the record")
     func owners() throws {
         let key = RegisterKey.object(BucketID(1), try #require(ObjectKey("k")))
-        for entry in [
-            Entry.version(VersionID(high: 1, low: 2)), .upload(UploadID(high: 1, low: 2)),
-        ] {
+        for entry in [Entry.version(VersionID(high: 1, low: 2)), .upload(UploadID(high: 1, low: 2))] {
             let found = try #require(entry.owner(in: key).entry)
             #expect(found.key == key && found.entry == entry)
         }

@@ -9,9 +9,8 @@ struct OrderTests {
             Ballot(round: round, node: node, incarnation: run, sequence: number)
         }
         let sorted = [
-            Ballot.zero, ballot(0, 0, 0, 1), ballot(0, 0, 1, 0), ballot(0, 1, 0, 0),
-            ballot(1, 0, 0, 0), ballot(1, 0, 0, 9), ballot(1, 0, 7, 0), ballot(1, 2, 0, 0),
-            ballot(2, 0, 0, 0),
+            Ballot.zero, ballot(0, 0, 0, 1), ballot(0, 0, 1, 0), ballot(0, 1, 0, 0), ballot(1, 0, 0, 0),
+            ballot(1, 0, 0, 9), ballot(1, 0, 7, 0), ballot(1, 2, 0, 0), ballot(2, 0, 0, 0),
         ]
         #expect(sorted.shuffled().sorted() == sorted)
         #expect(ballot(3, 1, 4, 2).description == "3.1.4.2")
@@ -120,9 +119,7 @@ struct OrderTests {
     @Test("The size of user metadata counts names and values")
     func userBytes() {
         var metadata = ObjectMetadata()
-        metadata.user = [
-            .init(name: "colour", value: "blue"), .init(name: "caf\u{E9}", value: ""),
-        ]
+        metadata.user = [.init(name: "colour", value: "blue"), .init(name: "caf\u{E9}", value: "")]
         #expect(metadata.userBytes == 10 + 5)
     }
 

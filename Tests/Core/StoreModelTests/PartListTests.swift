@@ -4,11 +4,7 @@ import Testing
 
 /// The parts of a completed upload, as its manifest stores them.
 struct PartListTests {
-    private static func part(
-        _ number: Int,
-        size: UInt64 = 1,
-        _ checksum: Checksum? = nil
-    ) throws -> PartList.Part {
+    private static func part(_ number: Int, size: UInt64 = 1, _ checksum: Checksum? = nil) throws -> PartList.Part {
         PartList.Part(
             number: try #require(PartNumber(number)),
             size: size,
@@ -129,8 +125,7 @@ extension SplitMix64 {
                 number: number,
                 size: self.number(0...Limit.partBytesMax),
                 etag: Hexadecimal.text(self.bytes(16)),
-                checksum: checksumBytes == 0
-                    ? nil : Checksum(algorithm: algorithm, value: self.bytes(checksumBytes))
+                checksum: checksumBytes == 0 ? nil : Checksum(algorithm: algorithm, value: self.bytes(checksumBytes))
             )
         }
         guard let list = PartList(parts) else { preconditionFailure("The parts are valid") }

@@ -13,8 +13,7 @@ extension SplitMix64 {
     }
 
     mutating func partition() -> PartitionID {
-        self.number(0...9) == 0
-            ? .system : PartitionID(index: Int(self.number(0...UInt64(Limit.partitions - 1))))
+        self.number(0...9) == 0 ? .system : PartitionID(index: Int(self.number(0...UInt64(Limit.partitions - 1))))
     }
 
     mutating func manifestID() -> ManifestID {
@@ -79,10 +78,7 @@ extension SplitMix64 {
     }
 
     private mutating func detachedListName() -> DetachedListName {
-        DetachedListName(
-            byteCount: Int.random(in: 1...Limit.registerValueBytes, using: &self),
-            digest: self.next()
-        )
+        DetachedListName(byteCount: Int.random(in: 1...Limit.registerValueBytes, using: &self), digest: self.next())
     }
 
     mutating func accessKeysRecord() -> AccessKeysRecord {
@@ -97,9 +93,7 @@ extension SplitMix64 {
         var role = RoleRecord(trust: RoleTrust(issuer: "i", audience: "a", conditions: ["sub=s"]))
         role.epoch = self.number(0...UInt64.max)
         record.identities.policies = ["p": StoredPolicy("{}"), "q": StoredPolicy("")]
-        record.identities.users["alice"] = UserRecord(
-            KeyUser(id: "id", name: "alice", account: "012345678901")
-        )
+        record.identities.users["alice"] = UserRecord(KeyUser(id: "id", name: "alice", account: "012345678901"))
         record.identities.groups["g"] = group
         record.identities.issuers["i"] = IssuerRecord(url: "https://i")
         record.identities.roles["r"] = role
@@ -172,9 +166,7 @@ extension SplitMix64 {
             sizeBelow: self.flip() ? self.number(0...UInt64.max) : nil
         )
         let days = UInt32(self.number(0...UInt64(UInt32.max)))
-        let expirations: [LifecycleRule.Expiration?] = [
-            .days(days), .date(self.time()), .markers(self.flip()), nil,
-        ]
+        let expirations: [LifecycleRule.Expiration?] = [.days(days), .date(self.time()), .markers(self.flip()), nil]
         return LifecycleRule(
             id: self.text(upTo: 20),
             isEnabled: self.flip(),
@@ -224,16 +216,14 @@ extension SplitMix64 {
     }
 
     mutating func manifestRecord() -> ManifestRecord {
-        let state: ManifestRecord.State =
-            [.open, .sealed, .deleted].randomElement(using: &self) ?? .open
+        let state: ManifestRecord.State = [.open, .sealed, .deleted].randomElement(using: &self) ?? .open
         return ManifestRecord(
             state: state,
             storageClass: self.storageClass(),
             segments: state == .open ? [] : self.list(1...4) { $0.segmentRun() },
             parts: state == .open ? nil : self.optional { $0.partList() },
             borrows: self.list(0...3) { $0.manifestID() }.sorted(),
-            references: state == .deleted
-                ? [] : self.list(1...6) { $0.reference() }.sorted { $0.owner < $1.owner }
+            references: state == .deleted ? [] : self.list(1...6) { $0.reference() }.sorted { $0.owner < $1.owner }
         )
     }
 
@@ -322,10 +312,7 @@ extension SplitMix64 {
         }
         guard !version.isMarker else { return version }
         let extent = Extent(key: self.wrappedKey().bytes, length: self.number(1...1 << 40))
-        version.encryption = VersionEncryption(
-            self.wrappedKey(),
-            extent: self.flip() ? extent : nil
-        )
+        version.encryption = VersionEncryption(self.wrappedKey(), extent: self.flip() ? extent : nil)
         version.encryption?.isPartial = self.flip()
         version.encryption?.tag = self.optional { $0.opaque(bytes: AuthenticationTag.byteCount) }
         version.lock.retention = self.optional {
@@ -350,17 +337,11 @@ extension SplitMix64 {
     }
 
     mutating func partRun() -> PartRun {
-        PartRun(
-            size: self.number(0...Limit.partBytesMax),
-            count: UInt16(self.number(1...UInt64(Limit.parts / 3)))
-        )
+        PartRun(size: self.number(0...Limit.partBytesMax), count: UInt16(self.number(1...UInt64(Limit.parts / 3))))
     }
 
     mutating func checksumKind() -> ChecksumKind {
-        ChecksumKind(
-            Checksum.Algorithm.allCases.randomElement(using: &self) ?? .crc32,
-            isComposite: self.flip()
-        )
+        ChecksumKind(Checksum.Algorithm.allCases.randomElement(using: &self) ?? .crc32, isComposite: self.flip())
     }
 
     mutating func upload() -> Upload {
@@ -440,10 +421,7 @@ extension SplitMix64 {
     mutating func archivePage() -> ArchivePage {
         var version = self.version()
         (version.isNull, version.sequence) = (false, 7)
-        return ArchivePage(
-            of: self.registerKey(),
-            self.flip() ? .versions([version]) : .pages([self.pageReference()])
-        )
+        return ArchivePage(of: self.registerKey(), self.flip() ? .versions([version]) : .pages([self.pageReference()]))
     }
 
     mutating func pageReference() -> PageReference {
@@ -469,11 +447,7 @@ extension SplitMix64 {
     mutating func objectRecord() -> ObjectRecord {
         var versions = self.list(0...2) { $0.version() }
         while versions.count(where: \.isNull) > 1 { versions.removeLast() }
-        var record = ObjectRecord(
-            versions: versions,
-            garbage: self.list(0...4) { $0.garbage() },
-            modified: self.time()
-        )
+        var record = ObjectRecord(versions: versions, garbage: self.list(0...4) { $0.garbage() }, modified: self.time())
         if self.flip() {
             record.fence = self.number(0...UInt64.max)
             record.pending = self.optional { $0.pendingRename() }
@@ -487,12 +461,7 @@ extension SplitMix64 {
         version.isNull = true
         version.isMarker = false
         return .incoming(
-            IncomingVersion(
-                version,
-                from: self.objectKey(),
-                self.versionID(),
-                fence: self.number(0...UInt64.max)
-            )
+            IncomingVersion(version, from: self.objectKey(), self.versionID(), fence: self.number(0...UInt64.max))
         )
     }
 

@@ -10,10 +10,7 @@ struct RecordKind: Sendable, CustomTestStringConvertible {
     /// Decodes and encodes a record.
     let again: @Sendable ([UInt8]) throws(RecordError) -> [UInt8]
 
-    init<Record: BinaryRecord & Hashable>(
-        _ name: String,
-        _ make: @escaping @Sendable (inout SplitMix64) -> Record
-    ) {
+    init<Record: BinaryRecord & Hashable>(_ name: String, _ make: @escaping @Sendable (inout SplitMix64) -> Record) {
         self.testDescription = name
         self.roundTrip = { random in
             let record = make(&random)

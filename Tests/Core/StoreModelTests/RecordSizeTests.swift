@@ -60,10 +60,7 @@ struct RecordSizeTests {
                         number: $0,
                         size: 1,
                         etag: String(repeating: "0", count: 32),
-                        checksum: Checksum(
-                            algorithm: .sha512,
-                            value: .init(repeating: 1, count: 64)
-                        ),
+                        checksum: Checksum(algorithm: .sha512, value: .init(repeating: 1, count: 64)),
                         crc64: Checksum(algorithm: .crc64nvme, value: .init(repeating: 2, count: 8))
                     )
                 }
@@ -86,9 +83,7 @@ struct RecordSizeTests {
         metadata.contentLanguage = header
         metadata.expires = header
         metadata.websiteRedirect = header
-        metadata.user = [
-            .init(name: "n", value: String(repeating: "v", count: Limit.userMetadataBytes - 1))
-        ]
+        metadata.user = [.init(name: "n", value: String(repeating: "v", count: Limit.userMetadataBytes - 1))]
         let upload = Upload(
             id: UploadID(high: 1, low: 1),
             manifest: Self.manifest,

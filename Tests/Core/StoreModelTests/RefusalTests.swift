@@ -4,11 +4,7 @@ import Testing
 
 /// Records that are refused although each of their fields is valid.
 struct RefusalTests {
-    private static func expectRefusal<Record: BinaryRecord>(
-        of _: Record.Type,
-        _ bytes: [UInt8],
-        _ error: RecordError
-    ) {
+    private static func expectRefusal<Record: BinaryRecord>(of _: Record.Type, _ bytes: [UInt8], _ error: RecordError) {
         #expect(throws: error) { try Record(decoding: bytes) }
     }
 
@@ -50,17 +46,9 @@ struct RefusalTests {
                 $0.writeBytes(body)
             }
         }
-        Self.expectRefusal(
-            of: RegisterValue.self,
-            value(flags: 1, body: [7]),
-            .invalid("tombstone with a body")
-        )
+        Self.expectRefusal(of: RegisterValue.self, value(flags: 1, body: [7]), .invalid("tombstone with a body"))
         for flags in [3, 5, 7, 8] as [UInt8] {
-            Self.expectRefusal(
-                of: RegisterValue.self,
-                value(flags: flags, body: []),
-                .unknownTag(flags)
-            )
+            Self.expectRefusal(of: RegisterValue.self, value(flags: flags, body: []), .unknownTag(flags))
         }
         #expect(throws: Never.self) { try RegisterValue(decoding: value(flags: 2, body: [7])) }
     }
@@ -105,16 +93,8 @@ struct RefusalTests {
 
     @Test("A manifest has references exactly if it is not deleted")
     func referencesAndState() {
-        let owner = ReferenceOwner.manifest(
-            ManifestID(partition: PartitionID(index: 1), creationBallot: .zero)
-        )
-        let alive = ManifestRecord(
-            state: .sealed,
-            storageClass: .standard,
-            segments: [],
-            borrows: [],
-            references: []
-        )
+        let owner = ReferenceOwner.manifest(ManifestID(partition: PartitionID(index: 1), creationBallot: .zero))
+        let alive = ManifestRecord(state: .sealed, storageClass: .standard, segments: [], borrows: [], references: [])
         let deleted = ManifestRecord(
             state: .deleted,
             storageClass: .standard,
@@ -123,11 +103,7 @@ struct RefusalTests {
             references: [Reference(owner: owner, ceiling: .zero)]
         )
         for record in [alive, deleted] {
-            Self.expectRefusal(
-                of: ManifestRecord.self,
-                record.encoded,
-                .invalid("references and state")
-            )
+            Self.expectRefusal(of: ManifestRecord.self, record.encoded, .invalid("references and state"))
         }
     }
 
@@ -141,11 +117,7 @@ struct RefusalTests {
             borrows: [],
             references: [Reference(owner: .manifest(id), ceiling: .zero)]
         )
-        Self.expectRefusal(
-            of: ManifestRecord.self,
-            record.encoded,
-            .invalid("open with segments")
-        )
+        Self.expectRefusal(of: ManifestRecord.self, record.encoded, .invalid("open with segments"))
     }
 
     @Test("A key with two null versions is refused")
@@ -167,9 +139,7 @@ struct RefusalTests {
     func segmentRuns() {
         func run(first: UInt32, chunkBytes: UInt32, length: UInt64) -> [UInt8] {
             Self.writing {
-                ManifestID(partition: PartitionID(index: 0), creationBallot: .zero).encode(
-                    into: &$0
-                )
+                ManifestID(partition: PartitionID(index: 0), creationBallot: .zero).encode(into: &$0)
                 $0.write(UInt16(0))
                 $0.write(UInt32(0))
                 $0.write(first)
@@ -203,22 +173,14 @@ struct RefusalTests {
         var random = SplitMix64(seed: 3)
         let nodes = [random.layoutNode(), random.layoutNode()]
         func layout(_ set: [UInt16], system: [UInt16] = [0], count: Int = 256) -> [UInt8] {
-            LayoutRecord(
-                epoch: 1,
-                nodes: nodes,
-                replicaSets: Array(repeating: set, count: count),
-                systemSet: system
-            ).encoded
+            LayoutRecord(epoch: 1, nodes: nodes, replicaSets: Array(repeating: set, count: count), systemSet: system)
+                .encoded
         }
         #expect(throws: Never.self) { try LayoutRecord(decoding: layout([1, 0])) }
         Self.expectRefusal(of: LayoutRecord.self, layout([1, 1]), .invalid("replica set"))
         Self.expectRefusal(of: LayoutRecord.self, layout([2]), .invalid("replica set"))
         Self.expectRefusal(of: LayoutRecord.self, layout([]), .invalid("replica set size"))
-        Self.expectRefusal(
-            of: LayoutRecord.self,
-            layout([0, 1], system: []),
-            .invalid("replica set size")
-        )
+        Self.expectRefusal(of: LayoutRecord.self, layout([0, 1], system: []), .invalid("replica set size"))
         Self.expectRefusal(of: LayoutRecord.self, layout([0], count: 255), .invalid("partitions"))
     }
 
@@ -232,19 +194,14 @@ struct RefusalTests {
             replicaSets: Array(repeating: [0, 2], count: Limit.partitions),
             systemSet: [0, 2]
         )
-        Self.expectRefusal(
-            of: LayoutRecord.self,
-            layout.encoded,
-            .invalid("node named twice")
-        )
+        Self.expectRefusal(of: LayoutRecord.self, layout.encoded, .invalid("node named twice"))
     }
 
     @Test("Replica entries of a layout are sorted, belong to replicas, and have past epochs")
     func entries() {
         var random = SplitMix64(seed: 4)
         let nodes = [random.layoutNode(), random.layoutNode()]
-        func layout(_ entries: ReplicaEntry..., epoch: UInt64 = 3, isJoint: Bool = true) -> [UInt8]
-        {
+        func layout(_ entries: ReplicaEntry..., epoch: UInt64 = 3, isJoint: Bool = true) -> [UInt8] {
             let ring = Array(repeating: [UInt16(0)], count: Limit.partitions)
             return LayoutRecord(
                 epoch: epoch,
@@ -276,11 +233,7 @@ struct RefusalTests {
     @Test("A record without a rename has one encoding; any other is refused")
     func noRename() throws {
         var random = SplitMix64(seed: 9)
-        var record = ObjectRecord(
-            versions: [],
-            garbage: [random.garbage()],
-            modified: random.time()
-        )
+        var record = ObjectRecord(versions: [], garbage: [random.garbage()], modified: random.time())
         #expect(record.encoded[1] == 0)
         #expect(try ObjectRecord.pending(in: record.encoded) == nil)
         let idle = [6, 1] + [UInt8](repeating: 0, count: 9) + record.encoded.dropFirst(2)
@@ -355,10 +308,6 @@ struct RefusalTests {
         #expect(try LayoutRecord(decoding: leaving.encoded) == leaving)
         let sound = layout(system: [0])
         #expect(try LayoutRecord(decoding: sound.encoded) == sound)
-        Self.expectRefusal(
-            of: LayoutRecord.self,
-            layout(system: [0, 1]).encoded,
-            .invalid("capacity")
-        )
+        Self.expectRefusal(of: LayoutRecord.self, layout(system: [0, 1]).encoded, .invalid("capacity"))
     }
 }

@@ -28,9 +28,7 @@ struct SignOutsRecordTests {
         record.add(self.session("a", 1, expiry: 10), at: 0)
         record.add(self.session("b", 2, expiry: 20), at: 11)
         let expected: [UInt8] =
-            [1, 0, 0, 0, 1] + [0, 0, 0, 1, 0x62] + [0, 0, 0, 0, 0, 0, 0, 2] + [
-                0, 0, 0, 0, 0, 0, 0, 20,
-            ]
+            [1, 0, 0, 0, 1] + [0, 0, 0, 1, 0x62] + [0, 0, 0, 0, 0, 0, 0, 2] + [0, 0, 0, 0, 0, 0, 0, 20]
         #expect(record.encoded == expected)
     }
 }

@@ -3,9 +3,7 @@ import Testing
 
 /// Names, bytes and schedules of snapshots.
 struct SnapshotRecordTests {
-    private static func snapshot(_ number: UInt64, at seconds: UInt64, name: SnapshotName?)
-        -> Snapshot
-    {
+    private static func snapshot(_ number: UInt64, at seconds: UInt64, name: SnapshotName?) -> Snapshot {
         var snapshot = Snapshot(
             closing: number,
             created: HybridTime(microseconds: seconds * 1_000_000),
@@ -40,8 +38,7 @@ struct SnapshotRecordTests {
     func bytes() throws {
         let snapshot = Self.snapshot(5, at: 1, name: SnapshotName("a"))
         let bytes: [[UInt8]] = [
-            [0, 0, 0, 0, 0, 0, 0, 5], [0, 0, 0, 0, 0, 0x0F, 0x42, 0x40], [3], [0, 0, 0, 0],
-            [1, 0, 0, 0, 1, 0x61], [0],
+            [0, 0, 0, 0, 0, 0, 0, 5], [0, 0, 0, 0, 0, 0x0F, 0x42, 0x40], [3], [0, 0, 0, 0], [1, 0, 0, 0, 1, 0x61], [0],
         ]
         #expect(snapshot.encoded == Array(bytes.joined()))
         #expect(try Snapshot(decoding: snapshot.encoded) == snapshot)
@@ -51,9 +48,7 @@ struct SnapshotRecordTests {
 
     @Test("A schedule keeps the newest snapshot of each last hour, day and week, and all others'")
     func retention() throws {
-        let schedule = try #require(
-            SnapshotSchedule(seconds: 3_600, hourly: 3, daily: 3, weekly: 3)
-        )
+        let schedule = try #require(SnapshotSchedule(seconds: 3_600, hourly: 3, daily: 3, weekly: 3))
         // Monday, 2024-01-01, 0:00 UTC.
         let start: UInt64 = 1_704_067_200
         var kept = [Self.snapshot(1, at: start - 9, name: SnapshotName("by-hand"))]

@@ -3,13 +3,9 @@ import Testing
 
 /// Parts that reference a range of an object: exactly the chunks that overlap the range.
 struct SourceRangeTests {
-    private static let manifest = ManifestID(
-        partition: PartitionID(index: 1),
-        creationBallot: .zero
-    )
+    private static let manifest = ManifestID(partition: PartitionID(index: 1), creationBallot: .zero)
 
-    /// Decodes a part of `size` bytes at `offset` in an object of 100 bytes, stored in chunks of
-    /// 10.
+    /// Decodes a part of `size` bytes at `offset` in an object of 100 bytes, stored in chunks of 10.
     private static func part(
         size: UInt64,
         offset: UInt64 = 0,
@@ -26,12 +22,7 @@ struct SourceRangeTests {
             segments: stored.map {
                 SegmentRun(manifest: Self.manifest, chunkBytes: 10, length: $0)
             },
-            range: SourceRange(
-                of: Self.manifest,
-                objectBytes: objectBytes,
-                offset: offset,
-                skippedBytes: skipped
-            )
+            range: SourceRange(of: Self.manifest, objectBytes: objectBytes, offset: offset, skippedBytes: skipped)
         )
         return try PartRecord(decoding: part.encoded)
     }

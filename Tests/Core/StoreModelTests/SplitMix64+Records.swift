@@ -11,9 +11,7 @@ extension SplitMix64 {
         }
     }
 
-    mutating func bytes(_ count: Int) -> [UInt8] {
-        (0..<count).map { _ in UInt8.random(in: 0...255, using: &self) }
-    }
+    mutating func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &self) } }
 
     /// Text of up to `count` characters of one to four bytes each.
     mutating func text(upTo count: Int) -> String {
@@ -28,10 +26,7 @@ extension SplitMix64 {
         self.flip() ? make(&self) : nil
     }
 
-    mutating func list<Value>(
-        _ counts: ClosedRange<Int>,
-        _ make: (inout SplitMix64) -> Value
-    ) -> [Value] {
+    mutating func list<Value>(_ counts: ClosedRange<Int>, _ make: (inout SplitMix64) -> Value) -> [Value] {
         (0..<Int.random(in: counts, using: &self)).map { _ in make(&self) }
     }
 }

@@ -8,16 +8,13 @@ struct StripeTests {
         partition: PartitionID(index: 66),
         creationBallot: Ballot(round: 0x0006_0a24_181e_4000, node: 2, incarnation: 7, sequence: 5)
     )
-    private static let first = ChunkName(manifest: Self.manifest, part: 0, attempt: 0, index: 0)
-        .nextStripe(of: .standard)
+    private static let first = ChunkName(manifest: Self.manifest, part: 0, attempt: 0, index: 0).nextStripe(
+        of: .standard
+    )
 
     private static func run(_ chunks: Range<Int>) -> SegmentRun {
         let whole = SegmentRun(from: Self.first.first, chunkBytes: 10, length: 1_000)
-        return SegmentRun(
-            from: whole.chunk(chunks.lowerBound),
-            chunkBytes: 10,
-            length: UInt64(10 * chunks.count)
-        )
+        return SegmentRun(from: whole.chunk(chunks.lowerBound), chunkBytes: 10, length: UInt64(10 * chunks.count))
     }
 
     @Test("Names and runs have the bytes of docs/protocol/erasure-coding.md")
@@ -43,10 +40,7 @@ struct StripeTests {
         for (part, attempt, index): (UInt16, UInt32, UInt32) in [
             (0x4000, 0, 0), (0x4000, 0x4400_0000, 0), (0xC000, 0x4200_0000, 2),
         ] {
-            #expect(
-                ChunkName(manifest: Self.manifest, part: part, attempt: attempt, index: index).coded
-                    == nil
-            )
+            #expect(ChunkName(manifest: Self.manifest, part: part, attempt: attempt, index: index).coded == nil)
         }
     }
 
@@ -68,10 +62,7 @@ struct StripeTests {
             SegmentRun(manifest: Self.manifest, length: 1),
         ]
         #expect(
-            runs.stripes == [
-                SizedStripe(Self.first, dataChunks: 4),
-                SizedStripe(Self.first.following, dataChunks: 2),
-            ]
+            runs.stripes == [SizedStripe(Self.first, dataChunks: 4), SizedStripe(Self.first.following, dataChunks: 2)]
         )
         #expect(runs.chunksWithParity.count == 1 + 6 + 4)
     }

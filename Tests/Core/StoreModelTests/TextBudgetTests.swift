@@ -22,8 +22,7 @@ struct TextBudgetTests {
     @Test(
         "A protocol field has the short limit in any case of its name, and text of users has not",
         arguments: [
-            ("x-amz-\u{212A}", false), ("Range", false), ("versionId", false),
-            ("X-Amz-Copy-Source-If-Match", false),
+            ("x-amz-\u{212A}", false), ("Range", false), ("versionId", false), ("X-Amz-Copy-Source-If-Match", false),
             ("X-Amz-Copy-Source", true), ("x-amz-meta-a", true), ("prefix", true), ("Cookie", true),
         ]
     )
@@ -37,8 +36,8 @@ struct TextBudgetTests {
     @Test(
         "A string of JSON costs the bytes that it stands for",
         arguments: [
-            (#"["é語"]"#, 5), (#"["\u00e9\u8A9E\u0041"]"#, 5), (#"["\ud840\udc00"]"#, 4),
-            (#"["é\"é"]"#, 4), (#"["\\u00e9\\", "é"]"#, 2), (#"{"ééé" : "é"}"#, 2), (#"["é\"#, 2),
+            (#"["é語"]"#, 5), (#"["\u00e9\u8A9E\u0041"]"#, 5), (#"["\ud840\udc00"]"#, 4), (#"["é\"é"]"#, 4),
+            (#"["\\u00e9\\", "é"]"#, 2), (#"{"ééé" : "é"}"#, 2), (#"["é\"#, 2),
         ]
     )
     func json(document: String, longest: Int) throws {
@@ -51,13 +50,7 @@ struct TextBudgetTests {
 
     @Test("Tags and metadata are equal only if their bytes are")
     func exact() {
-        #expect(
-            Set([StoreModel.Tag(key: "k", value: "\u{C5}"), .init(key: "k", value: "\u{212B}")])
-                .count == 2
-        )
-        #expect(
-            ObjectMetadata.NamedValue(name: "n", value: "\u{C5}")
-                != .init(name: "n", value: "\u{212B}")
-        )
+        #expect(Set([StoreModel.Tag(key: "k", value: "\u{C5}"), .init(key: "k", value: "\u{212B}")]).count == 2)
+        #expect(ObjectMetadata.NamedValue(name: "n", value: "\u{C5}") != .init(name: "n", value: "\u{212B}"))
     }
 }

@@ -8,13 +8,11 @@ struct WriteConditionTests {
     @Test(
         "A conditional write fails with the error of S3",
         arguments: [
-            (.none, nil, nil), (.none, "a", nil),
-            (.absent, nil, nil), (.absent, "a", .preconditionFailed),
+            (.none, nil, nil), (.none, "a", nil), (.absent, nil, nil), (.absent, "a", .preconditionFailed),
             (.matches(etag: "a"), "a", nil), (.matches(etag: "a"), "b", .preconditionFailed),
             (.matches(etag: "a"), nil, .targetMissing),
             // ETags are compared byte by byte: `*` is not a wildcard here.
-            (.matches(etag: "*"), "a", .preconditionFailed),
-            (.matches(etag: "A"), "a", .preconditionFailed),
+            (.matches(etag: "*"), "a", .preconditionFailed), (.matches(etag: "A"), "a", .preconditionFailed),
         ] as [(WriteCondition, String?, WriteRefusal?)]
     )
     func refusal(condition: WriteCondition, etag: String?, expected: WriteRefusal?) {
@@ -30,8 +28,7 @@ struct WriteConditionTests {
             (.init(isRequired: false, size: 3), true, nil),
             (.init(isRequired: false, size: 4), true, .preconditionFailed),
             // An absent object satisfies a client that wants it deleted.
-            (.init(isRequired: false, size: 4), false, nil),
-            (.init(isRequired: false, modifiedSeconds: 7), true, nil),
+            (.init(isRequired: false, size: 4), false, nil), (.init(isRequired: false, modifiedSeconds: 7), true, nil),
             (.init(isRequired: false, modifiedSeconds: 8), true, .preconditionFailed),
             (.init(etag: "a", isRequired: true, size: 3, modifiedSeconds: 7), true, nil),
             (.init(etag: "b", isRequired: true, size: 3), true, .preconditionFailed),

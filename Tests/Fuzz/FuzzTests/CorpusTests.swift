@@ -6,14 +6,16 @@ struct CorpusTests {
     /// Maximum length of a corpus file, in bytes.
     private static let fileBytesMax = 64 << 10
 
-    private static let corpus = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-        .appendingPathComponent("Corpus")
+    private static let corpus = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
+        "Corpus"
+    )
 
     /// The inputs of a target by file name.
     private static func inputs(_ target: FuzzTarget) throws -> [(name: String, bytes: [UInt8])] {
         let directory = Self.corpus.appendingPathComponent(target.name)
-        return try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted()
-            .map { ($0, Array(try Data(contentsOf: directory.appendingPathComponent($0)))) }
+        return try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted().map {
+            ($0, Array(try Data(contentsOf: directory.appendingPathComponent($0))))
+        }
     }
 
     @Test("Every corpus input passes its target's checks", arguments: FuzzTarget.all)

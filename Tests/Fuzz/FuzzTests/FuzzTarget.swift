@@ -11,11 +11,7 @@ struct FuzzTarget: Sendable {
     /// The same for tests, which must not block a thread.
     let replay: @Sendable ([UInt8]) async throws -> Void
 
-    init(
-        _ name: String,
-        bytesMax: Int = 4_096,
-        _ check: @escaping @Sendable ([UInt8]) throws -> Void
-    ) {
+    init(_ name: String, bytesMax: Int = 4_096, _ check: @escaping @Sendable ([UInt8]) throws -> Void) {
         self.name = name
         self.bytesMax = bytesMax
         self.check = check

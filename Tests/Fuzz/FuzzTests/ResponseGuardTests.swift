@@ -19,8 +19,7 @@ struct ResponseGuardTests {
         arguments: [
             plain, "HTTP/1.0 200 OK\r\n\r\nok", "HTTP/1.1 200 \r\ncontent-length:2\r\n\r\nok",
             "HTTP/1.1 100 Continue\r\n\r\n" + plain, String(repeating: hint, count: 16) + plain,
-            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;a=b\r\nok\r\n0\r\nX: y\r\n\r\n",
-            plain + plain,
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;a=b\r\nok\r\n0\r\nX: y\r\n\r\n", plain + plain,
         ]
     )
     func deviations(response: String) async throws {
@@ -34,9 +33,7 @@ struct ResponseGuardTests {
 
     @Test(
         "A head that is neither final nor one of a few interim ones fails the request",
-        arguments: [
-            "HTTP/1.1 101 Switching Protocols\r\n\r\n", String(repeating: hint, count: 17) + plain,
-        ]
+        arguments: ["HTTP/1.1 101 Switching Protocols\r\n\r\n", String(repeating: hint, count: 17) + plain]
     )
     func unexpectedHead(response: String) async {
         await #expect(throws: HTTPFailure.broken("the response has an unexpected status")) {
@@ -55,9 +52,7 @@ struct ResponseGuardTests {
 
     @Test("A request with too long a head is not sent")
     func longRequest() async {
-        await #expect(
-            throws: HTTPFailure.broken("the head of the request has more than 61440 bytes")
-        ) {
+        await #expect(throws: HTTPFailure.broken("the head of the request has more than 61440 bytes")) {
             try await ScriptedServer.answering([Array(Self.plain.utf8)]) {
                 try await $0.fetch($1, headers: ["X": String(repeating: "a", count: 60 << 10)])
             }
@@ -72,9 +67,7 @@ struct ResponseGuardTests {
             for await _ in release {}
             throw CancellationError()
         }
-        await #expect(
-            throws: HTTPFailure.broken("the server reported a success before it had the content")
-        ) {
+        await #expect(throws: HTTPFailure.broken("the server reported a success before it had the content")) {
             try await ScriptedServer.answering([Array(Self.plain.utf8)]) {
                 try await $0.send(.PUT, $1, body: content) { head, _ in head.status }
             }

@@ -5,8 +5,9 @@ import Testing
 struct DocumentTests {
     private func pages() throws -> [SourceFile] {
         try SourceFile.all(in: "docs", ["md"])
-            + ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md"]
-            .filter(SourceFile.exists).map { try SourceFile($0) }
+            + ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md"].filter(SourceFile.exists).map {
+                try SourceFile($0)
+            }
     }
 
     /// Names in backquotes in the first column of a page's tables.
@@ -25,8 +26,7 @@ struct DocumentTests {
         let sampled = /(?:set|replace)Gauge\(\s*"([a-z0-9_]+)"/
         var names: Set<String> = []
         for file in try SourceFile.all(in: "Sources")
-        where ["Counter(", "Gauge(", "Meter(", "Recorder(", "Timer("].contains(where: file.text.has)
-        {
+        where ["Counter(", "Gauge(", "Meter(", "Recorder(", "Timer("].contains(where: file.text.has) {
             names.formUnion(file.text.matches(of: instrument).map { String($0.1) })
             names.formUnion(file.text.matches(of: sampled).map { String($0.1) })
         }
@@ -53,8 +53,7 @@ struct DocumentTests {
     func operations() throws {
         // The page lists S3's operations for each configuration, and `OPTIONS`.
         let ownNames: Set = [
-            "GetBucketConfiguration", "PutBucketConfiguration", "DeleteBucketConfiguration",
-            "Preflight",
+            "GetBucketConfiguration", "PutBucketConfiguration", "DeleteBucketConfiguration", "Preflight",
         ]
         let names = try SourceFile.all(of: "S3Gateway").flatMap { file in
             file.text.matches(of: /S3Operation\(\s*"([A-Za-z0-9]+)"/).map { String($0.1) }
@@ -75,8 +74,7 @@ struct DocumentTests {
             for (index, line) in page.lines.enumerated() {
                 for match in line.matches(of: link) {
                     let target = String(match.1.prefix { $0 != "#" })
-                    guard !target.isEmpty, !target.contains("://"), !target.hasPrefix("mailto:")
-                    else { continue }
+                    guard !target.isEmpty, !target.contains("://"), !target.hasPrefix("mailto:") else { continue }
                     let path = directory.isEmpty ? target : directory + "/" + target
                     #expect(SourceFile.exists(path), "\(page.path):\(index + 1): \(target)")
                 }
@@ -92,11 +90,8 @@ struct DocumentTests {
         files += try SourceFile.all(in: "Tests").filter { !$0.path.contains("HouseTests") }
         files += try self.pages()
         for file in files {
-            for (index, line) in file.lines.enumerated() where line.has(".md") || line.has(".swift")
-            {
-                let named =
-                    line.matches(of: page).map { String($0.0) }
-                    + line.matches(of: code).map { String($0.0) }
+            for (index, line) in file.lines.enumerated() where line.has(".md") || line.has(".swift") {
+                let named = line.matches(of: page).map { String($0.0) } + line.matches(of: code).map { String($0.0) }
                 for path in named where !SourceFile.exists(path) {
                     Issue.record("\(file.path):\(index + 1): \(path)")
                 }

@@ -5,8 +5,8 @@ import Testing
 struct ImportTests {
     /// Libraries that every module below the gateway may import.
     ///
-    /// Not `Foundation`: it would bring clocks, files and locales into modules that must run the
-    /// same in the simulation.
+    /// Not `Foundation`: it would bring clocks, files and locales into modules that must run the same in the
+    /// simulation.
     static let common: Set = ["NIOCore", "Logging", "Metrics", "Synchronization", "DequeModule"]
 
     /// Further libraries of single modules.
@@ -23,8 +23,7 @@ struct ImportTests {
     /// The pure core: rules that take values and return values.
     static let pure: Set = ["StoreModel", "Placement", "Register", "Content", "S3Protocol"]
 
-    private static let bound = Modules.simulated.union(own.keys).union(pure)
-        .union(["SimulatedRuntime"])
+    private static let bound = Modules.simulated.union(own.keys).union(pure).union(["SimulatedRuntime"])
 
     @Test("A module imports only the libraries it may", arguments: bound.sorted())
     func libraries(module: String) throws {
@@ -83,8 +82,7 @@ struct ImportTests {
     @Test("The gateway reaches nodes only through the interface of the object store")
     func gateway() throws {
         let allowed: Set = [
-            "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
-            "StoreModel",
+            "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol", "StoreModel",
         ]
         let imported = Modules.imported.dependencies["S3Gateway"] ?? []
         #expect(imported.subtracting(allowed).sorted() == [])

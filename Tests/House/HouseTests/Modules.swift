@@ -4,15 +4,12 @@ struct Modules {
     let dependencies: [String: Set<String>]
 
     /// Modules that `Sources` has, with what their files import.
-    static let imported = Modules(
-        imports: (try? SourceFile.all(in: "Sources"))?.map { ($0.target, $0.imports) } ?? []
-    )
+    static let imported = Modules(imports: (try? SourceFile.all(in: "Sources"))?.map { ($0.target, $0.imports) } ?? [])
 
     /// Modules that run unchanged in the simulation: what `Simulation` is built on.
     ///
     /// Without `Cryptography`, which also makes certificates: those have random serial numbers.
-    static let simulated = Self.imported.below("Simulation")
-        .subtracting(["SimulatedRuntime", "Cryptography"])
+    static let simulated = Self.imported.below("Simulation").subtracting(["SimulatedRuntime", "Cryptography"])
 
     init(imports: [(module: String, names: [String])]) {
         let modules = Set(imports.map(\.module))

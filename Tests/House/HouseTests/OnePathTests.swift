@@ -14,9 +14,7 @@ struct OnePathTests {
     @Test("Only a draft builds a change that adds a version")
     func draft() throws {
         let draft = "VersionDraft+Commit.swift"
-        for change in [
-            "CompleteUploadChange(", "PrepareRenameChange(", "RestoreChange(", "ImportChange(.add",
-        ] {
+        for change in ["CompleteUploadChange(", "PrepareRenameChange(", "RestoreChange(", "ImportChange(.add"] {
             #expect(try self.files(with: change) == [draft], "\(change)")
         }
         // The receiver decodes what the draft of another node has built.
@@ -25,13 +23,12 @@ struct OnePathTests {
 
     @Test("A new user of drafts needs its way in cluster/clients/ways.py")
     func ways() throws {
-        // A recovery is no way of clients: it fills a new cluster with versions as they were.
-        // Nor is an import; cluster/clients/imports crosses it with the rules.
+        // A recovery is no way of clients: it fills a new cluster with versions as they were. Nor is an import;
+        // cluster/clients/imports crosses it with the rules.
         #expect(
             try self.files(with: ".withDraft(") == [
-                "ObjectWriter.swift", "ObjectCopier.swift", "ObjectCopier+Jobs.swift",
-                "ObjectRenamer.swift", "UploadCompleter.swift", "Coordinator+Restore.swift",
-                "VersionTransfer.swift",
+                "ObjectWriter.swift", "ObjectCopier.swift", "ObjectCopier+Jobs.swift", "ObjectRenamer.swift",
+                "UploadCompleter.swift", "Coordinator+Restore.swift", "VersionTransfer.swift",
             ]
         )
     }
@@ -47,9 +44,7 @@ struct OnePathTests {
         var pages: [Substring: Set<String>] = [:]
         for page in try SourceFile.all(in: "docs/protocol", ["md"]) {
             for line in page.lines {
-                let rule = line.prefixMatch(
-                    of: /(?:\| |[*-] )?\*{0,2}([A-Z]+-?[0-9]+)(?:\.| \||\*\*)/
-                )
+                let rule = line.prefixMatch(of: /(?:\| |[*-] )?\*{0,2}([A-Z]+-?[0-9]+)(?:\.| \||\*\*)/)
                 if let rule { pages[rule.1, default: []].insert(page.path) }
             }
         }

@@ -13,22 +13,18 @@ struct SourceFile: Sendable {
     let code: [(number: Int, text: String)]
 
     /// The repository's root.
-    static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
+    static let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
 
     /// All text files below a directory with one of these extensions, sorted by path.
     ///
     /// Without hidden files and the fuzzer's corpus.
     ///
     /// - Throws: ``NoFiles`` if there is none: a rule must not pass because its folder has moved.
-    static func all(in directory: String, _ extensions: Set<String> = ["swift"]) throws
-        -> [SourceFile]
-    {
+    static func all(in directory: String, _ extensions: Set<String> = ["swift"]) throws -> [SourceFile] {
         let files =
             extensions == ["swift"]
-            ? Self.swift.filter { $0.path.hasPrefix(directory + "/") }
-            : try Self.read(directory, extensions)
+            ? Self.swift.filter { $0.path.hasPrefix(directory + "/") } : try Self.read(directory, extensions)
         guard !files.isEmpty else { throw NoFiles(directory: directory) }
         return files
     }
@@ -45,24 +41,18 @@ struct SourceFile: Sendable {
     /// The files that were read, by path: removing their comments is slow.
     private static let cache = Mutex<[String: SourceFile]>([:])
 
-    private static let swift: [SourceFile] =
-        ["Sources", "Tests"].flatMap { (try? Self.read($0, ["swift"])) ?? [] }
+    private static let swift: [SourceFile] = ["Sources", "Tests"].flatMap { (try? Self.read($0, ["swift"])) ?? [] }
 
-    private static func read(
-        _ directory: String,
-        _ extensions: Set<String>
-    ) throws -> [SourceFile] {
+    private static func read(_ directory: String, _ extensions: Set<String>) throws -> [SourceFile] {
         let start = Self.root.appendingPathComponent(directory)
         guard FileManager.default.fileExists(atPath: start.path) else { return [] }
         let names = try FileManager.default.subpathsOfDirectory(atPath: start.path)
-        return try names.sorted()
-            .filter { name in
-                let folders = name.split(separator: "/")
-                return extensions.contains((name as NSString).pathExtension)
-                    && !folders.contains { $0.hasPrefix(".") || $0 == "Corpus" }
-                    && !Self.isDirectory(start.appendingPathComponent(name))
-            }
-            .map { try SourceFile("\(directory)/\($0)") }
+        return try names.sorted().filter { name in
+            let folders = name.split(separator: "/")
+            return extensions.contains((name as NSString).pathExtension)
+                && !folders.contains { $0.hasPrefix(".") || $0 == "Corpus" }
+                && !Self.isDirectory(start.appendingPathComponent(name))
+        }.map { try SourceFile("\(directory)/\($0)") }
     }
 
     private static func isDirectory(_ file: URL) -> Bool {
@@ -153,8 +143,7 @@ struct SourceFile: Sendable {
         self.code.compactMap { _, line in
             guard line.has("import") else { return nil }
             let words = line.split(separator: " ").map(String.init)
-            guard let place = words.firstIndex(of: "import"), place <= 2, words.count > place + 1
-            else { return nil }
+            guard let place = words.firstIndex(of: "import"), place <= 2, words.count > place + 1 else { return nil }
             let kinds: Set = ["class", "enum", "func", "let", "protocol", "struct", "typealias"]
             let name = kinds.contains(words[place + 1]) ? words.last : words[place + 1]
             return name?.split(separator: ".").first.map(String.init)

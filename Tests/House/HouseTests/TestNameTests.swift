@@ -1,7 +1,6 @@
 import Testing
 
-/// Pages name tests as evidence: `CopyTests.chain`, and then `.concurrent` for another one of that
-/// suite.
+/// Pages name tests as evidence: `CopyTests.chain`, and then `.concurrent` for another one of that suite.
 struct TestNameTests {
     private struct Reference {
         let line: Int

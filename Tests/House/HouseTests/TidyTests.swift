@@ -18,15 +18,14 @@ struct TidyTests {
         }
     }
 
-    @Test("No line is longer than 100 columns, comments included")
+    @Test("No line is longer than 120 columns, comments included")
     func columns() throws {
         var files = try SourceFile.all(in: "Sources", ["swift", "c", "h"])
         files += try SourceFile.all(in: "Tests")
         files.append(try SourceFile("Package.swift"))
         #expect(files.count > 100)
         for file in files {
-            for (index, line) in file.lines.enumerated()
-            where line.utf8.count > 100 && line.count > 100 {
+            for (index, line) in file.lines.enumerated() where line.utf8.count > 120 && line.count > 120 {
                 Issue.record("\(file.path):\(index + 1): \(line.count) columns")
             }
         }
@@ -36,9 +35,7 @@ struct TidyTests {
     func unfinished() throws {
         // Concatenated, so that this file passes.
         let marks = ["TO" + "DO", "FIX" + "ME", "XX" + "X"]
-        for file in try SourceFile.all(in: "Sources", ["swift", "c", "h"])
-            + SourceFile.all(in: "Tests")
-        {
+        for file in try SourceFile.all(in: "Sources", ["swift", "c", "h"]) + SourceFile.all(in: "Tests") {
             for (index, line) in file.lines.enumerated() {
                 for mark in marks where line.has(mark) {
                     Issue.record("\(file.path):\(index + 1): \(mark)")
@@ -72,8 +69,7 @@ struct TidyTests {
     @Test(
         "Code that turns off a check of the compiler gives the reason",
         arguments: [
-            ("@unchecked Sendable", "nchecked"), ("nonisolated(unsafe)", "nsafe"),
-            ("Task.detached", "etached"),
+            ("@unchecked Sendable", "nchecked"), ("nonisolated(unsafe)", "nsafe"), ("Task.detached", "etached"),
         ]
     )
     func reasons(word: String, reason: String) throws {
@@ -95,9 +91,9 @@ struct TidyTests {
         }
         self.refuse(
             [
-                "Date()", "ContinuousClock", "SuspendingClock", "Task.sleep", " Task {", "(Task {",
-                "Task.detached", "Task.immediate", "SystemRandomNumberGenerator", ".shuffled()",
-                ".randomElement()", "DispatchQueue", "Thread(", "usleep(", "UUID()",
+                "Date()", "ContinuousClock", "SuspendingClock", "Task.sleep", " Task {", "(Task {", "Task.detached",
+                "Task.immediate", "SystemRandomNumberGenerator", ".shuffled()", ".randomElement()", "DispatchQueue",
+                "Thread(", "usleep(", "UUID()",
             ],
             in: files
         )

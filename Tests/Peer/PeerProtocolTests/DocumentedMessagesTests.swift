@@ -10,16 +10,8 @@ import Wire
 /// What docs/protocol/messages.md shows is what the code sends and reads.
 struct DocumentedMessagesTests {
     private static let bucket = BucketID(0xa1a2_a3a4_a5a6_a7a8)
-    private static let ballot = Ballot(
-        round: 0x0102_0304_0506_0708,
-        node: 2,
-        incarnation: 3,
-        sequence: 4
-    )
-    private static let manifest = ManifestID(
-        partition: PartitionID(index: 17),
-        creationBallot: Self.ballot
-    )
+    private static let ballot = Ballot(round: 0x0102_0304_0506_0708, node: 2, incarnation: 3, sequence: 4)
+    private static let manifest = ManifestID(partition: PartitionID(index: 17), creationBallot: Self.ballot)
     private static let node = NodeID(high: 0x0102_0304_0506_0708, low: 0x090a_0b0c_0d0e_0f10)
 
     private static func chunk(_ index: UInt32) -> ChunkName {
@@ -43,10 +35,7 @@ struct DocumentedMessagesTests {
         let photos = try #require(BucketName("photos"))
         try self.expect(.register(.bucket(photos), .read), "register read head")
         let key = try #require(ObjectKey("cat.jpg"))
-        try self.expect(
-            .register(.object(Self.bucket, key), .prepare(Self.ballot)),
-            "register prepare head"
-        )
+        try self.expect(.register(.object(Self.bucket, key), .prepare(Self.ballot)), "register prepare head")
         let value = RegisterValue(
             changeNumber: 2,
             recentOperations: [],
@@ -55,10 +44,7 @@ struct DocumentedMessagesTests {
             detachedList: DetachedListName(byteCount: 40, digest: 0x0102_0304_0506_0708)
         )
         try self.expect(
-            .register(
-                .object(Self.bucket, key),
-                .accept(Self.ballot, value, generation: 0)
-            ),
+            .register(.object(Self.bucket, key), .accept(Self.ballot, value, generation: 0)),
             "register accept naming head"
         )
         let page = try DocumentedBytes(page: "docs/protocol/messages.md")
@@ -71,17 +57,9 @@ struct DocumentedMessagesTests {
             limit: Limit.scanRows
         )
         try self.expect(.scan(scan), "scan head")
-        let versions = ScanRequest(
-            .versions(Self.bucket, prefix: [], delimiter: nil),
-            after: nil,
-            limit: 100
-        )
+        let versions = ScanRequest(.versions(Self.bucket, prefix: [], delimiter: nil), after: nil, limit: 100)
         try self.expect(.scan(versions), "versions head")
-        let judged = ScanRequest(
-            .judged(Self.bucket, prefix: Array("p/".utf8)),
-            after: nil,
-            limit: 500
-        )
+        let judged = ScanRequest(.judged(Self.bucket, prefix: Array("p/".utf8)), after: nil, limit: 500)
         try self.expect(.scan(judged), "judged head")
     }
 
@@ -139,27 +117,14 @@ struct DocumentedMessagesTests {
             key: photos,
             ballot: Self.ballot,
             generation: .max,
-            value: RegisterValue(
-                changeNumber: 2,
-                recentOperations: [],
-                body: nil,
-                hasGarbage: false
-            )
+            value: RegisterValue(changeNumber: 2, recentOperations: [], body: nil, hasGarbage: false)
         )
-        try self.expect(
-            .install(InstallRequest(partition: .system, rows: [row])),
-            "install head"
-        )
+        try self.expect(.install(InstallRequest(partition: .system, rows: [row])), "install head")
         try self.expect(.fences(after: Self.bucket), "fences head")
-        try self.expect(
-            .raiseFences([BucketFence(bucket: Self.bucket, generation: 3)]),
-            "raiseFences head"
-        )
+        try self.expect(.raiseFences([BucketFence(bucket: Self.bucket, generation: 3)]), "raiseFences head")
         let floors = PartitionFloors(objects: Self.ballot, manifests: .zero, isComplete: true)
         try self.expect(.raiseFloors(PartitionID(index: 17), floors), "raiseFloors head")
-        let held: [ReplicaRow] = [
-            .row(promised: Self.ballot, accepted: .zero, value: nil), .damaged,
-        ]
+        let held: [ReplicaRow] = [.row(promised: Self.ballot, accepted: .zero, value: nil), .damaged]
         let reply = PeerReply.heldRows(held).message(epoch: 0)
         let page = try DocumentedBytes(page: "docs/protocol/messages.md")
         #expect(reply.head == (try page.buffer("heldRowList head")))
@@ -191,23 +156,11 @@ struct DocumentedMessagesTests {
         try self.expect(.scan(parts), "parts head")
         let stored = StoredChunk.encode(ByteBuffer(string: "abc"), with: .zstd)
         try self.expect(.writeChunk(Self.chunk(5), stored), "writeChunk head")
-        let first = RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: [1, 2, 3],
-            hasGarbage: false
-        )
-        try self.expect(
-            .writeChunkAndManifest(Self.chunk(5), stored, first),
-            "writeChunkAndManifest head"
-        )
+        let first = RegisterValue(changeNumber: 1, recentOperations: [], body: [1, 2, 3], hasGarbage: false)
+        try self.expect(.writeChunkAndManifest(Self.chunk(5), stored, first), "writeChunkAndManifest head")
         try self.expect(.relayChunk(Self.chunk(5), stored, pulls: 2), "relayChunk head")
         try self.expect(.readChunk(Self.chunk(5), blocks: 2..<4), "readChunk head")
-        let pull = PullRequest(
-            source: Self.chunk(5),
-            target: Self.chunk(6),
-            sources: [Self.node]
-        )
+        let pull = PullRequest(source: Self.chunk(5), target: Self.chunk(6), sources: [Self.node])
         try self.expect(.pullChunk(pull), "pullChunk head")
         let compose = ComposeRequest(
             target: Self.chunk(6),
@@ -218,8 +171,7 @@ struct DocumentedMessagesTests {
         )
         try self.expect(.composeChunk(compose), "composeChunk head")
         let digest: [UInt8] = [
-            0x90, 0x01, 0x50, 0x98, 0x3c, 0xd2, 0x4f, 0xb0,
-            0xd6, 0x96, 0x3f, 0x7d, 0x28, 0xe1, 0x7f, 0x72,
+            0x90, 0x01, 0x50, 0x98, 0x3c, 0xd2, 0x4f, 0xb0, 0xd6, 0x96, 0x3f, 0x7d, 0x28, 0xe1, 0x7f, 0x72,
         ]
         let composed = PeerReply.composed(ComposedChunk(bytesMoved: 42, digest: digest))
         let message = composed.message(epoch: 0)
@@ -237,11 +189,7 @@ struct DocumentedMessagesTests {
         func expectRefusal(_ change: (inout [UInt8]) -> Void, _ comment: Comment) {
             var bytes = head
             change(&bytes)
-            let message = PeerMessage(
-                kind: MessageKind.composeChunk.rawValue,
-                epoch: 1,
-                head: ByteBuffer(bytes: bytes)
-            )
+            let message = PeerMessage(kind: MessageKind.composeChunk.rawValue, epoch: 1, head: ByteBuffer(bytes: bytes))
             #expect(throws: RecordError.self, comment) { try PeerRequest(message) }
         }
         // The first piece begins behind the target's name and the number of pieces.
@@ -318,33 +266,22 @@ struct DocumentedMessagesTests {
         let page = try DocumentedBytes(page: "docs/protocol/messages.md")
         let examples: [(MessageKind, String)] = [
             (.register, "register prepare head"), (.scan, "scan head"), (.fence, "fence head"),
-            (.readChunk, "readChunk head"), (.pullChunk, "pullChunk head"),
-            (.composeChunk, "composeChunk head"),
-            (.dropManifest, "dropManifest head"), (.scan, "tombstones head"),
-            (.digests, "digests head"), (.ballots, "ballots head"), (.announce, "announce head"),
-            (.change, "change head"),
+            (.readChunk, "readChunk head"), (.pullChunk, "pullChunk head"), (.composeChunk, "composeChunk head"),
+            (.dropManifest, "dropManifest head"), (.scan, "tombstones head"), (.digests, "digests head"),
+            (.ballots, "ballots head"), (.announce, "announce head"), (.change, "change head"),
             (.dropManifest, "dropManifest keeping head"), (.inFlight, "inFlight head"),
-            (.haveChunks, "haveChunks head"), (.dropCopies, "haveChunks head"),
-            (.listChunks, "listChunks head"), (.scrubChunks, "scrubChunks head"),
-            (.scan, "manifests head"),
+            (.haveChunks, "haveChunks head"), (.dropCopies, "haveChunks head"), (.listChunks, "listChunks head"),
+            (.scrubChunks, "scrubChunks head"), (.scan, "manifests head"),
         ]
         for (kind, example) in examples {
             let head = try page.bytes(example)
             for count in 0..<head.count {
-                let message = PeerMessage(
-                    kind: kind.rawValue,
-                    epoch: 1,
-                    head: ByteBuffer(bytes: head.prefix(count))
-                )
+                let message = PeerMessage(kind: kind.rawValue, epoch: 1, head: ByteBuffer(bytes: head.prefix(count)))
                 #expect(throws: RecordError.self, "\(example) cut at \(count)") {
                     try PeerRequest(message)
                 }
             }
-            let long = PeerMessage(
-                kind: kind.rawValue,
-                epoch: 1,
-                head: ByteBuffer(bytes: head + [0])
-            )
+            let long = PeerMessage(kind: kind.rawValue, epoch: 1, head: ByteBuffer(bytes: head + [0]))
             #expect(throws: RecordError.self) { try PeerRequest(long) }
             let withBody = PeerMessage(
                 kind: kind.rawValue,

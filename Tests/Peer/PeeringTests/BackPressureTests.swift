@@ -42,9 +42,7 @@ struct BackPressureTests {
         await pair.shutdown()
     }
 
-    @Test(
-        "A peer that sends requests and does not read replies delays only its own requests"
-    )
+    @Test("A peer that sends requests and does not read replies delays only its own requests")
     func slowReader() async throws {
         let body = ByteBuffer(repeating: 1, count: 1 << 20)
         let handler = ReplyCounter(body: body)

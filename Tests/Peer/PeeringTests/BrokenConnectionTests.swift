@@ -29,8 +29,7 @@ struct BrokenConnectionTests {
         var counts = (0, 0, 0)
         // Where connections break by chance, so it may be that all of a short round do.
         for _ in 0..<Self.roundsMax where counts.0 == 0 || counts.1 == 0 {
-            let round = await withTaskGroup(of: (replies: Int, errors: Int, wrong: Int).self) {
-                group in
+            let round = await withTaskGroup(of: (replies: Int, errors: Int, wrong: Int).self) { group in
                 for number in 0..<20 {
                     group.addTask {
                         await Self.calls(20, of: number, seed: seed, on: network)
@@ -63,11 +62,7 @@ struct BrokenConnectionTests {
             let length = [10, 1_000, 100_000, 300_000].randomElement(using: &random) ?? 10
             let request = message("\(caller).\(number)", body: random.bytes(length))
             do throws(NetworkError) {
-                let reply = try await network.call(
-                    PeerPair.serverNode,
-                    request,
-                    within: .seconds(20)
-                )
+                let reply = try await network.call(PeerPair.serverNode, request, within: .seconds(20))
                 result.replies += 1
                 if reply.head != request.head || reply.body != request.body { result.wrong += 1 }
             } catch {

@@ -14,9 +14,7 @@ struct EarlyCreditTests {
     private static let standing = 2 << 20
     private static let long = ByteBuffer(repeating: 1, count: 1 << 20)
 
-    private static func request(_ stream: UInt64, bytes: Int, replyCredit: Int = 0)
-        -> OutgoingMessage
-    {
+    private static func request(_ stream: UInt64, bytes: Int, replyCredit: Int = 0) -> OutgoingMessage {
         OutgoingMessage(
             .request,
             stream: stream,
@@ -79,10 +77,7 @@ struct EarlyCreditTests {
         try await raw.authenticate()
         try await Self.send(Self.request(1, bytes: 200_000), on: raw)
         let grant = ControlFrame.standingCredit(bytes: Self.standing).encoded
-        #expect(
-            try await raw.receive(grant.readableBytes).getSlice(at: 0, length: grant.readableBytes)
-                == grant
-        )
+        #expect(try await raw.receive(grant.readableBytes).getSlice(at: 0, length: grant.readableBytes) == grant)
         let budget = pair.server.budget
         let rest = budget.total - Self.standing
         await budget.take(rest)
@@ -94,10 +89,7 @@ struct EarlyCreditTests {
         #expect(try await eventually { handler.count == 3 })
 
         await budget.take(rest)
-        try await Self.send(
-            Self.request(4, bytes: FrameLimit.windowBytes + Self.standing + 1),
-            on: raw
-        )
+        try await Self.send(Self.request(4, bytes: FrameLimit.windowBytes + Self.standing + 1), on: raw)
         #expect(try await eventually { raw.isClosed })
         #expect(pair.log.lines.first?.contains("tooMuchData") == true && handler.count == 3)
         budget.release(rest)
@@ -126,10 +118,7 @@ struct EarlyCreditTests {
                 group.addTask {
                     var random = SplitMix64(seed: seed)
                     for turn in 0..<6 {
-                        var request = message(
-                            "x",
-                            body: random.bytes(Int(random.next() % (3 << 20)))
-                        )
+                        var request = message("x", body: random.bytes(Int(random.next() % (3 << 20))))
                         request.expectedReplyBytes = Int(random.next() % (3 << 20))
                         let isAbandoned = turn.isMultiple(of: 2)
                         let reply = try? await pair.call(

@@ -27,10 +27,7 @@ struct HandshakeTests {
     }
 
     /// Delivers one message.
-    private func step(
-        _ end: inout Handshake,
-        _ bytes: [UInt8]
-    ) throws(HandshakeError) -> Handshake.Step {
+    private func step(_ end: inout Handshake, _ bytes: [UInt8]) throws(HandshakeError) -> Handshake.Step {
         var buffer = ByteBuffer(bytes: bytes)
         return try end.receive(&buffer)
     }
@@ -126,9 +123,7 @@ struct HandshakeTests {
         #expect(throws: HandshakeError.badRole(1)) { try self.step(&dialer, dialer.opening) }
         var second = try self.end(.dialer)
         let page = try DocumentedBytes(page: "docs/protocol/frames.md")
-        guard case .send(let own) = try self.step(&second, try page.bytes("listener hello")) else {
-            return
-        }
+        guard case .send(let own) = try self.step(&second, try page.bytes("listener hello")) else { return }
         #expect(throws: HandshakeError.wrongProof) { try self.step(&second, own) }
     }
 
@@ -152,8 +147,8 @@ struct HandshakeTests {
     func badHellos() throws {
         let page = try DocumentedBytes(page: "docs/protocol/frames.md")
         let cases: [(Int, UInt8, HandshakeError)] = [
-            (0, 0x00, .badMagic(0x0052_4950)), (4, 1, .unsupportedVersion(1)), (5, 7, .badRole(7)),
-            (5, 2, .badRole(2)), (7, 1, .badVersions),
+            (0, 0x00, .badMagic(0x0052_4950)), (4, 1, .unsupportedVersion(1)), (5, 7, .badRole(7)), (5, 2, .badRole(2)),
+            (7, 1, .badVersions),
         ]
         for (index, value, expected) in cases {
             var listener = try self.end(.listener)
@@ -163,10 +158,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test(
-        "Frames that come together with the listener's proof are not lost",
-        arguments: [0, 1, 88]
-    )
+    @Test("Frames that come together with the listener's proof are not lost", arguments: [0, 1, 88])
     func earlyFrames(extra: Int) throws {
         let page = try DocumentedBytes(page: "docs/protocol/frames.md")
         let dialer = try self.end(.dialer)

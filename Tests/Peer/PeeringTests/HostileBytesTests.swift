@@ -48,19 +48,12 @@ struct HostileBytesTests {
     func randomBytes(seed: UInt64) async throws {
         var random = SplitMix64(seed: seed)
         let bytes = random.bytes(HandshakeHello.byteCount + Int(seed) * 37)
-        try await self.expectRefusal(
-            of: bytes,
-            logged: seed == 0 ? "not a Triolet node" : "unexpected bytes"
-        )
+        try await self.expectRefusal(of: bytes, logged: seed == 0 ? "not a Triolet node" : "unexpected bytes")
     }
 
     @Test("A handshake cut short by its sender is refused", arguments: [1, 4, 20, 55])
     func truncated(count: Int) async throws {
-        let hello = HandshakeHello(
-            role: .dialer,
-            node: PeerPair.clientNode,
-            nonce: Handshake.freshNonce()
-        )
+        let hello = HandshakeHello(role: .dialer, node: PeerPair.clientNode, nonce: Handshake.freshNonce())
         try await self.expectRefusal(
             of: ByteBuffer(bytes: hello.encoded.prefix(count)),
             logged: "closed by the peer after \(count) bytes",
@@ -137,11 +130,7 @@ struct HostileBytesTests {
     @Test("Random bytes after the handshake are refused", arguments: UInt64(0)..<8)
     func randomFrames(seed: UInt64) async throws {
         var random = SplitMix64(seed: seed)
-        try await self.expectRefusal(
-            of: random.bytes(24 + Int(seed) * 1_000),
-            authenticated: true,
-            logged: "badMagic"
-        )
+        try await self.expectRefusal(of: random.bytes(24 + Int(seed) * 1_000), authenticated: true, logged: "badMagic")
     }
 
     @Test("A frame whose bytes were changed on the way is refused", arguments: UInt64(0)..<32)
@@ -161,11 +150,7 @@ struct HostileBytesTests {
         let index = [0, 4, 5, 6, 7, 8, 15, 20, 23, 24, 30, 100].randomElement(using: &random) ?? 0
         let byte = bytes.getInteger(at: index, as: UInt8.self) ?? 0
         bytes.setInteger(byte ^ (1 << UInt8.random(in: 0..<8, using: &random)), at: index)
-        try await self.expectRefusal(
-            of: bytes,
-            authenticated: true,
-            logged: "peer connection closed"
-        )
+        try await self.expectRefusal(of: bytes, authenticated: true, logged: "peer connection closed")
     }
 
     @Test("A request that announces too many bytes is refused before memory is allocated for it")
@@ -203,9 +188,7 @@ struct HostileBytesTests {
         await pair.shutdown()
     }
 
-    @Test(
-        "Too many streams, a number used twice, or credit for nothing end the connection"
-    )
+    @Test("Too many streams, a number used twice, or credit for nothing end the connection")
     func protocolBreaks() async throws {
         func request(_ stream: UInt64) -> ByteBuffer {
             var payload = ByteBuffer()
@@ -223,9 +206,7 @@ struct HostileBytesTests {
         var twice = request(2)
         twice.writeImmutableBuffer(request(2))
         try await self.expectRefusal(of: twice, authenticated: true, logged: "streamInUse")
-        let cases: [(ByteBuffer, String)] = [
-            (ControlFrame.credit(stream: 9, bytes: 1).encoded, "unknownStream")
-        ]
+        let cases: [(ByteBuffer, String)] = [(ControlFrame.credit(stream: 9, bytes: 1).encoded, "unknownStream")]
         for (bytes, text) in cases {
             try await self.expectRefusal(of: bytes, authenticated: true, logged: text)
         }

@@ -10,9 +10,8 @@ struct PeerAvailabilityTests {
     func upAndDown() {
         var availability = PeerAvailability()
         let changes = [
-            availability.connected(self.node), availability.connected(self.node),
-            availability.disconnected(self.node), availability.disconnected(self.node),
-            availability.connected(self.node),
+            availability.connected(self.node), availability.connected(self.node), availability.disconnected(self.node),
+            availability.disconnected(self.node), availability.connected(self.node),
         ]
         #expect(changes == [true, false, false, true, true])
         #expect(availability.count == 1)

@@ -59,9 +59,7 @@ struct PeerCallTests {
             }
         }
         func error(_ request: PeerMessage, within timeout: Duration) async -> NetworkError? {
-            guard case .failure(let error) = await send(request, within: timeout) else {
-                return nil
-            }
+            guard case .failure(let error) = await send(request, within: timeout) else { return nil }
             return error
         }
         let reply = try await send(message("hello"), within: .seconds(40)).get()
@@ -76,8 +74,8 @@ struct PeerCallTests {
     @Test(
         "Heads and bodies of any length come through both ways unchanged",
         arguments: [
-            (0, 0), (1, 0), (65_535, 1), (65_536, 0), (65_537, 3), (300_000, 200_000),
-            (8 << 20, 0), (0, 65_537), (100, 4 << 20), (20, PeerMessage.bodyBytesMax),
+            (0, 0), (1, 0), (65_535, 1), (65_536, 0), (65_537, 3), (300_000, 200_000), (8 << 20, 0), (0, 65_537),
+            (100, 4 << 20), (20, PeerMessage.bodyBytesMax),
         ]
     )
     func lengths(head: Int, body: Int) async throws {
@@ -107,12 +105,8 @@ struct PeerCallTests {
                     var random = SplitMix64(seed: UInt64(number))
                     let isLarge = number.isMultiple(of: 50)
                     let body = random.bytes(isLarge ? 4 << 20 : number)
-                    let reply = try? await pair.call(
-                        message("\(number)", body: body),
-                        within: .seconds(40)
-                    )
-                    return reply?.body != body
-                        || reply.map { String(buffer: $0.head) } != "\(number)"
+                    let reply = try? await pair.call(message("\(number)", body: body), within: .seconds(40))
+                    return reply?.body != body || reply.map { String(buffer: $0.head) } != "\(number)"
                 }
             }
             return await group.reduce(0) { $0 + ($1 ? 1 : 0) }

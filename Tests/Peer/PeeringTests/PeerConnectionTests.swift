@@ -15,9 +15,7 @@ struct PeerConnectionTests {
     func noDelay() async throws {
         let pair = try await PeerPair()
         _ = try await pair.call(message("x"))
-        let client = try #require(
-            try await pair.network.link(to: PeerPair.serverNode, 0).channel()
-        )
+        let client = try #require(try await pair.network.link(to: PeerPair.serverNode, 0).channel())
         let server = try #require(pair.server.channels.first)
         for channel in [client, server] {
             let value = try await channel.getOption(.tcpOption(.tcp_nodelay)).get()
@@ -134,8 +132,7 @@ struct PeerConnectionTests {
         await pair.server.shutdown(within: .milliseconds(10))
         #expect(
             try await eventually {
-                await failure { () throws(NetworkError) in try await pair.call(message("x")) }
-                    == .unreachable
+                await failure { () throws(NetworkError) in try await pair.call(message("x")) } == .unreachable
             }
         )
         let address = pair.server.address
@@ -155,11 +152,9 @@ struct PeerConnectionTests {
             logger: pair.log.logger
         ) { pair.network.met($0) }
         let listening = listener.address.description
-        let back = PeerNetwork(
-            try PeerPair.settings(PeerPair.serverNode),
-            group: pair.group,
-            logger: pair.log.logger
-        ) { _ in listening }
+        let back = PeerNetwork(try PeerPair.settings(PeerPair.serverNode), group: pair.group, logger: pair.log.logger) {
+            _ in listening
+        }
         _ = try await back.call(PeerPair.clientNode, message("here I am"), within: .seconds(40))
         #expect(try await pair.call(message("x")).kind == 2)
 
@@ -173,11 +168,7 @@ struct PeerConnectionTests {
     func noAddress() async throws {
         let pair = try await PeerPair()
         await #expect(throws: NetworkError.unreachable) {
-            try await pair.network.call(
-                NodeID(high: 9, low: 9),
-                message("x"),
-                within: .seconds(40)
-            )
+            try await pair.network.call(NodeID(high: 9, low: 9), message("x"), within: .seconds(40))
         }
         await pair.shutdown()
     }
@@ -215,9 +206,7 @@ struct PeerConnectionTests {
             group: pair.group,
             logger: pair.log.logger
         ) { _ in nil }
-        #expect(
-            try await network.connect(to: pair.server.address.description) == PeerPair.serverNode
-        )
+        #expect(try await network.connect(to: pair.server.address.description) == PeerPair.serverNode)
         await network.shutdown()
         await pair.shutdown()
     }
@@ -253,10 +242,7 @@ struct PeerConnectionTests {
             group: pair.group,
             logger: pair.log.logger
         ) { _ in relay.address }
-        #expect(
-            try await network.call(PeerPair.serverNode, message("x"), within: .seconds(40)).kind
-                == 2
-        )
+        #expect(try await network.call(PeerPair.serverNode, message("x"), within: .seconds(40)).kind == 2)
         relay.pause()
         await #expect(throws: NetworkError.disconnected) {
             try await network.call(PeerPair.serverNode, message("x"), within: .seconds(30))
@@ -306,8 +292,7 @@ struct PeerConnectionTests {
             return request
         }
         let pair = try await PeerPair(handler)
-        async let error = failure { () throws(NetworkError) in try await pair.call(message("slow"))
-        }
+        async let error = failure { () throws(NetworkError) in try await pair.call(message("slow")) }
         #expect(try await eventually { begun.isSet })
         await pair.network.shutdown()
         #expect(await error == .disconnected)

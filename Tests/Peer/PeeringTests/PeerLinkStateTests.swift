@@ -177,8 +177,7 @@ extension PeerLinkStateTests {
         }
 
         mutating func send() {
-            guard let connection = self.link.connection, let (id, call) = self.link.nextToSend()
-            else { return }
+            guard let connection = self.link.connection, let (id, call) = self.link.nextToSend() else { return }
             self.link.sent(id, on: connection, stream: 1)
             self.inFlight.append((call, connection))
         }
@@ -219,9 +218,9 @@ extension PeerLinkStateTests {
             case 8:
                 if let call = shell.calls.randomElement(using: &random) { shell.finish(call) }
             case 9:
-                guard Int.random(in: 0..<5, using: &random) == 0,
-                    let connection = shell.link.connection
-                else { continue }
+                guard Int.random(in: 0..<5, using: &random) == 0, let connection = shell.link.connection else {
+                    continue
+                }
                 shell.end(shell.link.leaves(connection) ?? [])
             case 10:
                 let connection = shell.inFlight.randomElement(using: &random)?.connection

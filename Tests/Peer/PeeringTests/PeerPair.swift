@@ -59,12 +59,7 @@ struct ClosureHandler: PeerHandler {
 
 /// Sends everything back, with the kind raised by one.
 let echo = ClosureHandler { request, _ in
-    PeerMessage(
-        kind: request.kind &+ 1,
-        epoch: request.epoch,
-        head: request.head,
-        body: request.body
-    )
+    PeerMessage(kind: request.kind &+ 1, epoch: request.epoch, head: request.head, body: request.body)
 }
 
 /// A server and a network that can call it, over loopback sockets.
@@ -84,11 +79,7 @@ struct PeerPair {
         adjust: (inout PeeringSettings) -> Void = { _ in }
     ) throws -> PeeringSettings {
         guard let secret = ClusterSecret(secret) else { throw SetUpError.badSecret }
-        var settings = PeeringSettings(
-            secret: secret,
-            own: own,
-            listen: PeerAddress(host: "127.0.0.1", port: 0)
-        )
+        var settings = PeeringSettings(secret: secret, own: own, listen: PeerAddress(host: "127.0.0.1", port: 0))
         // Other tests may keep the machine busy.
         settings.handshakeTimeout = .seconds(20)
         settings.connectTimeout = .seconds(20)
@@ -117,10 +108,8 @@ struct PeerPair {
         ) { $0 == Self.serverNode ? address : nil }
     }
 
-    func call(
-        _ request: PeerMessage,
-        within timeout: Duration = .seconds(40)
-    ) async throws(NetworkError) -> PeerMessage {
+    func call(_ request: PeerMessage, within timeout: Duration = .seconds(40)) async throws(NetworkError) -> PeerMessage
+    {
         try await self.network.call(Self.serverNode, request, within: timeout)
     }
 
@@ -152,9 +141,7 @@ final class Flag: Sendable {
 }
 
 /// How a call ended: nil with a reply.
-func failure(
-    of call: () async throws(NetworkError) -> PeerMessage
-) async -> NetworkError? {
+func failure(of call: () async throws(NetworkError) -> PeerMessage) async -> NetworkError? {
     do throws(NetworkError) {
         _ = try await call()
         return nil

@@ -19,16 +19,9 @@ struct PeerTLSTests {
         var tls: PeerTLS? { self == .off ? nil : try? PeerTLS(isRequired: self == .required) }
     }
 
-    @Test(
-        "Two nodes talk unless one requires TLS and the other has it off",
-        arguments: Mode.allCases,
-        Mode.allCases
-    )
+    @Test("Two nodes talk unless one requires TLS and the other has it off", arguments: Mode.allCases, Mode.allCases)
     func modes(dialer: Mode, listener: Mode) async throws {
-        let pair = try await PeerPair(
-            server: { $0.tls = listener.tls },
-            client: { $0.tls = dialer.tls }
-        )
+        let pair = try await PeerPair(server: { $0.tls = listener.tls }, client: { $0.tls = dialer.tls })
         let body = ByteBuffer(repeating: 7, count: 3 << 20)
         let reply = try? await pair.call(message("hello", body: body))
         #expect(reply?.body == (Set([dialer, listener]) == [.off, .required] ? nil : body))
@@ -45,12 +38,8 @@ struct PeerTLSTests {
     func relay() async throws {
         let tls = try PeerTLS(isRequired: true)
         let reason = try await Self.refusal(mode: .required) { outer, inner, _ in
-            try outer.pipeline.syncOperations.addHandler(
-                tls.handler(of: .listener, filling: ChannelBinding())
-            )
-            try inner.pipeline.syncOperations.addHandler(
-                tls.handler(of: .dialer, filling: ChannelBinding())
-            )
+            try outer.pipeline.syncOperations.addHandler(tls.handler(of: .listener, filling: ChannelBinding()))
+            try inner.pipeline.syncOperations.addHandler(tls.handler(of: .dialer, filling: ChannelBinding()))
         }
         #expect(reason?.contains("wrong cluster secret") == true)
     }
@@ -79,12 +68,11 @@ struct PeerTLSTests {
         let port = pair.server.address.port
         let count = Atomic(0)
         let relay = try await ServerBootstrap(group: pair.group).childChannelInitializer { outer in
-            ClientBootstrap(group: outer.eventLoop).connect(host: "127.0.0.1", port: port)
-                .flatMapThrowing { inner in
-                    try prepare(outer, inner, count.add(1, ordering: .relaxed).newValue)
-                    try inner.pipeline.syncOperations.addHandler(Forwarder(to: outer))
-                    try outer.pipeline.syncOperations.addHandler(Forwarder(to: inner))
-                }
+            ClientBootstrap(group: outer.eventLoop).connect(host: "127.0.0.1", port: port).flatMapThrowing { inner in
+                try prepare(outer, inner, count.add(1, ordering: .relaxed).newValue)
+                try inner.pipeline.syncOperations.addHandler(Forwarder(to: outer))
+                try outer.pipeline.syncOperations.addHandler(Forwarder(to: inner))
+            }
         }.bind(host: "127.0.0.1", port: 0).get()
         let address = "127.0.0.1:\(relay.localAddress?.port ?? 0)"
         let network = PeerNetwork(
@@ -92,11 +80,7 @@ struct PeerTLSTests {
             group: pair.group,
             logger: pair.log.logger
         ) { _ in address }
-        let reply = try? await network.call(
-            PeerPair.serverNode,
-            message("hello"),
-            within: .seconds(40)
-        )
+        let reply = try? await network.call(PeerPair.serverNode, message("hello"), within: .seconds(40))
         await network.shutdown()
         try await relay.close()
         await pair.shutdown()

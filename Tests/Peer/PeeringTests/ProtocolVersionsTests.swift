@@ -27,10 +27,7 @@ struct ProtocolVersionsTests {
         arguments: [4...4, 4...7] as [ClosedRange<UInt8>]
     )
     func listeners(versions: ClosedRange<UInt8>) async throws {
-        let pair = try await PeerPair(
-            self.handler,
-            server: { $0.versions = ProtocolVersions(versions) }
-        )
+        let pair = try await PeerPair(self.handler, server: { $0.versions = ProtocolVersions(versions) })
         let reply = try await RequestContext.$current.withValue(self.context) {
             try await pair.call(message("x"))
         }
@@ -42,10 +39,7 @@ struct ProtocolVersionsTests {
 
     @Test("Without a common version the listener refuses the connection and logs both ranges")
     func noCommonVersion() async throws {
-        let pair = try await PeerPair(
-            self.handler,
-            client: { $0.versions = ProtocolVersions(7...9) }
-        )
+        let pair = try await PeerPair(self.handler, client: { $0.versions = ProtocolVersions(7...9) })
         await #expect(throws: NetworkError.unreachable) { try await pair.call(message("x")) }
         let isLogged = try await eventually {
             pair.log.lines.contains { $0.contains("the peer supports 7 to 9, this node 4 to 5") }

@@ -37,23 +37,18 @@ final class RawPeer: Sendable {
         self.inbox = inbox
     }
 
-    static func connect(
-        to address: PeerAddress,
-        group: any EventLoopGroup,
-        reads: Bool = true
-    ) async throws -> RawPeer {
+    static func connect(to address: PeerAddress, group: any EventLoopGroup, reads: Bool = true) async throws -> RawPeer
+    {
         let loop = group.next()
         let inbox = Inbox(loop)
-        let channel = try await ClientBootstrap(group: loop)
-            .channelOption(.autoRead, value: reads)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(Collector(inbox))
-                }
+        let channel = try await ClientBootstrap(group: loop).channelOption(.autoRead, value: reads).channelOption(
+            .tcpOption(.tcp_nodelay),
+            value: 1
+        ).channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try channel.pipeline.syncOperations.addHandler(Collector(inbox))
             }
-            .connect(host: address.host, port: address.port)
-            .get()
+        }.connect(host: address.host, port: address.port).get()
         return RawPeer(channel: channel, inbox: inbox)
     }
 
@@ -93,9 +88,7 @@ final class RawPeer: Sendable {
         var received = try await self.receive(HandshakeHello.byteCount)
         guard case .send(let proof) = try handshake.receive(&received) else { return }
         try await self.send(ByteBuffer(bytes: proof))
-        received = try await self.receive(
-            HandshakeHello.byteCount + NodeProgress.byteCount + Handshake.proofBytes
-        )
+        received = try await self.receive(HandshakeHello.byteCount + NodeProgress.byteCount + Handshake.proofBytes)
         received.moveReaderIndex(forwardBy: HandshakeHello.byteCount)
         guard case .finished = try handshake.receive(&received) else { return }
         try await self.channel.eventLoop.submit { [inbox] in inbox.received.value.clear() }.get()

@@ -5,8 +5,8 @@ import TestSupport
 
 @testable import Peering
 
-/// Proxy that forwards the bytes of connections to a server until it is paused, or closes
-/// connections after numbers of bytes that are drawn from a seed.
+/// Proxy that forwards the bytes of connections to a server until it is paused, or closes connections after numbers of
+/// bytes that are drawn from a seed.
 final class Relay: Sendable {
     private let listener: any Channel
     private let isPaused: Paused
@@ -40,34 +40,21 @@ final class Relay: Sendable {
         self.isPaused = isPaused
     }
 
-    static func start(
-        to target: PeerAddress,
-        group: any EventLoopGroup,
-        cuts seed: UInt64? = nil
-    ) async throws -> Relay {
+    static func start(to target: PeerAddress, group: any EventLoopGroup, cuts seed: UInt64? = nil) async throws -> Relay
+    {
         let isPaused = Paused()
         let cuts = Cuts(seed: seed)
-        let listener = try await ServerBootstrap(group: group)
-            .childChannelInitializer { near in
-                ClientBootstrap(group: near.eventLoop)
-                    .channelInitializer { far in
-                        far.eventLoop.makeCompletedFuture {
-                            let handler = Forward(
-                                to: near,
-                                isPaused: isPaused,
-                                cutAfter: cuts.next()
-                            )
-                            try far.pipeline.syncOperations.addHandler(handler)
-                        }
-                    }
-                    .connect(host: target.host, port: target.port)
-                    .flatMapThrowing { far in
-                        let handler = Forward(to: far, isPaused: isPaused, cutAfter: cuts.next())
-                        try near.pipeline.syncOperations.addHandler(handler)
-                    }
+        let listener = try await ServerBootstrap(group: group).childChannelInitializer { near in
+            ClientBootstrap(group: near.eventLoop).channelInitializer { far in
+                far.eventLoop.makeCompletedFuture {
+                    let handler = Forward(to: near, isPaused: isPaused, cutAfter: cuts.next())
+                    try far.pipeline.syncOperations.addHandler(handler)
+                }
+            }.connect(host: target.host, port: target.port).flatMapThrowing { far in
+                let handler = Forward(to: far, isPaused: isPaused, cutAfter: cuts.next())
+                try near.pipeline.syncOperations.addHandler(handler)
             }
-            .bind(host: "127.0.0.1", port: 0)
-            .get()
+        }.bind(host: "127.0.0.1", port: 0).get()
         return Relay(listener: listener, isPaused: isPaused)
     }
 

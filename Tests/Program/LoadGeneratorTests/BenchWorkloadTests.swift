@@ -36,9 +36,9 @@ struct BenchWorkloadTests {
     @Test(
         "Invalid workloads are refused",
         arguments: [
-            "", "put", "put:", "put:1KB", "steal:1KiB", "put:1KiB:0", "put:1KiB:2000",
-            "put:1KiB:1:0", "put:1KiB:1:x", "put:1KiB:1:1:1", "mix:1KiB:1", "mix:1KiB:1:put",
-            "mix:1KiB:1:put=0", "mix:1KiB:1:list=1", "mix:1KiB:1:put=1+",
+            "", "put", "put:", "put:1KB", "steal:1KiB", "put:1KiB:0", "put:1KiB:2000", "put:1KiB:1:0", "put:1KiB:1:x",
+            "put:1KiB:1:1:1", "mix:1KiB:1", "mix:1KiB:1:put", "mix:1KiB:1:put=0", "mix:1KiB:1:list=1",
+            "mix:1KiB:1:put=1+",
         ]
     )
     func refused(text: String) {

@@ -35,14 +35,13 @@ final class FakeStore: Sendable {
     /// Runs `body` with the port of a server that stops afterwards.
     static func run(_ flaw: Flaw, _ body: (Int) async throws -> Void) async throws {
         let store = FakeStore(flaw)
-        let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-                    try channel.pipeline.syncOperations.addHandler(FakeHandler(store))
-                }
+        let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).childChannelInitializer {
+            channel in
+            channel.eventLoop.makeCompletedFuture {
+                try channel.pipeline.syncOperations.configureHTTPServerPipeline()
+                try channel.pipeline.syncOperations.addHandler(FakeHandler(store))
             }
-            .bind(host: "127.0.0.1", port: 0).get()
+        }.bind(host: "127.0.0.1", port: 0).get()
         do {
             try await body(server.localAddress?.port ?? 0)
             try await server.close()

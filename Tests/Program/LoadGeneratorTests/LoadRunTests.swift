@@ -16,26 +16,17 @@ struct LoadRunTests {
         }
     }
 
-    private static func run(
-        _ flaw: FakeStore.Flaw,
-        _ workloads: [String]
-    ) async throws -> Outcome {
+    private static func run(_ flaw: FakeStore.Flaw, _ workloads: [String]) async throws -> Outcome {
         var outcome = Outcome()
         try await FakeStore.run(flaw) { port in
             var settings = LoadSettings(
                 origins: [LoadOrigin(host: "127.0.0.1", port: port)],
-                identity: LoadIdentity(
-                    accessKey: "key",
-                    secret: SecretKey("secret"),
-                    region: "us-east-1"
-                )
+                identity: LoadIdentity(accessKey: "key", secret: SecretKey("secret"), region: "us-east-1")
             )
             settings.keepsBucket = true
             settings.time = .seconds(60)
             settings.operations = 40
-            try await LoadRun(settings).run(
-                workloads.compactMap { BenchWorkload($0) { UInt64($0) } }
-            ) {
+            try await LoadRun(settings).run(workloads.compactMap { BenchWorkload($0) { UInt64($0) } }) {
                 outcome.results.append($0)
                 outcome.errors += $1
             }
@@ -47,8 +38,7 @@ struct LoadRunTests {
     func flawless() async throws {
         let workloads = [
             "put:1000:4", "get:1000:4", "head:1000:2", "copy:1000:3", "delete:1000:2",
-            "mix:100:4:put=1+get=2+head=1+copy=1", "list:50:1:3", "put:200000:2:4",
-            "get:200000:2:8",
+            "mix:100:4:put=1+get=2+head=1+copy=1", "list:50:1:3", "put:200000:2:4", "get:200000:2:8",
         ]
         let outcome = try await Self.run(.none, workloads)
         #expect(outcome.errors == [])
@@ -67,10 +57,7 @@ struct LoadRunTests {
         #expect(large.p99Milliseconds <= large.maxMilliseconds)
     }
 
-    @Test(
-        "A body with a flipped bit or without its last byte is an error",
-        arguments: [true, false]
-    )
+    @Test("A body with a flipped bit or without its last byte is an error", arguments: [true, false])
     func wrongBytes(isShort: Bool) async throws {
         let outcome = try await Self.run(isShort ? .shortBodies : .wrongBit, ["get:1000:2"])
         let get = try outcome.result("get")

@@ -24,8 +24,9 @@ struct RequestTextTests {
         request.headers = [(name: "x-amz-copy-source", value: "/bench/put/1")]
         var text = RequestText(self.identity, host: "127.0.0.1:7330")
         for second: Int64 in [1_800_000_000, 1_800_000_001, 1_800_086_400] {
-            let lines = String(decoding: text.head(request, at: second), as: UTF8.self)
-                .split(separator: "\r\n").map(String.init)
+            let lines = String(decoding: text.head(request, at: second), as: UTF8.self).split(separator: "\r\n").map(
+                String.init
+            )
             let signed = RequestSigner(
                 accessKey: self.identity.accessKey,
                 secret: self.identity.secret,
@@ -33,10 +34,7 @@ struct RequestTextTests {
             ).signed(
                 method: "PUT",
                 target: try RequestTarget(parsing: "/bench/copy/1?partNumber=2&uploadId=a%2Fb"),
-                headers: [
-                    HeaderField("host", "127.0.0.1:7330"),
-                    HeaderField("x-amz-copy-source", "/bench/put/1"),
-                ],
+                headers: [HeaderField("host", "127.0.0.1:7330"), HeaderField("x-amz-copy-source", "/bench/put/1")],
                 payload: .unsigned,
                 at: CalendarTime(seconds: second)
             )
@@ -55,9 +53,7 @@ struct RequestTextTests {
         #expect(lines.contains("content-length: 0"))
         let authorization = lines.first { $0.hasPrefix("authorization:") } ?? ""
         #expect(
-            authorization.contains(
-                "SignedHeaders=host;x-amz-content-sha256;x-amz-date;x-triolet-copy-mode,"
-            ),
+            authorization.contains("SignedHeaders=host;x-amz-content-sha256;x-amz-date;x-triolet-copy-mode,"),
             "\(authorization)"
         )
     }

@@ -7,10 +7,8 @@ import Testing
 struct BenchTextTests {
     @Test(
         "Numbers have three significant digits",
-        arguments: [
-            (0, "0"), (0.0123, "0.012"), (1.234, "1.23"), (12.34, "12.3"), (123.4, "123"),
-            (123_456, "123456"),
-        ] as [(Double, String)]
+        arguments: [(0, "0"), (0.0123, "0.012"), (1.234, "1.23"), (12.34, "12.3"), (123.4, "123"), (123_456, "123456")]
+            as [(Double, String)]
     )
     func numbers(value: Double, text: String) {
         #expect(BenchText.number(value) == text)

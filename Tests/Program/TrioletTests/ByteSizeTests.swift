@@ -7,16 +7,13 @@ struct ByteSizeTests {
     @Test(
         "Sizes have binary and decimal units",
         arguments: [
-            ("0", UInt64(0)), ("1024", 1_024), ("64MiB", 64 << 20), ("500 GiB", 500 << 30),
-            ("2GB", 2_000_000_000), ("7B", 7),
+            ("0", UInt64(0)), ("1024", 1_024), ("64MiB", 64 << 20), ("500 GiB", 500 << 30), ("2GB", 2_000_000_000),
+            ("7B", 7),
         ]
     )
     func sizes(text: String, bytes: UInt64) { #expect(ByteSize.bytes(text) == bytes) }
 
-    @Test(
-        "Invalid sizes are refused",
-        arguments: ["", "MiB", "-1", "1.5GiB", "10XB", "99999999TiB", "0x10", "1 2"]
-    )
+    @Test("Invalid sizes are refused", arguments: ["", "MiB", "-1", "1.5GiB", "10XB", "99999999TiB", "0x10", "1 2"])
     func noSizes(text: String) { #expect(ByteSize.bytes(text) == nil || text == "1 2") }
 
     @Test("Durations are written in the largest unit that gives an integer")

@@ -30,9 +30,7 @@ struct CertificateFilesTests {
         _ = try self.directory.file("key.pem", key)
     }
 
-    @Test(
-        "New connections use a new pair when both files are replaced, and the old one until then"
-    )
+    @Test("New connections use a new pair when both files are replaced, and the old one until then")
     func replaced() throws {
         try self.write(Self.first.certificate, Self.first.key)
         let files = try CertificateFiles(self.settings)

@@ -9,10 +9,7 @@ struct CommandTests {
     @Test("Invalid arguments are errors that name the valid ones")
     func messages() async throws {
         for (arguments, message) in [
-            (
-                ["demo", "--size", "5x"],
-                "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"
-            ),
+            (["demo", "--size", "5x"], "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"),
             (["bench", "steal:1KiB"], "invalid workload \"steal:1KiB\""),
             (["health", "--admin", "n1"], "invalid address \"n1\" (expected host:port)"),
             (["layout", "remove", "n2"], "add --yes"),
@@ -25,9 +22,7 @@ struct CommandTests {
 
     /// Runs a command that fails.
     private static func failure(of arguments: [String]) async throws -> Failure? {
-        guard var command = try Triolet.parseAsRoot(arguments) as? any AsyncParsableCommand else {
-            return nil
-        }
+        guard var command = try Triolet.parseAsRoot(arguments) as? any AsyncParsableCommand else { return nil }
         do { try await command.run() } catch let failure as Failure { return failure }
         return nil
     }

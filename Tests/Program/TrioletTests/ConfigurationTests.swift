@@ -15,17 +15,9 @@ struct ConfigurationTests {
 
     init() throws { self.directory = try TemporaryDirectory() }
 
-    private func errors(
-        flags: [String] = [],
-        environment: [String: String] = [:],
-        file: String? = nil
-    ) -> [String] {
+    private func errors(flags: [String] = [], environment: [String: String] = [:], file: String? = nil) -> [String] {
         do {
-            _ = try NodeConfiguration.load(
-                flags: flags,
-                environment: environment,
-                file: file
-            )
+            _ = try NodeConfiguration.load(flags: flags, environment: environment, file: file)
             return []
         } catch { return error.errors }
     }
@@ -72,9 +64,7 @@ struct ConfigurationTests {
         #expect(try hosts("--peer-advertise", "n1.example:7332").contains("n1.example"))
         #expect(try hosts("--admin-hosts", "a.example,b") == ["a.example", "b"])
         let wrong = self.errors(flags: ["--admin-hosts", "a.example:7331"])
-        #expect(
-            wrong == ["invalid admin.hosts: \"a.example:7331\" (expected names without a port)"]
-        )
+        #expect(wrong == ["invalid admin.hosts: \"a.example:7331\" (expected names without a port)"])
     }
 
     @Test("Flags take precedence over the environment, the environment over the file")
@@ -86,8 +76,7 @@ struct ConfigurationTests {
         let configuration = try NodeConfiguration.load(
             flags: ["--node-name", "flag"],
             environment: [
-                "TRIOLET_CONFIG": file, "TRIOLET_NODE_NAME": "env", "TRIOLET_NODE_ZONE": "env",
-                "PATH": "/bin",
+                "TRIOLET_CONFIG": file, "TRIOLET_NODE_NAME": "env", "TRIOLET_NODE_ZONE": "env", "PATH": "/bin",
             ]
         )
         #expect(configuration.node.name == "flag")
@@ -138,8 +127,7 @@ struct ConfigurationTests {
             "invalid value of s3.connections in \(file) (expected a single value)",
             "invalid s3.listen in \(file): \"nope\" (expected host:port)",
             "invalid node.capacity in \(file): \"5XB\" (expected 64MiB to 1048576TiB)",
-            "invalid --log-level: \"loud\""
-                + " (expected trace, debug, info, warning, error, critical)",
+            "invalid --log-level: \"loud\"" + " (expected trace, debug, info, warning, error, critical)",
         ]
         #expect(Set(errors) == Set(expected))
     }
@@ -147,18 +135,12 @@ struct ConfigurationTests {
     @Test("A secret is read from its file, unless all users can read it")
     func secretFiles() throws {
         let good = try self.directory.file("good", "s3cr3t-enough\nsecond line\n")
-        let configuration = try NodeConfiguration.load(
-            environment: [
-                "TRIOLET_ROOT_ACCESS_KEY": "root", "TRIOLET_ROOT_SECRET_KEY_FILE": good,
-            ]
-        )
+        let configuration = try NodeConfiguration.load(environment: [
+            "TRIOLET_ROOT_ACCESS_KEY": "root", "TRIOLET_ROOT_SECRET_KEY_FILE": good,
+        ])
         #expect(configuration.root?.secretKey.text == "s3cr3t-enough")
         let open = try self.directory.file("open", "s3cr3t-enough\n", mode: 0o644)
-        let errors = self.errors(
-            environment: [
-                "TRIOLET_ROOT_ACCESS_KEY": "root", "TRIOLET_ROOT_SECRET_KEY_FILE": open,
-            ]
-        )
+        let errors = self.errors(environment: ["TRIOLET_ROOT_ACCESS_KEY": "root", "TRIOLET_ROOT_SECRET_KEY_FILE": open])
         #expect(errors.count == 1)
         #expect(errors.first?.contains("chmod 600 \(open)") == true)
     }
@@ -166,9 +148,7 @@ struct ConfigurationTests {
     @Test("Errors and descriptions contain no secret")
     func secretsStaySecret() throws {
         let secret = "very-secret-thing"
-        let errors = self.errors(
-            flags: ["--root-secret-key", secret, "--log-level=loud", "--peer-secret", "short"]
-        )
+        let errors = self.errors(flags: ["--root-secret-key", secret, "--log-level=loud", "--peer-secret", "short"])
         #expect(errors.count == 3)
         #expect(!errors.joined().contains(secret))
         #expect("\(Secret(secret))" == "(secret)")
@@ -208,22 +188,14 @@ struct ConfigurationTests {
         let plan = ClusterPlan(nodes: 3, basePort: 20_000)
         let cluster = try LocalCluster.openOrCreate(directory, plan: plan, environment: [:])
         for number in plan.numbers {
-            let text = plan.settings(
-                of: number,
-                in: directory,
-                accessKey: cluster.root.accessKey
-            )
+            let text = plan.settings(of: number, in: directory, accessKey: cluster.root.accessKey)
             let file = try self.directory.file("n\(number).yaml", text)
             let configuration = try NodeConfiguration.load(environment: [:], file: file)
             #expect(configuration.node.name == "n\(number)")
             #expect(configuration.peer.seeds.count == 2)
             #expect(configuration.root == cluster.root)
         }
-        let again = try LocalCluster.openOrCreate(
-            directory,
-            plan: ClusterPlan(nodes: 5, basePort: 1),
-            environment: [:]
-        )
+        let again = try LocalCluster.openOrCreate(directory, plan: ClusterPlan(nodes: 5, basePort: 1), environment: [:])
         #expect(again.plan == plan, "An existing cluster keeps its size and ports.")
         #expect(again.root == cluster.root)
     }
@@ -243,10 +215,7 @@ struct ConfigurationTests {
     @Test("docs/reference/settings.md has the table of `triolet config settings`")
     func documentation() throws {
         let page = try Repository.text("docs/reference/settings.md")
-        #expect(
-            page.contains(SettingsTable.markdown()),
-            "Replace the table by the output of: triolet config settings"
-        )
+        #expect(page.contains(SettingsTable.markdown()), "Replace the table by the output of: triolet config settings")
     }
 
     @Test("deploy/triolet.yaml is valid, except for its secret files")
@@ -263,8 +232,7 @@ struct ConfigurationTests {
 enum Repository {
     static func path(_ name: String) -> String {
         URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent(name)
-            .path
+            .deletingLastPathComponent().deletingLastPathComponent().appendingPathComponent(name).path
     }
 
     static func text(_ name: String) throws -> String {

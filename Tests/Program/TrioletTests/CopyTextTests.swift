@@ -23,8 +23,7 @@ struct CopyTextTests {
         ]
         copy.ageSeconds = 0.412
         #expect(
-            CopyText.line(copy)
-                == "01234567  photos/cat.jpg -> backup/cat.jpg part 7  running, independent, "
+            CopyText.line(copy) == "01234567  photos/cat.jpg -> backup/cat.jpg part 7  running, independent, "
                 + "3 of 8 chunks, 12.0 MiB of 32.0 MiB, 4.0 MiB sent (n1 3, bbbbbbbb 2), 0.412 s"
         )
         copy.state = .failed

@@ -10,9 +10,9 @@ struct EndpointTests {
     @Test("docs/reference/admin-api.md lists exactly the endpoints that are declared")
     func reference() throws {
         // Names in capitals stand for a segment of the path.
-        let listed = try DocumentedBytes.text(page: "docs/reference/admin-api.md")
-            .matches(of: /`(GET|POST|PUT|PATCH|DELETE) (\/v1[A-Za-z0-9\/-]+)`/)
-            .map { "\($0.1) " + String($0.2).replacing(/[A-Z]{2,}/, with: "*") }
+        let listed = try DocumentedBytes.text(page: "docs/reference/admin-api.md").matches(
+            of: /`(GET|POST|PUT|PATCH|DELETE) (\/v1[A-Za-z0-9\/-]+)`/
+        ).map { "\($0.1) " + String($0.2).replacing(/[A-Z]{2,}/, with: "*") }
         let declared = Endpoints.all.map {
             "\($0.method.rawValue) " + $0.path.replacing(/\{\w+\}/, with: "*")
         }
@@ -39,10 +39,7 @@ struct EndpointTests {
             var nodesUp = 1, zones = ["rack_a": true, "rackB": false]
         }
         let data = try AdminJSON.encode(Report())
-        #expect(
-            String(decoding: data, as: UTF8.self)
-                == #"{"nodes_up":1,"zones":{"rackB":false,"rack_a":true}}"#
-        )
+        #expect(String(decoding: data, as: UTF8.self) == #"{"nodes_up":1,"zones":{"rackB":false,"rack_a":true}}"#)
         #expect(try AdminJSON.decode(Report.self, from: data) == Report())
     }
 

@@ -14,10 +14,7 @@ struct KeyRosterTests {
                 id: alice-id
                 keys: [{ access_key: FILE1, secret_key: long-enough }]
             """
-        return KeyRoster.Settings(
-            rootKey: "ROOTKEY",
-            users: try UsersFile(parsing: text, "users.yaml").users
-        )
+        return KeyRoster.Settings(rootKey: "ROOTKEY", users: try UsersFile(parsing: text, "users.yaml").users)
     }
 
     private static func key(_ id: String, _ user: String = "bob") -> AccessKey {
@@ -34,10 +31,7 @@ struct KeyRosterTests {
         KeyRoster(try Self.settings(), AccessKeysRecord(keys))
     }
 
-    private static func new(
-        _ request: KeyRequest,
-        _ keys: [AccessKey] = []
-    ) throws -> AccessKey {
+    private static func new(_ request: KeyRequest, _ keys: [AccessKey] = []) throws -> AccessKey {
         try Self.roster(keys).newKey(request, generated: ("TRIONEW", Secret("new-secret")))
     }
 
@@ -66,8 +60,7 @@ struct KeyRosterTests {
     func refused() throws {
         let keys = [Self.key("BOB1"), Self.key("BOB2")]
         let cases: [(KeyRequest, AdminError.Kind, String)] = [
-            (KeyRequest(user: "root"), .invalid, "setting"),
-            (KeyRequest(user: "a/b"), .invalid, "invalid user name"),
+            (KeyRequest(user: "root"), .invalid, "setting"), (KeyRequest(user: "a/b"), .invalid, "invalid user name"),
             (KeyRequest(user: "anonymous"), .invalid, "invalid user name"),
             (KeyRequest(name: "bob"), .conflict, "the user bob already exists"),
             (KeyRequest(accessKey: "AKIA1"), .invalid, "need each other"),
@@ -87,9 +80,7 @@ struct KeyRosterTests {
 
     @Test("A key is found by its id or by a unique prefix of four characters")
     func names() throws {
-        let roster = try Self.roster([
-            Self.key("TRIOAB12"), Self.key("TRIOAC34"), Self.key("ROOTKEY"),
-        ])
+        let roster = try Self.roster([Self.key("TRIOAB12"), Self.key("TRIOAC34"), Self.key("ROOTKEY")])
         #expect(roster.keys.map(\.id) == ["ROOTKEY", "FILE1", "TRIOAB12", "TRIOAC34"])
         #expect(roster.keys.map(\.source) == [.root, .file, .cluster, .cluster])
         #expect(try roster.key("TRIOAB12").user.name == "bob")

@@ -9,13 +9,7 @@ struct KeyTextTests {
     private let user = KeyReport.User(id: "alice-id", name: "alice", account: "000000000001")
 
     private var key: KeyReport {
-        KeyReport(
-            id: "TRIO1",
-            name: "laptop",
-            user: self.user,
-            source: .cluster,
-            created: 1_700_000_000.5
-        )
+        KeyReport(id: "TRIO1", name: "laptop", user: self.user, source: .cluster, created: 1_700_000_000.5)
     }
 
     @Test("The table of keys has no secrets")
@@ -33,13 +27,7 @@ struct KeyTextTests {
 
     @Test("A grant is one line with user, bucket and permissions")
     func grant() {
-        var grant = GrantReport(
-            bucket: "photos",
-            user: self.user,
-            read: true,
-            write: true,
-            owner: false
-        )
+        var grant = GrantReport(bucket: "photos", user: self.user, read: true, write: true, owner: false)
         #expect(KeyText.line(grant) == "alice on photos: read, write")
         (grant.read, grant.write, grant.user.name) = (false, false, "")
         #expect(KeyText.line(grant) == "alice-id on photos: nothing granted")
@@ -61,9 +49,7 @@ struct KeyTextTests {
             versioning: "never",
             settings: []
         )
-        report.grants = [
-            GrantReport(bucket: "photos", user: self.user, read: false, write: false, owner: true)
-        ]
+        report.grants = [GrantReport(bucket: "photos", user: self.user, read: false, write: false, owner: true)]
         let lines = BucketText.lines(report)
         #expect(lines.contains("owner:       gone") && lines.contains("settings:    none"))
         #expect(lines.last == "grant:       alice on photos: owner")

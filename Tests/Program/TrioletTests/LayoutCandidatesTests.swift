@@ -23,14 +23,8 @@ struct LayoutCandidatesTests {
     private let other = Self.node(0x2222_0000_0000_0000, "n3")
     private let new = Self.node(0x3333_0000_0000_0000, "n2")
 
-    private func resolve(
-        _ change: LayoutChangeRequest,
-        waiting: [LayoutNode]? = nil
-    ) throws -> MembershipChange {
-        let candidates = LayoutCandidates(
-            members: [self.old, self.other],
-            waiting: waiting ?? [self.new]
-        )
+    private func resolve(_ change: LayoutChangeRequest, waiting: [LayoutNode]? = nil) throws -> MembershipChange {
+        let candidates = LayoutCandidates(members: [self.old, self.other], waiting: waiting ?? [self.new])
         return try candidates.resolve(change)
     }
 

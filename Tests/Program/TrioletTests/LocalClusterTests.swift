@@ -78,24 +78,17 @@ struct LocalClusterTests {
         #expect(key.accessKey.hasPrefix("TRIO"))
         #expect(key.accessKey.count == 20)
         #expect(key.secretKey.text.count == 40)
-        let attributes = try FileManager.default.attributesOfItem(
-            atPath: directory.path + "/" + RootKeyFile.name
-        )
+        let attributes = try FileManager.default.attributesOfItem(atPath: directory.path + "/" + RootKeyFile.name)
         #expect((attributes[.posixPermissions] as? NSNumber)?.intValue == 0o600)
     }
 
     @Test("Nodes of a local cluster do not inherit settings that differ between nodes")
     func childEnvironment() {
         let environment = LocalCluster.environment([
-            "TRIOLET_NODE_NAME": "x", "TRIOLET_PEER_SECRET": "x", "TRIOLET_CONFIG": "x",
-            "TRIOLET_BUCKETS": "raw", "TRIOLET_LOG_LEVEL": "debug", "PATH": "/bin",
-            "TRIOLET_ROOT_ACCESS_KEY": "x",
+            "TRIOLET_NODE_NAME": "x", "TRIOLET_PEER_SECRET": "x", "TRIOLET_CONFIG": "x", "TRIOLET_BUCKETS": "raw",
+            "TRIOLET_LOG_LEVEL": "debug", "PATH": "/bin", "TRIOLET_ROOT_ACCESS_KEY": "x",
         ])
-        #expect(
-            environment == [
-                "TRIOLET_BUCKETS": "raw", "TRIOLET_LOG_LEVEL": "debug", "PATH": "/bin",
-            ]
-        )
+        #expect(environment == ["TRIOLET_BUCKETS": "raw", "TRIOLET_LOG_LEVEL": "debug", "PATH": "/bin"])
     }
 
     @Test("The settings of every supported client have the keys and the address")

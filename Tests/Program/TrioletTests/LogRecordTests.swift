@@ -38,10 +38,7 @@ struct LogRecordTests {
     func json() throws {
         let lines = self.lines(.json) { logger in
             logger.debug("not wanted")
-            logger.info(
-                "copy committed",
-                metadata: ["bytes_in": "42", "bucket": "a\"b\n\u{1B}[31m", "code": "007"]
-            )
+            logger.info("copy committed", metadata: ["bytes_in": "42", "bucket": "a\"b\n\u{1B}[31m", "code": "007"])
         }
         #expect(lines.count == 1)
         let line = try #require(lines.first)
@@ -174,8 +171,9 @@ private final class WrittenLines: Sendable {
     var writes: Int { self.state.withLock { $0.writes } }
 
     var all: [String] {
-        self.state.withLock { $0.bytes }
-            .split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+        self.state.withLock { $0.bytes }.split(separator: UInt8(ascii: "\n")).map {
+            String(decoding: $0, as: UTF8.self)
+        }
     }
 
     func wait(for count: Int) { while self.all.count < count { usleep(1_000) } }

@@ -11,10 +11,7 @@ struct MinIOOptionsTests {
 
     init() throws { self.directory = try TemporaryDirectory() }
 
-    private func options(
-        _ arguments: [String],
-        _ environment: [String: String] = [:]
-    ) -> MinIOOptions {
+    private func options(_ arguments: [String], _ environment: [String: String] = [:]) -> MinIOOptions {
         MinIOOptions(arguments: arguments, environment: environment)
     }
 
@@ -23,8 +20,8 @@ struct MinIOOptionsTests {
         let options = self.options(
             [self.directory.path, "--console-address", ":9001", "--address", ":9000"],
             [
-                "MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password123",
-                "MINIO_REGION": "eu-west-1", "MINIO_UPDATE": "off", "PATH": "/bin",
+                "MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password123", "MINIO_REGION": "eu-west-1",
+                "MINIO_UPDATE": "off", "PATH": "/bin",
             ]
         )
         let configuration = try options.configuration()
@@ -52,10 +49,7 @@ struct MinIOOptionsTests {
         let file = try self.directory.file("password", "from-a-file\n", mode: 0o444)
         let configuration = try self.options(
             [self.directory.path],
-            [
-                "MINIO_ACCESS_KEY": "old", "MINIO_SECRET_KEY": "ignored-secret",
-                "MINIO_ROOT_PASSWORD_FILE": file,
-            ]
+            ["MINIO_ACCESS_KEY": "old", "MINIO_SECRET_KEY": "ignored-secret", "MINIO_ROOT_PASSWORD_FILE": file]
         ).configuration()
         #expect(configuration.root == .init(accessKey: "old", secretKey: Secret("from-a-file")))
     }
@@ -68,10 +62,7 @@ struct MinIOOptionsTests {
                 withIntermediateDirectories: true
             )
         }
-        let configuration = try self.options(
-            [self.directory.path],
-            ["TRIOLET_BUCKETS": "own"]
-        ).configuration()
+        let configuration = try self.options([self.directory.path], ["TRIOLET_BUCKETS": "own"]).configuration()
         #expect(configuration.buckets.map(\.text) == ["own", "loki-data", "loki-ruler"])
     }
 
@@ -87,10 +78,7 @@ struct MinIOOptionsTests {
 
     @Test("Errors of settings have the names that were given")
     func givenNames() {
-        let options = self.options(
-            [self.directory.path],
-            ["MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "short"]
-        )
+        let options = self.options([self.directory.path], ["MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "short"])
         let error = #expect(throws: ConfigurationError.self) { try options.configuration() }
         #expect(error?.errors.first?.hasSuffix("MINIO_ROOT_PASSWORD, MINIO_ROOT_USER)") == true)
     }

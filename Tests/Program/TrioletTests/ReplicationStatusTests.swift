@@ -67,8 +67,8 @@ struct ReplicationStatusTests {
     func evidence() {
         #expect(Self.complete.lag == "none")
         let gaps: [(inout ReplicationReport) -> Void] = [
-            { $0.counted = false }, { $0.contact = nil }, { $0.compared = nil },
-            { $0.doubted = 1 }, { $0.error = "down" },
+            { $0.counted = false }, { $0.contact = nil }, { $0.compared = nil }, { $0.doubted = 1 },
+            { $0.error = "down" },
         ]
         for edit in gaps {
             var report = Self.complete

@@ -9,24 +9,14 @@ import Testing
 
 struct RolloutTests {
     private let nodes = (1...3).map {
-        LayoutNode(
-            id: NodeID(high: 1, low: $0),
-            name: "n\($0)",
-            zone: "z",
-            capacityBytes: 1 << 30,
-            address: ""
-        )
+        LayoutNode(id: NodeID(high: 1, low: $0), name: "n\($0)", zone: "z", capacityBytes: 1 << 30, address: "")
     }
 
     @Test("A node waits for members that do not reach it, and for those that only others reach")
     func reachability() {
         let ids = self.nodes.map { "\($0.id)" }
         func unconnected(_ replies: [NodeID: [String]?]) -> [String] {
-            ReachabilityCheck.unconnected(
-                of: Array(self.nodes[1...]),
-                own: self.nodes[0].id,
-                replies: replies
-            )
+            ReachabilityCheck.unconnected(of: Array(self.nodes[1...]), own: self.nodes[0].id, replies: replies)
         }
         let (second, third) = (self.nodes[1].id, self.nodes[2].id)
         #expect(unconnected([second: ids, third: ids]) == [])
@@ -38,9 +28,7 @@ struct RolloutTests {
 
     @Test("A node may stop unless that costs a quorum while another one is away")
     func mayStop() throws {
-        func mayStop(of count: Int, _ others: [StopClaim.Intent], orAll: Bool = false) throws
-            -> Bool
-        {
+        func mayStop(of count: Int, _ others: [StopClaim.Intent], orAll: Bool = false) throws -> Bool {
             let layout = Layout(try LayoutPlan.first(nodes: Array(self.nodes[..<count])))
             let replies = zip(self.nodes[1...], others).map {
                 ($0.id, StopClaim.Report?(.init(isReady: true, intent: $1)))
@@ -66,13 +54,9 @@ struct RolloutTests {
         Dictionary(uniqueKeysWithValues: self.nodes[..<count].map { ($0.id, .ofOlderRelease) })
     }
 
-    @Test(
-        "While a loss is checked only a small cluster, or all nodes together, stop, with a warning"
-    )
+    @Test("While a loss is checked only a small cluster, or all nodes together, stop, with a warning")
     func mayStopAfterLoss() throws {
-        func report(of count: Int, _ intent: StopClaim.Intent, orAll: Bool = false) throws
-            -> StopReport
-        {
+        func report(of count: Int, _ intent: StopClaim.Intent, orAll: Bool = false) throws -> StopReport {
             var reports = self.reports(of: count)
             reports[self.nodes[0].id]?.events.diskLoss = 1
             let others = self.nodes[1..<count].map {
@@ -80,20 +64,14 @@ struct RolloutTests {
             }
             return StopReport(
                 of: self.nodes[0].id,
-                by: Redundancy(
-                    Layout(try LayoutPlan.first(nodes: Array(self.nodes[..<count]))),
-                    reports: reports
-                ),
+                by: Redundancy(Layout(try LayoutPlan.first(nodes: Array(self.nodes[..<count]))), reports: reports),
                 replies: Dictionary(uniqueKeysWithValues: others),
                 orAll: orAll
             )
         }
-        #expect(
-            try report(of: 3, .staying, orAll: true).reason?.hasSuffix("unknown, checking") == true
-        )
+        #expect(try report(of: 3, .staying, orAll: true).reason?.hasSuffix("unknown, checking") == true)
         for allowed in [
-            try report(of: 3, .waiting, orAll: true), try report(of: 2, .staying),
-            try report(of: 1, .staying),
+            try report(of: 3, .waiting, orAll: true), try report(of: 2, .staying), try report(of: 1, .staying),
         ] {
             #expect(allowed.mayStop && allowed.warning != nil)
         }
@@ -102,8 +80,8 @@ struct RolloutTests {
     @Test("The variables of Services are ignored, and no setting has such a name")
     func serviceLinks() throws {
         let names = [
-            "PORT", "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_S3", "PORT_7330_TCP",
-            "0_PORT_7332_TCP_ADDR", "ADMIN_PORT",
+            "PORT", "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_S3", "PORT_7330_TCP", "0_PORT_7332_TCP_ADDR",
+            "ADMIN_PORT",
         ]
         let environment = Dictionary(uniqueKeysWithValues: names.map { ("TRIOLET_" + $0, "1") })
         _ = try NodeConfiguration.load(environment: environment)
@@ -116,25 +94,15 @@ struct RolloutTests {
     )
     func budget(mebibytes: UInt64, requests: Int) throws {
         let limit = mebibytes << 20
-        #expect(
-            try NodeConfiguration.load(environment: [:], memoryLimit: limit).s3.requestsMax
-                == requests
-        )
-        let given = try NodeConfiguration.load(
-            flags: ["--s3-requests", "900"],
-            environment: [:],
-            memoryLimit: limit
-        )
+        #expect(try NodeConfiguration.load(environment: [:], memoryLimit: limit).s3.requestsMax == requests)
+        let given = try NodeConfiguration.load(flags: ["--s3-requests", "900"], environment: [:], memoryLimit: limit)
         #expect(given.s3.requestsMax == 900)
     }
 
     @Test(
         "The limit is the lowest one of the control group and those above it, in both versions",
         arguments: [
-            (
-                "0::/a/b\n", ["a/b/memory.max": "max", "a/memory.max": "700", "memory.max": "900"],
-                700
-            ),
+            ("0::/a/b\n", ["a/b/memory.max": "max", "a/memory.max": "700", "memory.max": "900"], 700),
             ("0::/\n", ["memory.max": "max"], nil),
             ("4:memory:/pods/p\n0::/\n", ["memory/memory.limit_in_bytes": "500"], 500),
             ("4:memory:/\n", ["memory/memory.limit_in_bytes": "9223372036854771712"], nil),
@@ -142,9 +110,7 @@ struct RolloutTests {
     )
     func controlGroup(groups: String, files: [String: String], limit: UInt64?) throws {
         let root = try TemporaryDirectory()
-        for (path, text) in files.map({ ("sys/fs/cgroup/" + $0, $1 + "\n") }) + [
-            ("proc/self/cgroup", groups)
-        ] {
+        for (path, text) in files.map({ ("sys/fs/cgroup/" + $0, $1 + "\n") }) + [("proc/self/cgroup", groups)] {
             let file = URL(fileURLWithPath: root.path + "/" + path)
             try FileManager.default.createDirectory(
                 at: file.deletingLastPathComponent(),

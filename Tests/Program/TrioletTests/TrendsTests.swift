@@ -23,9 +23,7 @@ struct TrendsTests {
         var meter = ProgressMeter()
         func sample(_ partitions: Int, at time: Double, waitsFor: String? = nil) -> TaskReport {
             var task = TaskReport(.repair, on: "n1")
-            (task.partitionsDone, task.partitions, task.bytesDone) = (
-                partitions, 256, UInt64(partitions) << 20
-            )
+            (task.partitionsDone, task.partitions, task.bytesDone) = (partitions, 256, UInt64(partitions) << 20)
             task.waitsFor = waitsFor
             return meter.measure([task], at: time)[0]
         }

@@ -44,10 +44,7 @@ struct UsersFileTests {
             ("users: [{ name: '', KEY }]", "1 to 64 bytes"),
             ("users: [{ name: a, account: '12', KEY }]", "12 digits"),
             ("users: [{ name: a, id: anonymous, KEY }]", "printable"),
-            (
-                "users: [{ name: a, keys: [{ access_key: AKIA, secret_key: secret }] }]",
-                "at least 8"
-            ),
+            ("users: [{ name: a, keys: [{ access_key: AKIA, secret_key: secret }] }]", "at least 8"),
             ("users: [{ name: a, KEY }, { name: a, KEY }]", "duplicate name a"),
             ("users: [{ name: a, KEY }, { name: b, KEY }]", "duplicate access key AKIA"),
         ]
@@ -64,15 +61,9 @@ struct UsersFileTests {
         let directory = try TemporaryDirectory()
         let file = try directory.file("users.yaml", "users: [{ name: a, \(Self.key) }]")
         _ = try NodeConfiguration.load(flags: ["--users-file", file], environment: [:])
-        try FileManager.default.setAttributes(
-            [.posixPermissions: NSNumber(value: 0o644)],
-            ofItemAtPath: file
-        )
+        try FileManager.default.setAttributes([.posixPermissions: NSNumber(value: 0o644)], ofItemAtPath: file)
         #expect(throws: ConfigurationError.self) {
-            _ = try NodeConfiguration.load(
-                flags: ["--users-file", file],
-                environment: [:]
-            )
+            _ = try NodeConfiguration.load(flags: ["--users-file", file], environment: [:])
         }
     }
 }

@@ -18,9 +18,7 @@ struct YAMLNodeTests {
         #expect(
             tree
                 == .mapping([
-                    "node": .mapping([
-                        "name": .scalar("n1"), "data": .scalar("it's"), "zone": .scalar(""),
-                    ]),
+                    "node": .mapping(["name": .scalar("n1"), "data": .scalar("it's"), "zone": .scalar("")]),
                     "buckets": .sequence([.scalar("raw"), .scalar("7"), .scalar("true")]),
                 ])
         )
@@ -30,8 +28,8 @@ struct YAMLNodeTests {
     @Test(
         "Invalid documents are errors with a line and without content",
         arguments: [
-            ("a: secret\nb: [secret", 2), ("a: 1\na: secret\n", 2), ("a: *secret\n", 1),
-            ("? [secret]\n: 1\n", 1), ("a: 1\n---\nb: secret\n", 2), ("a: \u{1}secret\n", 1),
+            ("a: secret\nb: [secret", 2), ("a: 1\na: secret\n", 2), ("a: *secret\n", 1), ("? [secret]\n: 1\n", 1),
+            ("a: 1\n---\nb: secret\n", 2), ("a: \u{1}secret\n", 1),
         ] as [(String, Int)]
     )
     func errors(text: String, line: Int) throws {

@@ -8,10 +8,7 @@ struct SimulatedDiskTests {
         ByteBuffer(repeating: value, count: count)
     }
 
-    @Test(
-        "A file is an array of bytes, in any order of writes",
-        arguments: UInt64(0)..<30
-    )
+    @Test("A file is an array of bytes, in any order of writes", arguments: UInt64(0)..<30)
     func likeAnArray(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             var random = SplitMix64(seed: seed)
@@ -24,9 +21,7 @@ struct SimulatedDiskTests {
                 case 0, 1:
                     let data = (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
                     let cut = random.number(in: 0...count)
-                    let buffers = [
-                        ByteBuffer(bytes: data[..<cut]), ByteBuffer(bytes: data[cut...]),
-                    ]
+                    let buffers = [ByteBuffer(bytes: data[..<cut]), ByteBuffer(bytes: data[cut...])]
                     try await file.write(buffers, at: UInt64(offset))
                     while model.count < offset + count { model.append(0) }
                     model.replaceSubrange(offset..<(offset + count), with: data)
@@ -48,10 +43,7 @@ struct SimulatedDiskTests {
         }
     }
 
-    @Test(
-        "Synced bytes survive every crash, and any subset of the other sectors",
-        arguments: UInt64(0)..<40
-    )
+    @Test("Synced bytes survive every crash, and any subset of the other sectors", arguments: UInt64(0)..<40)
     func crash(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")

@@ -31,10 +31,7 @@ struct SimulatedEngineTests {
         }
     }
 
-    @Test(
-        "A prefix of the batches survives a crash, whole ones, with all durable ones",
-        arguments: UInt64(0)..<60
-    )
+    @Test("A prefix of the batches survives a crash, whole ones, with all durable ones", arguments: UInt64(0)..<60)
     func crash(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")

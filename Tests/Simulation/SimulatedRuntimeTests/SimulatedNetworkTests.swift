@@ -53,22 +53,13 @@ struct SimulatedNetworkTests {
         }
 
         func join() {
-            _ = self.network.join(
-                self.machines[1],
-                as: self.target,
-                address: "b:1",
-                handler: self.echo
-            )
+            _ = self.network.join(self.machines[1], as: self.target, address: "b:1", handler: self.echo)
         }
 
-        func call(_ number: Int = 1, within timeout: Duration = .seconds(1)) async
-            -> Result<ByteBuffer, NetworkError>
-        {
+        func call(_ number: Int = 1, within timeout: Duration = .seconds(1)) async -> Result<ByteBuffer, NetworkError> {
             do throws(NetworkError) {
                 let message = SimulatedNetworkTests.message(number)
-                return .success(
-                    try await self.peers.call(self.target, message, within: timeout).head
-                )
+                return .success(try await self.peers.call(self.target, message, within: timeout).head)
             } catch { return .failure(error) }
         }
     }
@@ -80,9 +71,7 @@ struct SimulatedNetworkTests {
             await withTaskGroup(of: Void.self) { group in
                 for number in 0..<20 {
                     group.addTask {
-                        #expect(
-                            await pair.call(number) == .success(ByteBuffer(bytes: [UInt8(number)]))
-                        )
+                        #expect(await pair.call(number) == .success(ByteBuffer(bytes: [UInt8(number)])))
                     }
                 }
             }
@@ -200,11 +189,7 @@ struct SimulatedNetworkTests {
         try Simulator.run { simulator in
             let pair = Pair(simulator)
             await #expect(throws: NetworkError.unreachable) {
-                try await pair.peers.call(
-                    NodeID(high: 9, low: 9),
-                    Self.message(1),
-                    within: .seconds(1)
-                )
+                try await pair.peers.call(NodeID(high: 9, low: 9), Self.message(1), within: .seconds(1))
             }
             await #expect(throws: NetworkError.unreachable) {
                 try await pair.peers.connect(to: "c:1")

@@ -29,12 +29,7 @@ struct UnwindTests {
     private static func works(at machine: SimulatedMachine, _ network: SimulatedNetwork) -> [Work] {
         let environment = machine.environment
         let id = NodeID(high: 0, low: machine.name == "a" ? 1 : 2)
-        let peers = network.join(
-            machine,
-            as: id,
-            address: machine.name,
-            handler: Slow(time: environment.time)
-        )
+        let peers = network.join(machine, as: id, address: machine.name, handler: Slow(time: environment.time))
         let message = PeerMessage(kind: 1, epoch: 0, head: ByteBuffer())
         var batch = RowBatch()
         batch.put(.rows, [1], [2])
@@ -114,10 +109,7 @@ struct UnwindTests {
         return held
     }
 
-    @Test(
-        "When a run is over every task ends, those of crashed machines included",
-        arguments: UInt64(0)..<20
-    )
+    @Test("When a run is over every task ends, those of crashed machines included", arguments: UInt64(0)..<20)
     func everythingEnds(seed: UInt64) throws {
         let simulator = Simulator(seed: seed)
         let held = try Self.run(simulator)
@@ -126,10 +118,7 @@ struct UnwindTests {
         #expect(held.allSatisfy { $0.load == nil })
     }
 
-    @Test(
-        "A run that is over releases its simulator, machines and disks",
-        arguments: UInt64(0)..<5
-    )
+    @Test("A run that is over releases its simulator, machines and disks", arguments: UInt64(0)..<5)
     func nothingLeft(seed: UInt64) throws {
         weak var simulator: Simulator?
         weak var machine: SimulatedMachine?

@@ -48,17 +48,11 @@ struct WorkerRunnerTests {
             await runner.run(worker)
             #expect(worker.pauses == [1, 2, 4, 5, 5, 60, 1])
             let status = try #require(runner.statuses.first)
-            #expect(
-                status.steps == 8 && status.failures == 6 && status.error == nil
-                    && status.isFinished
-            )
+            #expect(status.steps == 8 && status.failures == 6 && status.error == nil && status.isFinished)
         }
     }
 
-    @Test(
-        "A worker keeps failing after a minute without a success, unless a node is down",
-        arguments: [false, true]
-    )
+    @Test("A worker keeps failing after a minute without a success, unless a node is down", arguments: [false, true])
     func keepsFailing(isExpected: Bool) throws {
         try Simulator.run { simulator in
             let environment = simulator.environment()

@@ -7,11 +7,7 @@ struct EveryOrderTests {
     private typealias Operation = KeyOperation
 
     /// Tries every order with every subset of the operations of unknown outcome.
-    private static func isExplained(
-        _ operations: [Operation],
-        placed: Set<Int> = [],
-        state: [Int] = [0, 0]
-    ) -> Bool {
+    private static func isExplained(_ operations: [Operation], placed: Set<Int> = [], state: [Int] = [0, 0]) -> Bool {
         let open = operations.filter { !placed.contains($0.number) }
         if open.allSatisfy({ $0.responded == nil }) { return true }
         return open.contains { next in
@@ -19,11 +15,7 @@ struct EveryOrderTests {
                 other.responded.map { $0 >= next.invoked } ?? true
             }
             guard isFirst, let after = Self.state(after: next, state) else { return false }
-            return Self.isExplained(
-                operations,
-                placed: placed.union([next.number]),
-                state: after
-            )
+            return Self.isExplained(operations, placed: placed.union([next.number]), state: after)
         }
     }
 
@@ -50,9 +42,7 @@ struct EveryOrderTests {
         case .missing: return held == 0 ? state : nil
         case .rename(let tag, let condition):
             let other = 1 - operation.place
-            guard held != 0, held == tag ?? held, Self.isMet(condition, state[other]) else {
-                return nil
-            }
+            guard held != 0, held == tag ?? held, Self.isMet(condition, state[other]) else { return nil }
             after[other] = held
             after[operation.place] = 0
         }
@@ -93,8 +83,7 @@ struct EveryOrderTests {
                 number: number,
                 action,
                 invoked: invoked,
-                responded: random.chance(permille: 400)
-                    ? nil : invoked + UInt64(random.number(in: 1...6))
+                responded: random.chance(permille: 400) ? nil : invoked + UInt64(random.number(in: 1...6))
             )
             operation.place = isPair ? random.number(in: 0...1) : 0
             return operation
@@ -122,8 +111,7 @@ struct EveryOrderTests {
             return Operation(number: number, action, invoked: UInt64(number), responded: nil)
         }
         let seen = (0..<30).map { turn in
-            let action: Operation.Action =
-                turn % 3 == 2 ? .refused(.absent) : .read([0, 7, 0, 9, 0, 11][turn % 6])
+            let action: Operation.Action = turn % 3 == 2 ? .refused(.absent) : .read([0, 7, 0, 9, 0, 11][turn % 6])
             let time = UInt64(100 + turn * 10)
             return Operation(number: 100 + turn, action, invoked: time, responded: time + 5)
         }

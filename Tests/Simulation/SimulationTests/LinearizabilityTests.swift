@@ -14,9 +14,7 @@ struct LinearizabilityTests {
         Operation(number: number, action, invoked: invoked, responded: responded)
     }
 
-    private static func verdict(_ operations: [Operation], bodies: [Int: Int] = [:])
-        -> Linearizability.Verdict
-    {
+    private static func verdict(_ operations: [Operation], bodies: [Int: Int] = [:]) -> Linearizability.Verdict {
         Linearizability.check(operations, bodies: bodies)
     }
 
@@ -28,8 +26,8 @@ struct LinearizabilityTests {
     @Test("Sequential operations are linearizable")
     func sequential() {
         let history = [
-            Self.at(1, .read(0), 0, 1), Self.at(2, .write(2, if: .none), 2, 3),
-            Self.at(3, .read(2), 4, 5), Self.at(4, .delete, 6, 7), Self.at(5, .read(0), 8, 9),
+            Self.at(1, .read(0), 0, 1), Self.at(2, .write(2, if: .none), 2, 3), Self.at(3, .read(2), 4, 5),
+            Self.at(4, .delete, 6, 7), Self.at(5, .read(0), 8, 9),
         ]
         #expect(Self.verdict(history) == .linearizable)
     }
@@ -45,8 +43,7 @@ struct LinearizabilityTests {
     @Test("A stale read is rejected")
     func stale() {
         let history = [
-            Self.at(1, .write(1, if: .none), 0, 1), Self.at(2, .write(2, if: .none), 2, 3),
-            Self.at(3, .read(1), 4, 5),
+            Self.at(1, .write(1, if: .none), 0, 1), Self.at(2, .write(2, if: .none), 2, 3), Self.at(3, .read(1), 4, 5),
         ]
         #expect(Self.isRejected(history))
     }
@@ -76,13 +73,9 @@ struct LinearizabilityTests {
 
     @Test("Of two concurrent creations only one succeeds")
     func creators() {
-        let both = [
-            Self.at(1, .write(1, if: .absent), 0, 10), Self.at(2, .write(2, if: .absent), 0, 10),
-        ]
+        let both = [Self.at(1, .write(1, if: .absent), 0, 10), Self.at(2, .write(2, if: .absent), 0, 10)]
         #expect(Self.isRejected(both))
-        let one = [
-            Self.at(1, .write(1, if: .absent), 0, 10), Self.at(2, .refused(.absent), 0, 10),
-        ]
+        let one = [Self.at(1, .write(1, if: .absent), 0, 10), Self.at(2, .refused(.absent), 0, 10)]
         #expect(Self.verdict(one) == .linearizable)
         #expect(Self.isRejected([Self.at(2, .refused(.absent), 0, 10)]))
     }
@@ -90,9 +83,7 @@ struct LinearizabilityTests {
     @Test("If-match conditions compare bodies, not the puts that wrote them")
     func bodies() {
         let bodies = [1: 1, 2: 1, 3: 3]
-        let copied = [
-            Self.at(2, .write(2, if: .none), 0, 1), Self.at(3, .write(3, if: .body(of: 1)), 2, 3),
-        ]
+        let copied = [Self.at(2, .write(2, if: .none), 0, 1), Self.at(3, .write(3, if: .body(of: 1)), 2, 3)]
         #expect(Self.verdict(copied, bodies: bodies) == .linearizable)
         let wrong = copied + [Self.at(4, .write(1, if: .body(of: 1)), 4, 5)]
         #expect(Self.isRejected(wrong, bodies: bodies))
@@ -106,9 +97,7 @@ struct LinearizabilityTests {
     func conditionalDeletes() {
         let bodies = [1: 1, 2: 2]
         let written = Self.at(1, .write(1, if: .none), 0, 1)
-        let right = [
-            written, Self.at(2, .deleteIf(.body(of: 1)), 2, 3), Self.at(3, .read(0), 4, 5),
-        ]
+        let right = [written, Self.at(2, .deleteIf(.body(of: 1)), 2, 3), Self.at(3, .read(0), 4, 5)]
         #expect(Self.verdict(right, bodies: bodies) == .linearizable)
         let wrong = [written, Self.at(2, .deleteIf(.body(of: 2)), 2, 3)]
         #expect(Self.isRejected(wrong, bodies: bodies))
@@ -166,8 +155,8 @@ struct LinearizabilityTests {
         var history = Self.realHistory(&random)
         let first = Self.at(1_000, .write(1_000, if: .none), 7_000, 7_001)
         history += [
-            first, Self.at(1_001, .write(1_001, if: .none), 7_100, 7_101),
-            Self.at(1_002, .read(1_001), 7_200, 7_201), Self.at(1_003, .read(1_000), 7_300, 7_301),
+            first, Self.at(1_001, .write(1_001, if: .none), 7_100, 7_101), Self.at(1_002, .read(1_001), 7_200, 7_201),
+            Self.at(1_003, .read(1_000), 7_300, 7_301),
         ]
         #expect(Self.isRejected(history))
     }
@@ -175,8 +164,7 @@ struct LinearizabilityTests {
     @Test("The search stops at its limit")
     func bound() {
         let history =
-            (1...40).map { Self.at($0, .write($0, if: .none), 0, 1_000) }
-            + [Self.at(99, .read(98), 2_000, 3_000)]
+            (1...40).map { Self.at($0, .write($0, if: .none), 0, 1_000) } + [Self.at(99, .read(98), 2_000, 3_000)]
         #expect(Linearizability.check(history, bodies: [:], configurationsMax: 5_000) == .gaveUp)
     }
 

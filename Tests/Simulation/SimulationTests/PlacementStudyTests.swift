@@ -30,9 +30,6 @@ struct PlacementStudyTests {
     func seconds() throws {
         let study = try PlacementStudy(nodes: 10, zones: 10)
         let replicaBytes = 768.0 * 10 / Double(PlacementStudy.replicas)
-        #expect(
-            study.repairSeconds(bytesPerNode: 768, bytesPerSecond: 1)
-                == study.repair.busiest.most * replicaBytes
-        )
+        #expect(study.repairSeconds(bytesPerNode: 768, bytesPerSecond: 1) == study.repair.busiest.most * replicaBytes)
     }
 }

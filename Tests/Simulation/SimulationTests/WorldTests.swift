@@ -25,10 +25,7 @@ struct WorldTests {
         #expect(report.crashes == 0)
     }
 
-    @Test(
-        "Runs with versioning have no violations",
-        arguments: UInt64(1)...2
-    )
+    @Test("Runs with versioning have no violations", arguments: UInt64(1)...2)
     func versions(seed: UInt64) {
         var scenario = Scenario(seed: seed)
         scenario.keepVersions()
@@ -59,16 +56,11 @@ struct WorldTests {
         var scenario = Scenario(seed: seed)
         scenario.nodes = 3
         scenario.searchesOrphans = false
-        scenario.faults = FaultPlan(
-            kinds: [.lateness, .clogs, .loss],
-            pauseMicroseconds: 100_000...300_000
-        )
+        scenario.faults = FaultPlan(kinds: [.lateness, .clogs, .loss], pauseMicroseconds: 100_000...300_000)
         scenario.workload.keys = 2
         scenario.workload.clients = 6
         scenario.workload.pauseMicroseconds = 100_000
-        scenario.workload.weights = [
-            (.put, 25), (.get, 20), (.list, 30), (.delete, 5), (.deleteBucket, 20),
-        ]
+        scenario.workload.weights = [(.put, 25), (.get, 20), (.list, 30), (.delete, 5), (.deleteBucket, 20)]
         #expect(World.run(scenario).violations == [])
     }
 
@@ -80,10 +72,7 @@ struct WorldTests {
         #expect(report.violations == [])
     }
 
-    @Test(
-        "A rolled-back disk is detected after a crash during its first start",
-        arguments: [UInt64(51_864_252_418)]
-    )
+    @Test("A rolled-back disk is detected after a crash during its first start", arguments: [UInt64(51_864_252_418)])
     func rolledBackAndCrashed(seed: UInt64) {
         #expect(World.run(Scenario(seed: seed)).violations == [])
     }
@@ -92,10 +81,7 @@ struct WorldTests {
     func refusedNode(seed: UInt64) {
         var scenario = Scenario(seed: seed)
         scenario.nodes = 5
-        scenario.faults = FaultPlan(
-            kinds: [.crashes, .lostDisks],
-            pauseMicroseconds: 60_000...180_000
-        )
+        scenario.faults = FaultPlan(kinds: [.crashes, .lostDisks], pauseMicroseconds: 60_000...180_000)
         #expect(World.run(scenario).violations == [])
     }
 

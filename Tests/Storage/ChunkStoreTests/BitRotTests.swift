@@ -11,11 +11,8 @@ import Wire
 /// Bit rot: damaged bytes are detected before they are returned, and can be replaced.
 struct BitRotTests {
     /// A store with chunks 0 to `count` - 1 of manifest 1.
-    private static func filled(
-        _ machine: SimulatedMachine,
-        _ count: Int,
-        bytes: Int? = nil
-    ) async throws -> ChunkStore {
+    private static func filled(_ machine: SimulatedMachine, _ count: Int, bytes: Int? = nil) async throws -> ChunkStore
+    {
         let store = try await machine.openStore()
         for index in 0..<count {
             let name = Samples.name(1, index)
@@ -47,8 +44,7 @@ struct BitRotTests {
     )
     func flips(seed: UInt64) throws {
         let (rounds, chunks) = (25, 100)
-        let (found, refused, mended) = try Simulator.run(seed: seed, steps: 1_000_000_000) {
-            simulator in
+        let (found, refused, mended) = try Simulator.run(seed: seed, steps: 1_000_000_000) { simulator in
             let machine = simulator.machine("a")
             let store = try await Self.filled(machine, chunks, bytes: 1_500)
             let written = (0..<chunks).map { Samples.chunk(Samples.name(1, $0), bytes: 1_500) }
@@ -60,11 +56,7 @@ struct BitRotTests {
                     let (byte, bit) = simulator.draw {
                         ($0.number(in: 0...(length - 1)), $0.number(in: 0...7))
                     }
-                    machine.disk.flipBit(
-                        bit,
-                        ofByte: row.place.offset + UInt64(byte),
-                        in: Self.file(row)
-                    )
+                    machine.disk.flipBit(bit, ofByte: row.place.offset + UInt64(byte), in: Self.file(row))
                 }
                 for index in 0..<chunks {
                     let name = Samples.name(1, index)
@@ -98,8 +90,7 @@ struct BitRotTests {
             let machine = simulator.machine("a")
             let store = try await Self.filled(machine, 6, bytes: 4_000)
             let (first, second) = (
-                try await Self.row(Samples.name(1, 1), in: store),
-                try await Self.row(Samples.name(1, 2), in: store)
+                try await Self.row(Samples.name(1, 1), in: store), try await Self.row(Samples.name(1, 2), in: store)
             )
             #expect(first.recordBytes == second.recordBytes)
             let (count, file) = (Int(first.recordBytes), Self.file(first))
@@ -134,8 +125,7 @@ struct BitRotTests {
             let chunk = Samples.chunk(Samples.name(1, 0), bytes: 3_000)
             for index in 0..<2 { try await store.write(Samples.name(1, index), chunk) }
             let (first, second) = (
-                try await Self.row(Samples.name(1, 0), in: store),
-                try await Self.row(Samples.name(1, 1), in: store)
+                try await Self.row(Samples.name(1, 0), in: store), try await Self.row(Samples.name(1, 1), in: store)
             )
             let other = RecordHeader(
                 nonce: try await Self.nonce(of: first, machine),
@@ -143,20 +133,13 @@ struct BitRotTests {
                 name: Samples.name(1, 1),
                 chunk: second.chunk
             )
-            machine.disk.damage(
-                Self.file(first),
-                with: ByteBuffer(bytes: other.encoded),
-                at: first.place.offset
-            )
+            machine.disk.damage(Self.file(first), with: ByteBuffer(bytes: other.encoded), at: first.place.offset)
             #expect(try await Self.scrub(store) == [Samples.name(1, 0)])
             #expect(try await !store.isIntact(Samples.name(1, 0)))
         }
     }
 
-    private static func nonce(
-        of row: IndexRow,
-        _ machine: SimulatedMachine
-    ) async throws -> UInt64 {
+    private static func nonce(of row: IndexRow, _ machine: SimulatedMachine) async throws -> UInt64 {
         let bytes = machine.disk.bytes(of: Self.file(row), VolumeHeader.encodedBytes, at: 0)
         return try VolumeHeader(Array(bytes.readableBytesView)).nonce
     }

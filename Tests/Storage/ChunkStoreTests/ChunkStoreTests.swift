@@ -8,9 +8,7 @@ import Testing
 import Wire
 
 struct ChunkStoreTests {
-    static let lengths = [
-        1, 100, 4_096, Limit.blockBytes, Limit.blockBytes + 1, 700_000, Limit.chunkBytes,
-    ]
+    static let lengths = [1, 100, 4_096, Limit.blockBytes, Limit.blockBytes + 1, 700_000, Limit.chunkBytes]
 
     @Test("A chunk of any length is read back unchanged, whole and by blocks", arguments: lengths)
     func roundTrip(length: Int) throws {
@@ -23,9 +21,7 @@ struct ChunkStoreTests {
             #expect(try await store.read(name, blocks: nil) == chunk.whole)
             let count = chunk.table.count
             for range in [0..<1, (count - 1)..<count, (count / 2)..<count] {
-                #expect(
-                    try await store.read(name, blocks: range) == chunk.slice(ofBlocks: range)
-                )
+                #expect(try await store.read(name, blocks: range) == chunk.slice(ofBlocks: range))
             }
             for range in [count..<(count + 1), 0..<0, -1..<1, 0..<(count + 1)] {
                 await #expect(throws: ChunkStoreError.noSuchBlocks(range)) {
@@ -141,14 +137,8 @@ struct ChunkStoreTests {
                 let name = Samples.name(1 + index % 2, index)
                 try await store.write(name, Samples.chunk(name, bytes: 50_000))
             }
-            #expect(
-                try await store.manifests(after: nil, limit: 9)
-                    == [Samples.manifest(1), Samples.manifest(2)]
-            )
-            #expect(
-                try await store.manifests(after: Samples.manifest(1), limit: 9)
-                    == [Samples.manifest(2)]
-            )
+            #expect(try await store.manifests(after: nil, limit: 9) == [Samples.manifest(1), Samples.manifest(2)])
+            #expect(try await store.manifests(after: Samples.manifest(1), limit: 9) == [Samples.manifest(2)])
             let (used, bytes) = (machine.disk.usedBytes, store.statistics.recordBytes)
             #expect(try await store.drop(Samples.manifest(1)) == 30)
             #expect(try await store.drop(Samples.manifest(1)) == 0)
@@ -161,9 +151,7 @@ struct ChunkStoreTests {
                         try await store.chunk(name)
                     }
                 } else {
-                    #expect(
-                        try await store.chunk(name) == Samples.chunk(name, bytes: 50_000)
-                    )
+                    #expect(try await store.chunk(name) == Samples.chunk(name, bytes: 50_000))
                 }
             }
             #expect(try await store.drop(Samples.manifest(2)) == 30)
@@ -191,9 +179,7 @@ struct ChunkStoreTests {
             machine.crash()
             machine.restart()
             let again = try await machine.openStore()
-            #expect(
-                try await again.chunk(Samples.name(9, 9)) == Samples.chunk(Samples.name(9, 9))
-            )
+            #expect(try await again.chunk(Samples.name(9, 9)) == Samples.chunk(Samples.name(9, 9)))
         }
     }
 

@@ -15,9 +15,7 @@ struct CoalescingTests {
     }
 
     /// A store that has its first volume.
-    private static func open(_ disk: FaultyDisk, on machine: SimulatedMachine) async throws
-        -> ChunkStore
-    {
+    private static func open(_ disk: FaultyDisk, on machine: SimulatedMachine) async throws -> ChunkStore {
         let store = try await ChunkStore.open(
             disk: disk,
             engine: machine.engine,

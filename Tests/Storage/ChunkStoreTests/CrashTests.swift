@@ -36,10 +36,7 @@ struct CrashTests {
         }
 
         /// - Returns: nil if it is not found; anything else is an error.
-        private static func chunk(
-            _ name: ChunkName,
-            in store: ChunkStore
-        ) async throws -> StoredChunk? {
+        private static func chunk(_ name: ChunkName, in store: ChunkStore) async throws -> StoredChunk? {
             do throws(ChunkStoreError) {
                 return try await store.chunk(name)
             } catch {
@@ -63,12 +60,7 @@ struct CrashTests {
     }
 
     /// Writes chunks of manifests of its own, and drops some of the manifests.
-    private static func work(
-        _ store: ChunkStore,
-        _ ledger: Ledger,
-        manifests: Range<Int>,
-        seed: UInt64
-    ) async {
+    private static func work(_ store: ChunkStore, _ ledger: Ledger, manifests: Range<Int>, seed: UInt64) async {
         var random = SimulatedRuntime.SplitMix64(seed: seed)
         for manifest in manifests {
             for index in 0..<random.number(in: 1...6) {
@@ -121,9 +113,7 @@ struct CrashTests {
                 await simulator.environment().time.sleep(for: .milliseconds(hours))
                 machine.crash()
                 machine.restart()
-                let store = try await machine.openStore(
-                    Samples.settings(checkpointBytes: checkpointBytes)
-                )
+                let store = try await machine.openStore(Samples.settings(checkpointBytes: checkpointBytes))
                 try await ledger.check(store)
                 machine.crash()
                 machine.restart()

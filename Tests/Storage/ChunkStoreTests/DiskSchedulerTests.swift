@@ -12,9 +12,7 @@ struct DiskSchedulerTests {
     }
 
     /// The part of 20 s that each priority gets with so many tasks, and a client's longest wait.
-    private static func shares(_ tasks: [IOPriority: Int]) throws -> (
-        of: [IOPriority: Double], longestWait: Duration
-    ) {
+    private static func shares(_ tasks: [IOPriority: Int]) throws -> (of: [IOPriority: Double], longestWait: Duration) {
         try Simulator.run(seed: 1, steps: 10_000_000) { simulator in
             let time = simulator.machine("a").environment.time
             let (scheduler, arm) = (DiskScheduler(time: time), AsyncMutex())

@@ -55,10 +55,7 @@ extension DiskTests {
         #expect(isRight == bugs.isEmpty)
     }
 
-    @Test(
-        "A move keeps its chunks if either disk fails before the index has them",
-        arguments: [1, 2]
-    )
+    @Test("A move keeps its chunks if either disk fails before the index has them", arguments: [1, 2])
     func diskFailsDuringMove(number: UInt8) throws {
         try Self.run { machine, _, names in
             machine.setFailpointHandler { _ in
@@ -134,10 +131,9 @@ extension DiskTests {
             await machine.environment.time.sleep(for: .seconds(60))
             try await store.disks.freeSpace()
             var tombstones = 0
-            try await store.index.forEachTombstone(
-                from: ChunkKey.tombstones,
-                to: ChunkKey.tombstonesEnd
-            ) { _, _ in tombstones += 1 }
+            try await store.index.forEachTombstone(from: ChunkKey.tombstones, to: ChunkKey.tombstonesEnd) { _, _ in
+                tombstones += 1
+            }
             #expect(tombstones == 0)
             _ = try await Self.restart(machine, [nil, nil])
             #expect(try await Self.restart(machine, [0, 1]).statistics.chunks == 1)

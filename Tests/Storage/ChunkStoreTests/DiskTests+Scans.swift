@@ -68,9 +68,7 @@ extension DiskTests {
             while try await returned.disks.scan(1) {
                 returned = try await Self.restart(machine, [0, 1], scans: false)
             }
-            #expect(
-                machine.crashes > 6 && machine.furtherDisks[0].readBytes - before < bytes * 5 / 4
-            )
+            #expect(machine.crashes > 6 && machine.furtherDisks[0].readBytes - before < bytes * 5 / 4)
             for name in Self.long {
                 #expect(try await returned.chunk(name) == Self.longChunk(name))
             }
@@ -89,19 +87,13 @@ extension DiskTests {
                     let own = try await Self.chunks(names, on: 1, of: store)
                     let absent = try await Self.restart(machine, [nil, 1])
                     try await Self.write(Array(own.prefix(3)), to: absent)
-                    let returned = try await Self.restart(
-                        machine,
-                        [0, 1],
-                        scans: false,
-                        bugs: bugs
-                    )
+                    let returned = try await Self.restart(machine, [0, 1], scans: false, bugs: bugs)
                     machine.crash(beforeJob: job)
                     _ = await machine.perform { try? await returned.scanDisks() }
                     let last = try await Self.restart(machine, [0, 1])
                     guard try await last.missing(names).isEmpty else { return false }
                     _ = try await Self.restart(machine, [nil, nil])
-                    return try await Self.restart(machine, [0, nil]).statistics.chunks
-                        == own.count - 3
+                    return try await Self.restart(machine, [0, nil]).statistics.chunks == own.count - 3
                 } && isRight
         }
         #expect(isRight == bugs.isEmpty)
@@ -130,8 +122,7 @@ extension DiskTests {
                     machine.setFailpointHandler(nil)
                     #expect(try await store.drop(dropped.manifest) == 1)
                     try await scans
-                    return try await store.missing(names) == [dropped]
-                        && store.statistics.chunks == names.count - 1
+                    return try await store.missing(names) == [dropped] && store.statistics.chunks == names.count - 1
                 } && isRight
         }
         #expect(isRight == bugs.isEmpty)

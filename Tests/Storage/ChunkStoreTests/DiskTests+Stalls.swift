@@ -13,9 +13,7 @@ private final class Counter: Sendable {
 /// A disk that hangs or is slow (rules DISK-2 to DISK-4).
 extension DiskTests {
     /// The chunks among `names` that lie on a disk.
-    static func chunks(_ names: [ChunkName], on disk: UInt8, of store: ChunkStore) async throws
-        -> [ChunkName]
-    {
+    static func chunks(_ names: [ChunkName], on disk: UInt8, of store: ChunkStore) async throws -> [ChunkName] {
         var found: [ChunkName] = []
         for name in names where try await store.disks.disk(of: name) == disk { found.append(name) }
         return found
@@ -158,9 +156,7 @@ extension DiskTests {
             try await store.disks.moveDrained()
             await time.sleep(for: .seconds(61))
             try await store.disks.purge(store.disks.failed)
-            #expect(
-                store.disks.status[1].state == .outOfService(reason: "the disk does not answer")
-            )
+            #expect(store.disks.status[1].state == .outOfService(reason: "the disk does not answer"))
             try await Self.write(names, to: store)
             #expect(store.disks.status[2].chunks == names.count)
         }

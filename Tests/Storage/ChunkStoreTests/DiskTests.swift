@@ -59,9 +59,7 @@ struct DiskTests {
 
     /// Runs `body` on a store with two further disks, which have the chunks `names`.
     static func run<Value: Sendable>(
-        _ body:
-            @escaping @Sendable (SimulatedMachine, ChunkStore, _ names: [ChunkName]) async throws ->
-            Value
+        _ body: @escaping @Sendable (SimulatedMachine, ChunkStore, _ names: [ChunkName]) async throws -> Value
     ) throws -> Value {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("n1")
@@ -72,9 +70,7 @@ struct DiskTests {
             let names = (0..<20).map { Samples.name($0, 0) }
             try await Self.write(names, to: store)
             let counts = store.disks.status.map(\.chunks)
-            #expect(
-                counts[0] == 0 && counts[1] > 0 && counts[2] > 0 && machine.disk.fileNames.isEmpty
-            )
+            #expect(counts[0] == 0 && counts[1] > 0 && counts[2] > 0 && machine.disk.fileNames.isEmpty)
             return try await body(machine, store, names)
         }
     }
@@ -107,10 +103,7 @@ struct DiskTests {
             #expect(store.disks.failed == [1] && missing.count == lost)
             try await Self.write(Array(missing.dropFirst()), to: store)
             try await store.disks.purge([1])
-            #expect(
-                try await store.names(after: nil, limit: 100).count == 39
-                    && store.statistics.chunks == 39
-            )
+            #expect(try await store.names(after: nil, limit: 100).count == 39 && store.statistics.chunks == 39)
             // The disk returns with the chunk that was not repaired, and without second copies.
             let again = try await Self.restart(machine, [0, 1])
             #expect(again.disks.status.map(\.chunks) == [0, 1, 39])
@@ -233,8 +226,7 @@ struct DiskTests {
                 }
                 _ = try await store.drop([chunks[1], chunks[2]])
                 let (first, last) = (
-                    try await store.disks.disk(of: chunks[0]),
-                    try await store.disks.disk(of: chunks[3])
+                    try await store.disks.disk(of: chunks[0]), try await store.disks.disk(of: chunks[3])
                 )
                 #expect(first != last)
                 stripe = stripe.following

@@ -30,14 +30,11 @@ struct ExhaustiveCrashTests {
         var random = SplitMix64(seed: seed)
         return (0..<8).map { _ in
             let manifest = random.number(in: 0...1)
-            return random.chance(permille: 300)
-                ? .drop(manifest) : .write(manifest, random.number(in: 0...1))
+            return random.chance(permille: 300) ? .drop(manifest) : .write(manifest, random.number(in: 0...1))
         }
     }
 
-    private static func open(_ disk: JournalDisk, _ environment: Environment) async throws
-        -> ChunkStore
-    {
+    private static func open(_ disk: JournalDisk, _ environment: Environment) async throws -> ChunkStore {
         try await ChunkStore.open(
             disk: disk,
             engine: disk,
@@ -74,12 +71,7 @@ struct ExhaustiveCrashTests {
     }
 
     /// Whether the chunk must exist after a crash behind so many events; nil if both are valid.
-    private static func isExpected(
-        _ manifest: Int,
-        _ index: Int,
-        _ steps: [Step],
-        after count: Int
-    ) -> Bool? {
+    private static func isExpected(_ manifest: Int, _ index: Int, _ steps: [Step], after count: Int) -> Bool? {
         var isThere: Bool? = false
         for step in steps where step.events.lowerBound < count {
             let isAnswered = step.events.upperBound <= count
@@ -114,10 +106,7 @@ struct ExhaustiveCrashTests {
         return disk
     }
 
-    private static func find(
-        _ name: ChunkName,
-        in store: ChunkStore
-    ) async throws -> StoredChunk? {
+    private static func find(_ name: ChunkName, in store: ChunkStore) async throws -> StoredChunk? {
         do throws(ChunkStoreError) {
             return try await store.chunk(name)
         } catch {
@@ -126,10 +115,7 @@ struct ExhaustiveCrashTests {
         }
     }
 
-    @Test(
-        "Whatever unsynced writes a crash keeps, acknowledged operations hold",
-        arguments: UInt64(0)..<40
-    )
+    @Test("Whatever unsynced writes a crash keeps, acknowledged operations hold", arguments: UInt64(0)..<40)
     func everyCrash(seed: UInt64) throws {
         let states = try Simulator.run(seed: seed, steps: 1_000_000_000) { simulator in
             let environment = simulator.environment()
@@ -150,10 +136,7 @@ struct ExhaustiveCrashTests {
         #expect(states > 30, "Some writes were not synced.")
     }
 
-    @Test(
-        "Acknowledged operations hold after a second crash during recovery",
-        arguments: UInt64(0)..<6
-    )
+    @Test("Acknowledged operations hold after a second crash during recovery", arguments: UInt64(0)..<6)
     func crashWhileOpening(seed: UInt64) throws {
         let states = try Simulator.run(seed: seed, steps: 1_000_000_000) { simulator in
             let environment = simulator.environment()

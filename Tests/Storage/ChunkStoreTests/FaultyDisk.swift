@@ -45,11 +45,7 @@ private struct FaultyFile: DiskFile {
         }
     }
 
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) {
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError) {
         let fails = self.disk.writes.withLock { writes in
             writes.count += 1
             return writes.count == writes.failing
@@ -58,11 +54,7 @@ private struct FaultyFile: DiskFile {
         try await self.file.write(buffers, at: offset, cache)
     }
 
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer {
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer {
         let fails = self.disk.readsBeforeError.withLock { left in
             left = left.map { $0 - 1 }
             return left == -1

@@ -13,12 +13,7 @@ struct GoldenVolumeTests {
     private static let name = ChunkName(
         manifest: ManifestID(
             partition: PartitionID(index: 66),
-            creationBallot: Ballot(
-                round: 1_700_000_000_000_000,
-                node: 2,
-                incarnation: 7,
-                sequence: 5
-            )
+            creationBallot: Ballot(round: 1_700_000_000_000_000, node: 2, incarnation: 7, sequence: 5)
         ),
         part: 0,
         attempt: 0,
@@ -67,9 +62,7 @@ struct GoldenVolumeTests {
 
     @Test("The documented examples are exactly the bytes that the code writes")
     func goldenBytes() throws {
-        let (examples, rows) = (
-            try DocumentedRows.examples(page: "docs/format/volumes.md"), Self.rows()
-        )
+        let (examples, rows) = (try DocumentedRows.examples(page: "docs/format/volumes.md"), Self.rows())
         #expect(examples.keys.sorted() == rows.keys.sorted())
         for (name, row) in rows.sorted(by: { $0.key < $1.key }) {
             let text = Hexadecimal.text(row)
@@ -87,8 +80,7 @@ struct GoldenVolumeTests {
         let found = try RecordHeader(page, nonce: Self.nonce, offset: 4_096)
         #expect(found == header)
         #expect(sound.count == header.shape.headerBytes)
-        for (nonce, offset) in [(Self.nonce ^ 1, 4_096), (Self.nonce, 8_192)] as [(UInt64, UInt64)]
-        {
+        for (nonce, offset) in [(Self.nonce ^ 1, 4_096), (Self.nonce, 8_192)] as [(UInt64, UInt64)] {
             #expect(throws: RecordError.self) {
                 try RecordHeader(page, nonce: nonce, offset: offset)
             }

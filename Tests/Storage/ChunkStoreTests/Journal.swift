@@ -71,8 +71,8 @@ private struct Unsynced {
 extension Directory {
     /// Every state in which a crash after `events` may leave the directory.
     ///
-    /// That is any subset of the first `sectorsMax` unsynced sectors, with all others or none, and
-    /// any number of the batches after the last durable one.
+    /// That is any subset of the first `sectorsMax` unsynced sectors, with all others or none, and any number of the
+    /// batches after the last durable one.
     func crashes(after events: ArraySlice<Journal.Event>, sectorsMax: Int = 6) -> [Directory] {
         var durable = self
         var volatile: [Unsynced] = []
@@ -107,8 +107,7 @@ extension Directory {
         let count = min(sectors.count, max)
         return (0..<(1 << count)).map { mask in
             var state = self
-            for (index, sector) in sectors.enumerated()
-            where mask & (1 << min(index, count - 1)) != 0 {
+            for (index, sector) in sectors.enumerated() where mask & (1 << min(index, count - 1)) != 0 {
                 state.files[sector.name]?.sectors[sector.index] = sector.bytes
             }
             return state
@@ -156,8 +155,7 @@ final class JournalDisk: Disk, KeyValueEngine {
     ) async throws(EngineError) -> State {
         let rows = self.directory.withLock { directory in
             (directory.rows[family] ?? [:]).filter { row in
-                !row.key.lexicographicallyPrecedes(start)
-                    && (end.map { row.key.lexicographicallyPrecedes($0) } ?? true)
+                !row.key.lexicographicallyPrecedes(start) && (end.map { row.key.lexicographicallyPrecedes($0) } ?? true)
             }
         }
         var state = state
@@ -192,18 +190,11 @@ struct JournalFile: DiskFile {
         self.disk.record(.preallocate(self.name, size))
     }
 
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) {
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError) {
         var whole = ByteBuffer()
         for buffer in buffers { whole.writeImmutableBuffer(buffer) }
         let first = Int(offset) / Directory.sectorBytes
-        precondition(
-            Int(offset) == first * Directory.sectorBytes,
-            "Records are aligned to sectors."
-        )
+        precondition(Int(offset) == first * Directory.sectorBytes, "Records are aligned to sectors.")
         var sectors: [(index: Int, bytes: ByteBuffer?)] = []
         while whole.readableBytes > 0 {
             let count = min(Directory.sectorBytes, whole.readableBytes)
@@ -214,11 +205,7 @@ struct JournalFile: DiskFile {
         self.disk.record(.write(self.name, sectors))
     }
 
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer {
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer {
         let file = self.file
         guard offset + UInt64(count) <= file.size else {
             throw .shortRead(wanted: count, got: 0)
@@ -227,9 +214,7 @@ struct JournalFile: DiskFile {
         let first = Int(offset) / Directory.sectorBytes
         let last = (Int(offset) + count - 1) / Directory.sectorBytes
         for index in first...max(first, last) {
-            bytes.writeImmutableBuffer(
-                file.sectors[index] ?? ByteBuffer(repeating: 0, count: Directory.sectorBytes)
-            )
+            bytes.writeImmutableBuffer(file.sectors[index] ?? ByteBuffer(repeating: 0, count: Directory.sectorBytes))
         }
         let start = Int(offset) % Directory.sectorBytes
         return bytes.getSlice(at: start, length: count) ?? ByteBuffer()
@@ -238,10 +223,7 @@ struct JournalFile: DiskFile {
     func sync() async throws(DiskError) { self.disk.record(.sync(self.name)) }
 
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {
-        precondition(
-            (Int(offset) | Int(count)).isMultiple(of: Directory.sectorBytes),
-            "No record is packed."
-        )
+        precondition((Int(offset) | Int(count)).isMultiple(of: Directory.sectorBytes), "No record is packed.")
         let first = Int(offset) / Directory.sectorBytes
         let count = Int(count) / Directory.sectorBytes
         let holes = (first..<(first + count)).map { (index: $0, bytes: ByteBuffer?.none) }

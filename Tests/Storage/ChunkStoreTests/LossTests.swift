@@ -10,9 +10,7 @@ struct LossTests {
     private static let names = (0..<20).map { Samples.name($0, 0) }
 
     /// Cuts the power and opens the store again; its further disk may stay unmounted.
-    private static func restart(_ machine: SimulatedMachine, isMounted: Bool = true) async throws
-        -> ChunkStore
-    {
+    private static func restart(_ machine: SimulatedMachine, isMounted: Bool = true) async throws -> ChunkStore {
         // Another writer of the engine has synced the index by then.
         try await machine.engine.commit(RowBatch(), durable: true)
         machine.crash()
@@ -33,15 +31,12 @@ struct LossTests {
         return store
     }
 
-    private static func write(_ names: some Sequence<ChunkName>, to store: ChunkStore) async throws
-    {
+    private static func write(_ names: some Sequence<ChunkName>, to store: ChunkStore) async throws {
         for name in names { try await store.write(name, Samples.chunk(name)) }
     }
 
     /// Runs `body` on a store whose further disk has the first ten of ``names``.
-    private static func run(
-        _ body: @escaping @Sendable (SimulatedMachine, ChunkStore) async throws -> Void
-    ) throws {
+    private static func run(_ body: @escaping @Sendable (SimulatedMachine, ChunkStore) async throws -> Void) throws {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("n1")
             machine.addDisks(1)

@@ -32,9 +32,7 @@ struct PackedRecordTests {
         }
     }
 
-    private static func open(_ machine: SimulatedMachine, disk: (any Disk)? = nil) async throws
-        -> ChunkStore
-    {
+    private static func open(_ machine: SimulatedMachine, disk: (any Disk)? = nil) async throws -> ChunkStore {
         try await ChunkStore.open(
             disk: disk ?? machine.disk,
             engine: machine.engine,
@@ -58,11 +56,7 @@ struct PackedRecordTests {
             for name in Self.names {
                 let attachment = Self.isPlain(name) ? nil : Self.attachment(name, on: machine)
                 group.addTask {
-                    let isAttached = try? await store.write(
-                        name,
-                        Self.chunk(name),
-                        attaching: attachment
-                    )
+                    let isAttached = try? await store.write(name, Self.chunk(name), attaching: attachment)
                     if isAttached == (attachment != nil) { acknowledged(name) }
                 }
             }
@@ -84,23 +78,14 @@ struct PackedRecordTests {
         try Simulator.run { simulator in
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
-            let chunk = StoredChunk.encode(
-                try #require(Samples.noise.getSlice(at: 0, length: 4_096)),
-                with: .zstd
-            )
+            let chunk = StoredChunk.encode(try #require(Samples.noise.getSlice(at: 0, length: 4_096)), with: .zstd)
             try await store.write(Samples.name(99, 0), chunk)
             let volume = try #require(store.acquire(1))
-            let (start, syncs, engineSyncs) = (
-                volume.end, volume.sync.count, machine.engine.syncCount
-            )
+            let (start, syncs, engineSyncs) = (volume.end, volume.sync.count, machine.engine.syncCount)
             try await withThrowingDiscardingTaskGroup { group in
                 for name in Self.names.prefix(8) {
                     group.addTask {
-                        try await store.write(
-                            name,
-                            chunk,
-                            attaching: Self.attachment(name, on: machine)
-                        )
+                        try await store.write(name, chunk, attaching: Self.attachment(name, on: machine))
                     }
                 }
             }
@@ -111,11 +96,7 @@ struct PackedRecordTests {
         }
     }
 
-    @Test(
-        "An acknowledged chunk and its rows survive a crash at any point",
-        .slow,
-        arguments: 0..<100
-    )
+    @Test("An acknowledged chunk and its rows survive a crash at any point", .slow, arguments: 0..<100)
     func crash(seed: Int) throws {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
@@ -141,10 +122,7 @@ struct PackedRecordTests {
         }
     }
 
-    @Test(
-        "A drop spares the neighbours in its pages, through a crash at any point",
-        arguments: 0..<60
-    )
+    @Test("A drop spares the neighbours in its pages, through a crash at any point", arguments: 0..<60)
     func neighbours(seed: Int) throws {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
@@ -188,11 +166,7 @@ struct PackedRecordTests {
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
             let (name, before) = (Self.names[30], machine.engine.snapshot)
-            try await store.write(
-                name,
-                Self.chunk(name),
-                attaching: Self.attachment(name, on: machine)
-            )
+            try await store.write(name, Self.chunk(name), attaching: Self.attachment(name, on: machine))
             let row = try #require(try await store.row(name))
             machine.crash()
             machine.restart()
@@ -266,16 +240,10 @@ struct PackedRecordTests {
         try Simulator.run { simulator in
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
-            let (short, long) = (
-                Self.chunk(Self.names[0]), StoredChunk.encode(Samples.noise, with: .zstd)
-            )
+            let (short, long) = (Self.chunk(Self.names[0]), StoredChunk.encode(Samples.noise, with: .zstd))
             try await store.write(Self.names[0], short)
             for (name, (chunk, bytes)) in zip(Self.names, [(short, 1), (long, 1), (short, 2_049)]) {
-                let attachment = Self.attachment(
-                    name,
-                    entry: [UInt8](repeating: 1, count: bytes),
-                    on: machine
-                )
+                let attachment = Self.attachment(name, entry: [UInt8](repeating: 1, count: bytes), on: machine)
                 #expect(try await !store.write(name, chunk, attaching: attachment))
                 #expect(try await store.chunk(name) == chunk)
             }

@@ -21,10 +21,7 @@ struct RealDiskTests {
 
         init(_ path: String, settings: ChunkStoreSettings = Samples.settings()) async throws {
             self.path = path
-            try FileManager.default.createDirectory(
-                atPath: "\(path)/volumes",
-                withIntermediateDirectories: true
-            )
+            try FileManager.default.createDirectory(atPath: "\(path)/volumes", withIntermediateDirectories: true)
             self.disk = try FileDirectory.open("\(path)/volumes")
             self.engine = try RocksEngine(path: "\(path)/rows")
             self.store = try await ChunkStore.open(
@@ -36,10 +33,7 @@ struct RealDiskTests {
         }
 
         /// Opens a data directory for the duration of `body`.
-        static func with<Value>(
-            _ path: String,
-            _ body: (Place) async throws -> Value
-        ) async throws -> Value {
+        static func with<Value>(_ path: String, _ body: (Place) async throws -> Value) async throws -> Value {
             let place = try await Place(path)
             let value = try await body(place)
             try await place.store.close()
@@ -60,9 +54,9 @@ struct RealDiskTests {
 
         var volumes: [String] {
             get throws {
-                try FileManager.default.contentsOfDirectory(atPath: "\(self.path)/volumes")
-                    .filter { $0.hasPrefix("volume-") }.sorted()
-                    .map { "\(self.path)/volumes/\($0)" }
+                try FileManager.default.contentsOfDirectory(atPath: "\(self.path)/volumes").filter {
+                    $0.hasPrefix("volume-")
+                }.sorted().map { "\(self.path)/volumes/\($0)" }
             }
         }
     }
@@ -170,9 +164,7 @@ struct RealDiskTests {
     func lostVolume() async throws {
         try await Self.withDirectory { path in
             try await Self.write(1, to: path)
-            try FileManager.default.removeItem(
-                atPath: "\(path)/volumes/\(VolumeHeader.fileName(1))"
-            )
+            try FileManager.default.removeItem(atPath: "\(path)/volumes/\(VolumeHeader.fileName(1))")
             for _ in 0..<2 {
                 try await Place.with(path) { place in
                     #expect(place.store.statistics.chunks == 0)
@@ -191,9 +183,7 @@ struct RealDiskTests {
         }
     }
 
-    @Test(
-        "Every flipped bit of a record is detected before a byte is returned, and can be repaired"
-    )
+    @Test("Every flipped bit of a record is detected before a byte is returned, and can be repaired")
     func bitFlips() async throws {
         try await Self.withDirectory { path in
             try await Place.with(path) { place in
@@ -201,8 +191,7 @@ struct RealDiskTests {
                 let chunk = Samples.chunk(name, bytes: 150)
                 try await store.write(name, chunk)
                 let volume = try #require(try place.volumes.first)
-                let blocks =
-                    4_096 + RecordShape(chunk: chunk.header, attachmentBytes: 0).headerBytes
+                let blocks = 4_096 + RecordShape(chunk: chunk.header, attachmentBytes: 0).headerBytes
                 let bits = chunk.header.storedBytes * 8
                 for bit in 0..<bits {
                     try Self.turn(bit: bit, at: blocks, in: volume)
@@ -240,10 +229,7 @@ struct RealDiskTests {
         return content
     }
 
-    @Test(
-        "Content that imitates a record is accepted as one only with the volume's nonce",
-        arguments: [false, true]
-    )
+    @Test("Content that imitates a record is accepted as one only with the volume's nonce", arguments: [false, true])
     func forgedRecord(knowsNonce: Bool) async throws {
         try await Self.withDirectory { path in
             let first = Samples.name(1, 1)
@@ -254,10 +240,7 @@ struct RealDiskTests {
                 let nonce = try VolumeHeader(Array(bytes.prefix(4_096))).nonce
                 let guess = knowsNonce ? nonce : ~nonce
                 let content = try Self.forgery(Samples.name(7, 7), nonce: guess)
-                try await place.store.write(
-                    Samples.name(8, 8),
-                    StoredChunk.encode(content, with: .zstd)
-                )
+                try await place.store.write(Samples.name(8, 8), StoredChunk.encode(content, with: .zstd))
                 return volume
             }
             // The header of the record that holds the forgery is lost, and so is the index.

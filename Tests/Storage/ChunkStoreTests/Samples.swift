@@ -26,9 +26,7 @@ enum Samples {
 
     /// Content that is unique for each name; part of it is compressible.
     static func chunk(_ name: ChunkName, bytes: Int? = nil) -> StoredChunk {
-        var random = SplitMix64(
-            seed: name.manifest.creationBallot.round &* 1_000 &+ UInt64(name.index)
-        )
+        var random = SplitMix64(seed: name.manifest.creationBallot.round &* 1_000 &+ UInt64(name.index))
         let length = bytes ?? random.number(in: 1...30_000)
         var content = ByteBuffer(bytes: name.encoded)
         while content.readableBytes < length {
@@ -36,9 +34,7 @@ enum Samples {
                 content.writeRepeatingByte(UInt8(random.number(in: 0...255)), count: 9_000)
             } else {
                 let start = random.number(in: 0...400_000)
-                content.writeImmutableBuffer(
-                    Self.noise.getSlice(at: start, length: 9_000) ?? Self.noise
-                )
+                content.writeImmutableBuffer(Self.noise.getSlice(at: start, length: 9_000) ?? Self.noise)
             }
         }
         content.moveWriterIndex(to: length)
@@ -46,10 +42,7 @@ enum Samples {
     }
 
     /// Small volumes, so that tests fill them.
-    static func settings(
-        checkpointBytes: UInt64 = 256 << 10,
-        reserveBytes: UInt64 = 64 << 10
-    ) -> ChunkStoreSettings {
+    static func settings(checkpointBytes: UInt64 = 256 << 10, reserveBytes: UInt64 = 64 << 10) -> ChunkStoreSettings {
         ChunkStoreSettings(
             volumeBytes: ChunkStoreSettings.volumeBytesMin,
             preallocationBytes: 256 << 10,

@@ -57,10 +57,7 @@ struct SparseVolumeTests {
         }
     }
 
-    @Test(
-        "A crash at any point of a compaction leaves each chunk readable, and once",
-        arguments: 0..<60
-    )
+    @Test("A crash at any point of a compaction leaves each chunk readable, and once", arguments: 0..<60)
     func crashes(seed: Int) throws {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")

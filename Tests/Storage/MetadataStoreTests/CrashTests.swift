@@ -23,10 +23,7 @@ struct CrashTests {
         )
     }
 
-    @Test(
-        "No crash loses an acknowledged promise or value, or repeats an incarnation",
-        arguments: UInt64(0)..<30
-    )
+    @Test("No crash loses an acknowledged promise or value, or repeats an incarnation", arguments: UInt64(0)..<30)
     func crashes(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")
@@ -44,10 +41,7 @@ struct CrashTests {
                 machine.crash()
                 machine.restart()
             }
-            let store = try await MetadataStore.open(
-                engine: machine.engine,
-                random: machine.environment.random
-            )
+            let store = try await MetadataStore.open(engine: machine.engine, random: machine.environment.random)
             shared.incarnations.withLock { $0.append(store.incarnation) }
             let seen = shared.incarnations.withLock { $0 }
             #expect(seen == seen.sorted() && Set(seen).count == seen.count)
@@ -97,10 +91,7 @@ struct CrashTests {
         // Rounds follow the clock: those of the next life lie above the ceiling of this one.
         let rounds = (life * 3_000_000 + 1)...(life * 3_000_000 + 10_000)
         let seed = seed &* 10 &+ UInt64(life)
-        let opened = try? await MetadataStore.open(
-            engine: machine.engine,
-            random: machine.environment.random
-        )
+        let opened = try? await MetadataStore.open(engine: machine.engine, random: machine.environment.random)
         guard let store = opened else { return }
         shared.incarnations.withLock { $0.append(store.incarnation) }
         await withTaskGroup(of: Void.self) { group in
@@ -117,16 +108,9 @@ struct CrashTests {
         }
     }
 
-    private static func propose(
-        _ round: UInt64,
-        _ key: RegisterKey,
-        _ store: MetadataStore,
-        _ shared: Shared
-    ) async {
+    private static func propose(_ round: UInt64, _ key: RegisterKey, _ store: MetadataStore, _ shared: Shared) async {
         let ballot = Ballot(round: round, node: 1, incarnation: 1, sequence: 0)
-        guard case .promised? = try? await store.execute(.prepare(ballot), on: key) else {
-            return
-        }
+        guard case .promised? = try? await store.execute(.prepare(ballot), on: key) else { return }
         shared.answered.withLock { answered in
             let before = answered[key, default: Answered()].promised
             answered[key, default: Answered()].promised = max(before, ballot)
@@ -139,10 +123,7 @@ struct CrashTests {
         }
     }
 
-    @Test(
-        "Once a fence is acknowledged, no accept that it forbids appears",
-        arguments: UInt64(0)..<30
-    )
+    @Test("Once a fence is acknowledged, no accept that it forbids appears", arguments: UInt64(0)..<30)
     func fenceIsABarrier(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")

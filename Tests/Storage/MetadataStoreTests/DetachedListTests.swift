@@ -9,10 +9,7 @@ import Testing
 
 /// Detached segment lists: the long, constant part of a manifest's row is written once.
 struct DetachedListTests {
-    static let manifest = ManifestID(
-        partition: PartitionID(index: 17),
-        creationBallot: MetadataStoreTests.ballot(1)
-    )
+    static let manifest = ManifestID(partition: PartitionID(index: 17), creationBallot: MetadataStoreTests.ballot(1))
     static let key = RegisterKey.manifest(Self.manifest)
 
     /// A sealed manifest with so many segments, and a reference up to that round.
@@ -21,10 +18,7 @@ struct DetachedListTests {
             SegmentRun(manifest: Self.manifest, part: UInt16($0), length: 100)
         }
         let owner = ReferenceOwner.manifest(
-            ManifestID(
-                partition: PartitionID(index: 3),
-                creationBallot: MetadataStoreTests.ballot(reference)
-            )
+            ManifestID(partition: PartitionID(index: 3), creationBallot: MetadataStoreTests.ballot(reference))
         )
         let record = ManifestRecord(
             state: .sealed,
@@ -41,12 +35,7 @@ struct DetachedListTests {
         )
     }
 
-    static let tombstone = RegisterValue(
-        changeNumber: 9,
-        recentOperations: [],
-        body: nil,
-        hasGarbage: false
-    )
+    static let tombstone = RegisterValue(changeNumber: 9, recentOperations: [], body: nil, hasGarbage: false)
 
     static func accept(_ round: UInt64, _ value: RegisterValue) -> RegisterRequest {
         .accept(MetadataStoreTests.ballot(round), value, generation: 0)
@@ -58,9 +47,7 @@ struct DetachedListTests {
     }
 
     /// Runs `body` on a store that detaches segment lists of two runs or more.
-    private static func run(
-        _ body: @escaping @Sendable (SimulatedMachine, MetadataStore) async throws -> Void
-    ) throws {
+    private static func run(_ body: @escaping @Sendable (SimulatedMachine, MetadataStore) async throws -> Void) throws {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("a")
             try await body(machine, try await Self.open(machine))
@@ -94,8 +81,7 @@ struct DetachedListTests {
                 let first = Self.accept(2, Self.value(count, reference: 2))
                 _ = try await store.execute(first, on: Self.key)
                 for request in [
-                    Self.accept(3, Self.value(count, reference: 3)),
-                    try Self.named(4, Self.value(count, reference: 4)),
+                    Self.accept(3, Self.value(count, reference: 3)), try Self.named(4, Self.value(count, reference: 4)),
                 ] {
                     let before = machine.engine.writtenBytes
                     #expect(try await store.execute(request, on: Self.key) == .accepted)
@@ -103,18 +89,12 @@ struct DetachedListTests {
                 }
                 #expect(
                     try await store.execute(.read, on: Self.key)
-                        == .row(
-                            accepted: MetadataStoreTests.ballot(4),
-                            value: Self.value(count, reference: 4)
-                        )
+                        == .row(accepted: MetadataStoreTests.ballot(4), value: Self.value(count, reference: 4))
                 )
                 let prepare = RegisterRequest.prepare(MetadataStoreTests.ballot(5))
                 #expect(
                     try await store.execute(prepare, on: Self.key)
-                        == .promised(
-                            accepted: MetadataStoreTests.ballot(4),
-                            value: Self.value(count, reference: 4)
-                        )
+                        == .promised(accepted: MetadataStoreTests.ballot(4), value: Self.value(count, reference: 4))
                 )
             }
             written.append(bytes.value)
@@ -152,20 +132,12 @@ struct DetachedListTests {
             #expect(machine.engine.writtenBytes == before)
             #expect(
                 try await store.execute(.read, on: Self.key)
-                    == .row(
-                        accepted: MetadataStoreTests.ballot(2),
-                        value: Self.value(4, reference: 2)
-                    )
+                    == .row(accepted: MetadataStoreTests.ballot(2), value: Self.value(4, reference: 2))
             )
-            #expect(
-                try await store.execute(Self.accept(3, value), on: Self.key) == .accepted
-            )
+            #expect(try await store.execute(Self.accept(3, value), on: Self.key) == .accepted)
             // A refused accept needs no segment list.
             let late = try Self.named(2, Self.value(7, reference: 2))
-            #expect(
-                try await store.execute(late, on: Self.key)
-                    == .conflict(newest: MetadataStoreTests.ballot(3))
-            )
+            #expect(try await store.execute(late, on: Self.key) == .conflict(newest: MetadataStoreTests.ballot(3)))
         }
     }
 
@@ -178,10 +150,7 @@ struct DetachedListTests {
             #expect(machine.engine.keys(of: .detachedLists) == [Self.key.row])
             _ = try await store.execute(Self.accept(4, Self.value(6, reference: 4)), on: Self.key)
             #expect(machine.engine.keys(of: .detachedLists) == [Self.key.row])
-            #expect(
-                try await store.rows([Self.key.row]).first?.row?.value
-                    == Self.value(6, reference: 4)
-            )
+            #expect(try await store.rows([Self.key.row]).first?.row?.value == Self.value(6, reference: 4))
             _ = try await store.execute(Self.accept(5, Self.tombstone), on: Self.key)
             #expect(machine.engine.keys(of: .detachedLists) == [])
             _ = try await store.execute(Self.accept(6, Self.value(5, reference: 6)), on: Self.key)
@@ -211,15 +180,10 @@ struct DetachedListTests {
                 #expect(try await store.execute(request, on: Self.key) == .corrupt)
             }
             let head = try #require(next.split(Self.key, from: 1)).head
-            #expect(
-                try await store.execute(.repair(high, head), on: Self.key) == .detachedListMissing
-            )
+            #expect(try await store.execute(.repair(high, head), on: Self.key) == .detachedListMissing)
             #expect(machine.engine.writtenBytes == before)
             #expect(try await store.execute(.repair(high, next), on: Self.key) == .accepted)
-            #expect(
-                try await store.execute(.read, on: Self.key)
-                    == .row(accepted: high, value: next)
-            )
+            #expect(try await store.execute(.read, on: Self.key) == .row(accepted: high, value: next))
             #expect(store.damagedRows == [])
         }
     }
@@ -247,24 +211,19 @@ struct DetachedListTests {
             let machine = simulator.machine("a")
             let store = try await Self.open(machine)
             let values = [
-                Self.value(5, reference: 2), Self.value(6, reference: 3), Self.tombstone,
-                Self.value(7, reference: 5), Self.value(7, reference: 6),
+                Self.value(5, reference: 2), Self.value(6, reference: 3), Self.tombstone, Self.value(7, reference: 5),
+                Self.value(7, reference: 6),
             ]
             machine.environment.background.run {
                 for (place, value) in values.enumerated() {
-                    _ = try? await store.execute(
-                        Self.accept(UInt64(place) + 2, value),
-                        on: Self.key
-                    )
+                    _ = try? await store.execute(Self.accept(UInt64(place) + 2, value), on: Self.key)
                 }
             }
             await simulator.environment().time.sleep(for: .microseconds(Int(seed) * 200))
             machine.crash()
             machine.restart()
             let again = try await Self.open(machine)
-            guard
-                case .row(let accepted, let value) = try await again.execute(.read, on: Self.key)
-            else {
+            guard case .row(let accepted, let value) = try await again.execute(.read, on: Self.key) else {
                 Issue.record("The row is damaged.")
                 return
             }

@@ -26,17 +26,12 @@ struct DigestTests {
         var digests = [RowDigest](repeating: .none, count: RowDigest.ranges)
         for row in try await store.rows(from: [], to: nil, limit: 10_000) {
             guard case .row(let content) = row.content else { continue }
-            digests[RowDigest.range(of: row.key)].toggle(
-                RowDigest(of: row.key, accepted: content.accepted)
-            )
+            digests[RowDigest.range(of: row.key)].toggle(RowDigest(of: row.key, accepted: content.accepted))
         }
         return digests
     }
 
-    @Test(
-        "A checkpoint has the digests of all writes before it, and serves one start",
-        arguments: UInt64(0)..<5
-    )
+    @Test("A checkpoint has the digests of all writes before it, and serves one start", arguments: UInt64(0)..<5)
     func checkpoint(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")
@@ -54,10 +49,7 @@ struct DigestTests {
                         for round in UInt64(1)...50 {
                             let ballot = MetadataStoreTests.ballot(round)
                             let value = MetadataStoreTests.value("v")
-                            _ = try? await store.execute(
-                                .accept(ballot, value, generation: 0),
-                                on: key
-                            )
+                            _ = try? await store.execute(.accept(ballot, value, generation: 0), on: key)
                         }
                     }
                 }
@@ -71,17 +63,11 @@ struct DigestTests {
         }
     }
 
-    @Test(
-        "Digests built while rows change match the final rows",
-        arguments: UInt64(0)..<30
-    )
+    @Test("Digests built while rows change match the final rows", arguments: UInt64(0)..<30)
     func concurrent(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")
-            let store = try await MetadataStore.open(
-                engine: machine.engine,
-                random: machine.environment.random
-            )
+            let store = try await MetadataStore.open(engine: machine.engine, random: machine.environment.random)
             let keys = try Self.keys(40)
             let partition = keys[0].partition
             var random = SimulatedRuntime.SplitMix64(seed: seed)
@@ -91,13 +77,8 @@ struct DigestTests {
                     group.addTask {
                         for round in rounds {
                             let ballot = MetadataStoreTests.ballot(round)
-                            let value =
-                                round.isMultiple(of: 2)
-                                ? FloorTests.tombstone : MetadataStoreTests.value("v")
-                            _ = try await store.execute(
-                                .accept(ballot, value, generation: 0),
-                                on: key
-                            )
+                            let value = round.isMultiple(of: 2) ? FloorTests.tombstone : MetadataStoreTests.value("v")
+                            _ = try await store.execute(.accept(ballot, value, generation: 0), on: key)
                             _ = try await store.execute(.erase(ballot), on: key)
                             if index == 7 {
                                 _ = try await store.digests(of: partition)
@@ -115,10 +96,7 @@ struct DigestTests {
             for digest in expected { total.toggle(digest) }
             #expect(sum == total)
             // Another store over the same rows counts the same.
-            let again = try await MetadataStore.open(
-                engine: machine.engine,
-                random: machine.environment.random
-            )
+            let again = try await MetadataStore.open(engine: machine.engine, random: machine.environment.random)
             let counted = try await again.digests(of: partition)
             #expect(counted == expected)
         }
@@ -127,10 +105,7 @@ struct DigestTests {
     @Test("Digests ignore promises")
     func promises() async throws {
         try await RocksSubject.with { subject in
-            let store = try await MetadataStore.open(
-                engine: subject.engine,
-                random: SimulatedRandom(seed: 1)
-            )
+            let store = try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1))
             let key = try MetadataStoreTests.key("a")
             let empty = try await store.digestSum(of: key.partition)
             _ = try await store.execute(.prepare(MetadataStoreTests.ballot(5)), on: key)
@@ -149,18 +124,11 @@ struct DigestTests {
     @Test("Rows of a range are listed with their ballots, page by page")
     func listing() async throws {
         try await RocksSubject.with { subject in
-            let store = try await MetadataStore.open(
-                engine: subject.engine,
-                random: SimulatedRandom(seed: 1)
-            )
+            let store = try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1))
             let keys = try Self.keys(60)
             for (index, key) in keys.enumerated() {
                 let ballot = MetadataStoreTests.ballot(UInt64(index) + 1)
-                let accept = RegisterRequest.accept(
-                    ballot,
-                    MetadataStoreTests.value("v"),
-                    generation: 0
-                )
+                let accept = RegisterRequest.accept(ballot, MetadataStoreTests.value("v"), generation: 0)
                 _ = try await store.execute(accept, on: key)
             }
             var listed: [[UInt8]: Ballot?] = [:]
@@ -190,27 +158,17 @@ struct DigestTests {
     func damagedEntry() async throws {
         try await RocksSubject.with { subject in
             let engine = subject.engine
-            let store = try await MetadataStore.open(
-                engine: engine,
-                random: SimulatedRandom(seed: 1)
-            )
+            let store = try await MetadataStore.open(engine: engine, random: SimulatedRandom(seed: 1))
             let key = try MetadataStoreTests.key("a")
             let (ballot, value) = (MetadataStoreTests.ballot(5), MetadataStoreTests.value("v"))
             _ = try await store.execute(.accept(ballot, value, generation: 0), on: key)
-            let entry = try #require(
-                try await engine.scan(.partitions, from: [3], to: [4], limit: 9).first
-            )
+            let entry = try #require(try await engine.scan(.partitions, from: [3], to: [4], limit: 9).first)
             var batch = RowBatch()
             batch.put(.partitions, entry.key, entry.value.dropLast() + [0xFF])
             try await engine.commit(batch, durable: true)
             func listed() async throws -> [IndexedRow] {
                 let range = RowDigest.range(of: key.row)
-                return try await store.indexedRows(
-                    of: range...range,
-                    in: key.partition,
-                    after: nil,
-                    limit: 9
-                )
+                return try await store.indexedRows(of: range...range, in: key.partition, after: nil, limit: 9)
             }
             #expect(try await listed() == [IndexedRow(row: key.row, accepted: nil)])
             #expect(try await store.execute(.repair(ballot, value), on: key) == .accepted)
@@ -219,10 +177,7 @@ struct DigestTests {
         }
     }
 
-    @Test(
-        "A directory knows its own incarnations and no others; of old ones only the number counts",
-        .slow
-    )
+    @Test("A directory knows its own incarnations and no others; of old ones only the number counts", .slow)
     func ownStarts() async throws {
         try await RocksSubject.with { subject in
             let random = SimulatedRandom(seed: 1)
@@ -236,20 +191,12 @@ struct DigestTests {
             }
             #expect(starts.allSatisfy { store.marks.hasHistory(of: NodeProgress($0)) })
             for start in starts.suffix(3) {
-                let other = NodeIncarnation(
-                    incarnation: start.incarnation,
-                    number: start.number ^ 1
-                )
+                let other = NodeIncarnation(incarnation: start.incarnation, number: start.number ^ 1)
                 #expect(!store.marks.hasHistory(of: NodeProgress(other)))
             }
             let next = NodeIncarnation(incarnation: store.incarnation + 1, number: 1)
             #expect(!store.marks.hasHistory(of: NodeProgress(next)))
-            let kept = try await subject.engine.scan(
-                .node,
-                from: NodeRow.ownStarts,
-                to: NodeRow.format,
-                limit: .max
-            )
+            let kept = try await subject.engine.scan(.node, from: NodeRow.ownStarts, to: NodeRow.format, limit: .max)
             #expect(kept.count == IncarnationHistory.startsMax)
         }
     }
@@ -263,10 +210,7 @@ struct DigestTests {
             let third = NodeIncarnation(incarnation: 3, number: 30)
             #expect(try await store.marks.observe(third, after: nil, of: node) == nil)
             let before = subject.engine.syncCount
-            #expect(
-                try await store.marks.observe(third, after: nil, of: node) == nil,
-                "A repetition changes nothing."
-            )
+            #expect(try await store.marks.observe(third, after: nil, of: node) == nil, "A repetition changes nothing.")
             #expect(subject.engine.syncCount == before)
             try await subject.reopen()
             let again = try await MetadataStore.open(engine: subject.engine, random: random)

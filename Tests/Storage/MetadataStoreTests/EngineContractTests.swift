@@ -125,10 +125,7 @@ enum EngineContract {
 /// The contract for RocksDB, the engine of production.
 @Suite(.timers)
 struct RocksContractTests {
-    @Test(
-        "After random batches the engine has the same rows as a dictionary",
-        arguments: UInt64(0)..<8
-    )
+    @Test("After random batches the engine has the same rows as a dictionary", arguments: UInt64(0)..<8)
     func model(seed: UInt64) async throws {
         try await RocksSubject.with { try await EngineContract.model($0, seed: seed) }
     }
@@ -161,10 +158,7 @@ struct RocksContractTests {
 
 /// The contract for the engine of the simulation.
 struct SimulatedContractTests {
-    @Test(
-        "After random batches the engine has the same rows as a dictionary",
-        arguments: UInt64(0)..<8
-    )
+    @Test("After random batches the engine has the same rows as a dictionary", arguments: UInt64(0)..<8)
     func model(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             try await EngineContract.model(SimulatedSubject(simulator), seed: seed)

@@ -20,11 +20,7 @@ struct EngineModel {
                 batch.delete(family, key)
             } else {
                 let length = random.next() % 8 == 0 ? 20_000 : Int(random.next() % 40)
-                batch.put(
-                    family,
-                    key,
-                    (0..<length).map { _ in UInt8(truncatingIfNeeded: random.next()) }
-                )
+                batch.put(family, key, (0..<length).map { _ in UInt8(truncatingIfNeeded: random.next()) })
             }
         }
         return batch
@@ -47,13 +43,9 @@ struct EngineModel {
         let start = self.randomKey(using: &random)
         let end = random.next() % 2 == 0 ? nil : self.randomKey(using: &random)
         let limit = Int(random.next() % 12)
-        let expected =
-            rows.sorted { $0.key.lexicographicallyPrecedes($1.key) }
-            .filter { row in
-                !row.key.lexicographicallyPrecedes(start)
-                    && (end.map { row.key.lexicographicallyPrecedes($0) } ?? true)
-            }
-            .prefix(limit)
+        let expected = rows.sorted { $0.key.lexicographicallyPrecedes($1.key) }.filter { row in
+            !row.key.lexicographicallyPrecedes(start) && (end.map { row.key.lexicographicallyPrecedes($0) } ?? true)
+        }.prefix(limit)
         let found = try await engine.scan(family, from: start, to: end, limit: limit)
         #expect(found.map(\.key) == expected.map(\.key))
         #expect(found.map(\.value) == expected.map(\.value))

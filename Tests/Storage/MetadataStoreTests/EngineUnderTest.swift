@@ -10,8 +10,8 @@ import Testing
 protocol EngineUnderTest: AnyObject {
     var engine: any KeyValueEngine { get }
     func reopen() async throws
-    /// Makes the next `count` commits wait for one another, so that the machine's load does not
-    /// decide which of them share a sync. Costs a sync itself.
+    /// Makes the next `count` commits wait for one another, so that the machine's load does not decide which of them
+    /// share a sync. Costs a sync itself.
     func gather(_ count: Int) async throws
 }
 

@@ -7,23 +7,14 @@ import Testing
 
 /// Erased tombstones leave a floor, atomically.
 struct FloorTests {
-    static let tombstone = RegisterValue(
-        changeNumber: 2,
-        recentOperations: [],
-        body: nil,
-        hasGarbage: false
-    )
+    static let tombstone = RegisterValue(changeNumber: 2, recentOperations: [], body: nil, hasGarbage: false)
 
     private static func open(_ engine: any KeyValueEngine) async throws -> MetadataStore {
         try await MetadataStore.open(engine: engine, random: SimulatedRandom(seed: 1))
     }
 
     /// Writes a tombstone and erases it.
-    private static func erase(
-        _ key: RegisterKey,
-        at round: UInt64,
-        in store: MetadataStore
-    ) async throws {
+    private static func erase(_ key: RegisterKey, at round: UInt64, in store: MetadataStore) async throws {
         let ballot = MetadataStoreTests.ballot(round)
         let accept = RegisterRequest.accept(ballot, Self.tombstone, generation: 0)
         #expect(try await store.execute(accept, on: key) == .accepted)
@@ -36,10 +27,7 @@ struct FloorTests {
         in store: MetadataStore
     ) async throws -> RegisterReply {
         let value = MetadataStoreTests.value("v")
-        return try await store.execute(
-            .accept(MetadataStoreTests.ballot(round), value, generation: 0),
-            on: key
-        )
+        return try await store.execute(.accept(MetadataStoreTests.ballot(round), value, generation: 0), on: key)
     }
 
     @Test("Erasing a tombstone and raising the floor take one sync, and survive a restart")
@@ -47,11 +35,7 @@ struct FloorTests {
         try await RocksSubject.with { subject in
             var store = try await Self.open(subject.engine)
             let key = try MetadataStoreTests.key("a")
-            let accept = RegisterRequest.accept(
-                MetadataStoreTests.ballot(5),
-                Self.tombstone,
-                generation: 0
-            )
+            let accept = RegisterRequest.accept(MetadataStoreTests.ballot(5), Self.tombstone, generation: 0)
             _ = try await store.execute(accept, on: key)
             let before = subject.engine.syncCount
             let reply = try await store.execute(.erase(MetadataStoreTests.ballot(5)), on: key)
@@ -77,9 +61,7 @@ struct FloorTests {
         }
     }
 
-    @Test(
-        "A floor applies to all registers of the partition without a row; manifests have their own"
-    )
+    @Test("A floor applies to all registers of the partition without a row; manifests have their own")
     func domains() async throws {
         try await RocksSubject.with { subject in
             let store = try await Self.open(subject.engine)
@@ -107,8 +89,7 @@ struct FloorTests {
                 ManifestID(partition: key.partition, creationBallot: MetadataStoreTests.ballot(50))
             )
             #expect(
-                try await Self.accept(younger, at: 50, in: store)
-                    == .conflict(newest: MetadataStoreTests.ballot(50))
+                try await Self.accept(younger, at: 50, in: store) == .conflict(newest: MetadataStoreTests.ballot(50))
             )
             #expect(try await Self.accept(younger, at: 51, in: store) == .accepted)
         }
@@ -134,27 +115,22 @@ struct FloorTests {
             let behind = try await store.tombstones(before: 99, after: (20, rows[3]), limit: 9)
             #expect(behind.map(\.key) == [rows[2], rows[0]])
             #expect(try await Self.accept(keys[1], at: 50, in: store) == .accepted)
-            let erased = try await store.execute(
-                .erase(MetadataStoreTests.ballot(20)),
-                on: keys[3]
-            )
+            let erased = try await store.execute(.erase(MetadataStoreTests.ballot(20)), on: keys[3])
             #expect(erased == .erased)
             #expect(try await found(before: 99) == [rows[2], rows[0]])
         }
     }
 
-    @Test(
-        "After any crash an erased row has its floor, and floors never decrease",
-        arguments: UInt64(0)..<40
-    )
+    @Test("After any crash an erased row has its floor, and floors never decrease", arguments: UInt64(0)..<40)
     func crashes(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let machine = simulator.machine("a")
             var random = SplitMix64(seed: seed)
             // All in one partition: their erasures share a floor.
             let first = try MetadataStoreTests.key("a")
-            let keys = try (0..<3_000).map { try MetadataStoreTests.key("k\($0)") }
-                .filter { $0.partition == first.partition }
+            let keys = try (0..<3_000).map { try MetadataStoreTests.key("k\($0)") }.filter {
+                $0.partition == first.partition
+            }
             #expect(keys.count > 4)
             let store = try await Self.open(machine.engine)
             for (index, key) in keys.enumerated() {

@@ -33,9 +33,7 @@ struct GoldenRowTests {
             of: key,
             in: RegisterKey.object(bucket, try #require(ObjectKey("cat.jpg"))).partition
         )
-        let domain = FloorDomain(
-            .manifest(ManifestID(partition: PartitionID(index: 17), creationBallot: ballot))
-        )
+        let domain = FloorDomain(.manifest(ManifestID(partition: PartitionID(index: 17), creationBallot: ballot)))
         let start = NodeIncarnation(incarnation: 3, number: 0xAB)
         let identity = Identity(node: NodeID(high: 1, low: 2), incarnation: 3)
         return [
@@ -59,10 +57,7 @@ struct GoldenRowTests {
     }
 
     private static func sealed(_ manifest: ManifestID) -> RegisterValue {
-        let holder = ManifestID(
-            partition: PartitionID(index: 3),
-            creationBallot: manifest.creationBallot
-        )
+        let holder = ManifestID(partition: PartitionID(index: 3), creationBallot: manifest.creationBallot)
         let record = ManifestRecord(
             state: .sealed,
             storageClass: .standard,
@@ -70,19 +65,12 @@ struct GoldenRowTests {
             borrows: [],
             references: [Reference(owner: .manifest(holder), ceiling: .zero)]
         )
-        return RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: record.encoded,
-            hasGarbage: false
-        )
+        return RegisterValue(changeNumber: 1, recentOperations: [], body: record.encoded, hasGarbage: false)
     }
 
     @Test("The documented examples are exactly the bytes that the code writes")
     func goldenBytes() throws {
-        let (examples, rows) = (
-            try DocumentedRows.examples(page: "docs/format/metadata.md"), try Self.rows()
-        )
+        let (examples, rows) = (try DocumentedRows.examples(page: "docs/format/metadata.md"), try Self.rows())
         #expect(examples.keys.sorted() == rows.keys.sorted())
         for (name, row) in rows.sorted(by: { $0.key < $1.key }) {
             let text = Hexadecimal.text(row)

@@ -30,13 +30,7 @@ struct LayoutTests {
     }
 
     private static func layout(_ epoch: UInt64, isJoint: Bool = false) -> LayoutRecord {
-        let node = LayoutNode(
-            id: NodeID(high: 1, low: 1),
-            name: "n",
-            zone: "z",
-            capacityBytes: 1,
-            address: "n:1"
-        )
+        let node = LayoutNode(id: NodeID(high: 1, low: 1), name: "n", zone: "z", capacityBytes: 1, address: "n:1")
         let ring = Array(repeating: [UInt16(0)], count: Limit.partitions)
         return LayoutRecord(
             epoch: epoch,
@@ -47,9 +41,7 @@ struct LayoutTests {
         )
     }
 
-    private static func run(
-        _ body: @escaping @Sendable (MetadataStore, SimulatedMachine) async throws -> Void
-    ) throws {
+    private static func run(_ body: @escaping @Sendable (MetadataStore, SimulatedMachine) async throws -> Void) throws {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("n1")
             let store = try await Self.open(machine)
@@ -86,11 +78,7 @@ struct LayoutTests {
                 for round in UInt64(10)...60 {
                     group.addTask {
                         let key = RegisterKey.object(BucketID(round), Self.dog)
-                        let reply = try? await store.execute(
-                            Self.accept(round),
-                            on: key,
-                            under: 1
-                        )
+                        let reply = try? await store.execute(Self.accept(round), on: key, under: 1)
                         return reply == .reply(.accepted) ? round : nil
                     }
                 }
@@ -161,21 +149,11 @@ struct LayoutTests {
             let promised = try await again.execute(Self.accept(6), on: Self.key, under: 2)
             #expect(promised == .reply(.accepted))
             let other = RegisterKey.object(Self.bucket, Self.dog)
-            let installed = try await again.execute(
-                Self.accept(4),
-                on: other,
-                under: 2,
-                isInstall: true
-            )
+            let installed = try await again.execute(Self.accept(4), on: other, under: 2, isInstall: true)
             #expect(installed == .reply(.accepted))
-            try await again.raise(
-                PartitionFloors(objects: Self.ballot(9), manifests: .zero),
-                of: partition
-            )
+            try await again.raise(PartitionFloors(objects: Self.ballot(9), manifests: .zero), of: partition)
             #expect(again.floors(of: partition).isComplete)
-            let third = RegisterKey.manifest(
-                ManifestID(partition: partition, creationBallot: Self.ballot(3))
-            )
+            let third = RegisterKey.manifest(ManifestID(partition: partition, creationBallot: Self.ballot(3)))
             let created = try await again.execute(Self.accept(3), on: third, under: 2)
             #expect(created == .reply(.accepted), "The floors are known, and manifests have none.")
         }
@@ -194,19 +172,10 @@ struct LayoutTests {
                     settings: settings
                 )
                 try await store.store(Self.layout(2, isJoint: true))
-                let tombstone = RegisterValue(
-                    changeNumber: 1,
-                    recentOperations: [],
-                    body: nil,
-                    hasGarbage: false
-                )
+                let tombstone = RegisterValue(changeNumber: 1, recentOperations: [], body: nil, hasGarbage: false)
                 let accept = RegisterRequest.accept(Self.ballot(5), tombstone, generation: 0)
                 _ = try await store.execute(accept, on: Self.key, under: 2)
-                let reply = try await store.execute(
-                    .erase(Self.ballot(5)),
-                    on: Self.key,
-                    under: 2
-                )
+                let reply = try await store.execute(.erase(Self.ballot(5)), on: Self.key, under: 2)
                 let isErased = reply == .reply(.erased)
                 #expect(isErased == bugs.contains(.eraseDuringLayoutChange))
             }

@@ -19,12 +19,7 @@ struct MetadataStoreTests {
     }
 
     static func value(_ text: String, garbage: Bool = false) -> RegisterValue {
-        RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: Array(text.utf8),
-            hasGarbage: garbage
-        )
+        RegisterValue(changeNumber: 1, recentOperations: [], body: Array(text.utf8), hasGarbage: garbage)
     }
 
     @Test("Promises and accepted values survive a restart")
@@ -34,30 +29,16 @@ struct MetadataStoreTests {
         let store = try await MetadataStore.open(engine: subject.engine, random: random)
         let key = try Self.key("cat.jpg")
         let value = Self.value("cat")
-        #expect(
-            try await store.execute(.prepare(Self.ballot(1)), on: key)
-                == .promised(accepted: .zero, value: nil)
-        )
-        #expect(
-            try await store.execute(.accept(Self.ballot(1), value, generation: 0), on: key)
-                == .accepted
-        )
+        #expect(try await store.execute(.prepare(Self.ballot(1)), on: key) == .promised(accepted: .zero, value: nil))
+        #expect(try await store.execute(.accept(Self.ballot(1), value, generation: 0), on: key) == .accepted)
         _ = try await store.execute(.prepare(Self.ballot(5)), on: key)
         try await subject.reopen()
 
         let again = try await MetadataStore.open(engine: subject.engine, random: random)
         #expect(again.node == store.node)
         #expect(again.incarnation == store.incarnation + 1)
-        #expect(
-            try await again.execute(.read, on: key)
-                == .row(accepted: Self.ballot(1), value: value)
-        )
-        guard
-            case .conflict(let newest) = try await again.execute(
-                .prepare(Self.ballot(4)),
-                on: key
-            )
-        else {
+        #expect(try await again.execute(.read, on: key) == .row(accepted: Self.ballot(1), value: value))
+        guard case .conflict(let newest) = try await again.execute(.prepare(Self.ballot(4)), on: key) else {
             Issue.record("A lower ballot is promised.")
             return
         }
@@ -68,10 +49,7 @@ struct MetadataStoreTests {
     @Test("The first promise takes one sync; reads and refusals take none")
     func syncs() async throws {
         let subject = try RocksSubject()
-        let store = try await MetadataStore.open(
-            engine: subject.engine,
-            random: SimulatedRandom(seed: 1)
-        )
+        let store = try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1))
         let key = try Self.key("a")
         let before = subject.engine.syncCount
         _ = try await store.execute(.prepare(Self.ballot(2)), on: key)
@@ -85,10 +63,7 @@ struct MetadataStoreTests {
     @Test("Requests for different registers share syncs")
     func sharedSyncs() async throws {
         let subject = try RocksSubject()
-        let store = try await MetadataStore.open(
-            engine: subject.engine,
-            random: SimulatedRandom(seed: 1)
-        )
+        let store = try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1))
         // The first promise raises the ceiling, for which all others wait.
         _ = try await store.execute(.prepare(Self.ballot(1)), on: try Self.key("first"))
         let before = subject.engine.syncCount
@@ -98,11 +73,7 @@ struct MetadataStoreTests {
             for index in 0..<200 {
                 let key = try Self.key("key \(index)")
                 group.addTask {
-                    let accept = RegisterRequest.accept(
-                        Self.ballot(1),
-                        Self.value("v"),
-                        generation: 0
-                    )
+                    let accept = RegisterRequest.accept(Self.ballot(1), Self.value("v"), generation: 0)
                     let reply = try await store.execute(accept, on: key)
                     #expect(reply == .accepted)
                 }
@@ -116,10 +87,7 @@ struct MetadataStoreTests {
     @Test("Of 200 concurrent proposers on one register, each promise excludes lower ballots")
     func turns() async throws {
         let subject = try RocksSubject()
-        let store = try await MetadataStore.open(
-            engine: subject.engine,
-            random: SimulatedRandom(seed: 1)
-        )
+        let store = try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1))
         let key = try Self.key("contended")
         let granted = try await withThrowingTaskGroup(of: UInt64?.self) { group in
             for round in UInt64(1)...200 {
@@ -132,10 +100,7 @@ struct MetadataStoreTests {
             return try await group.reduce(into: []) { $0.append($1) }
         }
         #expect(granted.contains(200))
-        #expect(
-            try await store.execute(.prepare(Self.ballot(200)), on: key)
-                == .conflict(newest: Self.ballot(200))
-        )
+        #expect(try await store.execute(.prepare(Self.ballot(200)), on: key) == .conflict(newest: Self.ballot(200)))
         await subject.rocks.close()
     }
 
@@ -156,10 +121,7 @@ struct MetadataStoreTests {
             try await engine.commit(batch, durable: false)
             #expect(try await store.execute(.read, on: key) == .corrupt)
             #expect(try await store.execute(.prepare(Self.ballot(9)), on: key) == .corrupt)
-            #expect(
-                try await engine.get(.rows, key.row) == damaged,
-                "The damaged row is not overwritten."
-            )
+            #expect(try await engine.get(.rows, key.row) == damaged, "The damaged row is not overwritten.")
             let rows = try await store.rows(from: [], to: nil, limit: 2)
             #expect(rows == [StoredRow(key: key.row, content: .corrupt)])
         }
@@ -185,42 +147,26 @@ struct MetadataStoreTests {
         let key = try Self.key("a")
         let other = RegisterKey.object(BucketID(8), try #require(ObjectKey("a")))
         #expect(
-            try await store.execute(.accept(Self.ballot(1), value, generation: 2), on: key)
-                == .fenced(generation: 3)
+            try await store.execute(.accept(Self.ballot(1), value, generation: 2), on: key) == .fenced(generation: 3)
         )
-        #expect(
-            try await store.execute(.accept(Self.ballot(1), value, generation: 3), on: key)
-                == .accepted
-        )
-        #expect(
-            try await store.execute(.accept(Self.ballot(1), value, generation: 2), on: other)
-                == .accepted
-        )
+        #expect(try await store.execute(.accept(Self.ballot(1), value, generation: 3), on: key) == .accepted)
+        #expect(try await store.execute(.accept(Self.ballot(1), value, generation: 2), on: other) == .accepted)
         await subject.rocks.close()
     }
 
     @Test("Rows with garbage are indexed until it is released")
     func garbage() async throws {
         let subject = try RocksSubject()
-        let store = try await MetadataStore.open(
-            engine: subject.engine,
-            random: SimulatedRandom(seed: 1)
-        )
+        let store = try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1))
         for (index, name) in ["a", "b", "c", "d"].enumerated() {
             let value = Self.value(name, garbage: !index.isMultiple(of: 2))
-            _ = try await store.execute(
-                .accept(Self.ballot(1), value, generation: 0),
-                on: try Self.key(name)
-            )
+            _ = try await store.execute(.accept(Self.ballot(1), value, generation: 0), on: try Self.key(name))
         }
         let (b, d) = (try Self.key("b").row, try Self.key("d").row)
         #expect(try await store.garbage(after: nil, limit: 9).map(\.key) == [b, d])
         #expect(try await store.garbage(after: nil, limit: 1).map(\.key) == [b])
         #expect(try await store.garbage(after: b, limit: 9).map(\.key) == [d])
-        _ = try await store.execute(
-            .accept(Self.ballot(2), Self.value("b"), generation: 0),
-            on: try Self.key("b")
-        )
+        _ = try await store.execute(.accept(Self.ballot(2), Self.value("b"), generation: 0), on: try Self.key("b"))
         #expect(try await store.garbage(after: nil, limit: 9).map(\.key) == [d])
         #expect(try await store.rows(from: [], to: nil, limit: 9).count == 4)
         let marks = try await subject.engine.scan(.partitions, from: [], to: [2], limit: 9)

@@ -20,10 +20,9 @@ struct PartitionDigestTests {
         var digest = PartitionDigest()
 
         mutating func page(after last: [UInt8], limit: Int) -> [(key: [UInt8], accepted: Ballot)] {
-            PartitionDigestTests.keys
-                .filter { last.lexicographicallyPrecedes($0) && self.disk[$0] != nil }
-                .prefix(limit)
-                .map { (key: $0, accepted: self.disk[$0] ?? .zero) }
+            PartitionDigestTests.keys.filter { last.lexicographicallyPrecedes($0) && self.disk[$0] != nil }.prefix(
+                limit
+            ).map { (key: $0, accepted: self.disk[$0] ?? .zero) }
         }
 
         /// Executes one step of a random change: it begins, is written, or ends.
@@ -55,10 +54,7 @@ struct PartitionDigestTests {
         }
     }
 
-    @Test(
-        "In any interleaving of changes and pages the final digest matches the rows",
-        arguments: UInt64(0)..<200
-    )
+    @Test("In any interleaving of changes and pages the final digest matches the rows", arguments: UInt64(0)..<200)
     func interleavings(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var model = Model()
@@ -70,11 +66,7 @@ struct PartitionDigestTests {
             let page = model.page(after: model.digest.counted, limit: pageRows)
             // The page is outdated when it is added.
             for _ in 0..<random.number(in: 0...9) { model.step(&random) }
-            model.digest.count(
-                page,
-                isLast: page.count < pageRows,
-                inFlight: model.changes.mapValues(\.before)
-            )
+            model.digest.count(page, isLast: page.count < pageRows, inFlight: model.changes.mapValues(\.before))
         }
         for _ in 0..<random.number(in: 0...30) { model.step(&random) }
         model.finishAll()

@@ -12,11 +12,7 @@ struct PromiseTests {
         _ subject: RocksSubject,
         _ settings: RowSettings = RowSettings()
     ) async throws -> MetadataStore {
-        try await MetadataStore.open(
-            engine: subject.engine,
-            random: SimulatedRandom(seed: 1),
-            settings: settings
-        )
+        try await MetadataStore.open(engine: subject.engine, random: SimulatedRandom(seed: 1), settings: settings)
     }
 
     private static func accept(_ round: UInt64, generation: UInt64 = 0) -> RegisterRequest {
@@ -34,9 +30,7 @@ struct PromiseTests {
         on key: RegisterKey,
         in store: MetadataStore
     ) async throws -> UInt64? {
-        guard case .conflict(let newest) = try await store.execute(request, on: key) else {
-            return nil
-        }
+        guard case .conflict(let newest) = try await store.execute(request, on: key) else { return nil }
         return newest.round
     }
 
@@ -54,10 +48,7 @@ struct PromiseTests {
             try await Self.raiseCeiling(store)
             let key = try MetadataStoreTests.key("a")
             let before = subject.engine.syncCount
-            #expect(
-                try await store.execute(Self.prepare(9), on: key)
-                    == .promised(accepted: .zero, value: nil)
-            )
+            #expect(try await store.execute(Self.prepare(9), on: key) == .promised(accepted: .zero, value: nil))
             #expect(try await subject.engine.get(.rows, key.row) == nil)
             #expect(try await Self.refusal(of: Self.accept(8), on: key, in: store) == 9)
             #expect(try await Self.refusal(of: Self.prepare(9), on: key, in: store) == 9)
@@ -91,10 +82,7 @@ struct PromiseTests {
                 #expect(try await store.execute(Self.accept(Self.ceiling), on: key) == .accepted)
             }
             let manifest = RegisterKey.manifest(
-                ManifestID(
-                    partition: PartitionID(index: 1),
-                    creationBallot: MetadataStoreTests.ballot(3)
-                )
+                ManifestID(partition: PartitionID(index: 1), creationBallot: MetadataStoreTests.ballot(3))
             )
             #expect(try await store.execute(Self.accept(3), on: manifest) == .accepted)
         }
@@ -169,12 +157,7 @@ struct PromiseTests {
                 )
                 #expect(reply == .reply(.conflict(newest: ceiling)))
             }
-            let chosen = try await store.execute(
-                Self.accept(5, generation: .max),
-                on: key,
-                under: 0,
-                isInstall: true
-            )
+            let chosen = try await store.execute(Self.accept(5, generation: .max), on: key, under: 0, isInstall: true)
             #expect(chosen == .reply(.accepted))
             let refusal = try await Self.refusal(of: Self.prepare(6), on: key, in: store)
             #expect(refusal == Self.ceiling, "The promise still holds.")

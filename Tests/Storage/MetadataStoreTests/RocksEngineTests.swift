@@ -42,10 +42,7 @@ struct RocksEngineTests {
     func syncs() async throws {
         let served = Mutex<[Int]>([])
         let directory = try TemporaryDirectory()
-        let engine = try RocksEngine(
-            path: directory.path,
-            onSync: { count in served.withLock { $0.append(count) } }
-        )
+        let engine = try RocksEngine(path: directory.path, onSync: { count in served.withLock { $0.append(count) } })
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<200 {
                 group.addTask {
@@ -218,10 +215,7 @@ struct RocksEngineTests {
     func nonBlocking() async throws {
         let directory = try await Self.history()
         // Opening moves the log to tables; no block fits into this cache.
-        let engine = try RocksEngine(
-            path: directory.path,
-            settings: RocksSettings(blockCacheBytes: 1)
-        )
+        let engine = try RocksEngine(path: directory.path, settings: RocksSettings(blockCacheBytes: 1))
         let tables = try directory.files(".sst")
         var refused = 0
         for number in 1...UInt8(Self.count) {
@@ -295,10 +289,7 @@ struct RocksEngineTests {
 
     @Test("A full disk is recognized by RocksDB's error text")
     func statuses() {
-        #expect(
-            RocksStatus.error("IO error: No space left on device: While appending to file")
-                == .full
-        )
+        #expect(RocksStatus.error("IO error: No space left on device: While appending to file") == .full)
         for text in ["Corruption: block checksum mismatch", "IO error: Input/output error"] {
             #expect(RocksStatus.error(text) == .failed(text))
         }

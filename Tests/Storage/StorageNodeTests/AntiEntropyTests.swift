@@ -10,11 +10,7 @@ import Testing
 /// Requests of anti-entropy, and announcements of restarts.
 struct AntiEntropyTests {
     private static func tombstone(_ round: UInt64) -> RegisterRequest {
-        .accept(
-            Ballot(round: round, node: 0, incarnation: 1, sequence: 0),
-            value(live: false),
-            generation: 0
-        )
+        .accept(Ballot(round: round, node: 0, incarnation: 1, sequence: 0), value(live: false), generation: 0)
     }
 
     @Test("The sum of a partition is that of its ranges, and changes with each write")
@@ -41,10 +37,7 @@ struct AntiEntropyTests {
         }
     }
 
-    @Test(
-        "Rows of ranges are listed page by page, in order, each once",
-        arguments: [1, 2, 7, 1_000]
-    )
+    @Test("Rows of ranges are listed page by page, in order, each once", arguments: [1, 2, 7, 1_000])
     func ballots(limit: Int) throws {
         try Simulator.run { simulator in
             let node = try await TestNode.alone(on: simulator.machine("a"))
@@ -62,12 +55,7 @@ struct AntiEntropyTests {
             var after: [UInt8]?
             var listed: [RowBallot] = []
             while true {
-                let request = BallotRequest(
-                    partition: partition,
-                    ranges: ranges,
-                    after: after,
-                    limit: limit
-                )
+                let request = BallotRequest(partition: partition, ranges: ranges, after: after, limit: limit)
                 guard case .ballots(let page) = await node.ask(.ballots(request)) else {
                     return #expect(Bool(false), "no page")
                 }

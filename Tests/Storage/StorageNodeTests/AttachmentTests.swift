@@ -11,37 +11,21 @@ import Wire
 
 /// A chunk and the creation of its manifest in one request, with one sync.
 struct AttachmentTests {
-    private static let first = RegisterValue(
-        changeNumber: 1,
-        recentOperations: [],
-        body: [1, 2, 3],
-        hasGarbage: false
-    )
+    private static let first = RegisterValue(changeNumber: 1, recentOperations: [], body: [1, 2, 3], hasGarbage: false)
     private static let tombstone = value(live: false)
     private static let register = RegisterKey.manifest(manifest())
-    private static let created = RegisterReply.row(
-        accepted: manifest().creationBallot,
-        value: Self.first
-    )
-    private static let request = PeerRequest.writeChunkAndManifest(
-        chunkName(0),
-        chunk(20_000),
-        Self.first
-    )
+    private static let created = RegisterReply.row(accepted: manifest().creationBallot, value: Self.first)
+    private static let request = PeerRequest.writeChunkAndManifest(chunkName(0), chunk(20_000), Self.first)
 
     /// A node that has a volume, and a ceiling above the ballots of these tests.
-    private static func node(on machine: SimulatedMachine)
-        async throws -> TestNode
-    {
+    private static func node(on machine: SimulatedMachine) async throws -> TestNode {
         let node = try await TestNode.alone(on: machine)
         _ = await node.ask(.writeChunk(chunkName(0, of: manifest(2)), chunk(100)))
         _ = await node.put(key("a"), value(live: true), round: 100)
         return node
     }
 
-    private static func restart(_ machine: SimulatedMachine, _ simulator: Simulator) async throws
-        -> TestNode
-    {
+    private static func restart(_ machine: SimulatedMachine, _ simulator: Simulator) async throws -> TestNode {
         machine.crash()
         machine.restart()
         let node = try await TestNode.open(on: machine)
@@ -123,10 +107,7 @@ struct AttachmentTests {
         try Simulator.run(seed: UInt64(seed)) { simulator in
             let machine = simulator.machine("a")
             let node = try await Self.node(on: machine)
-            let damaged = try StoredChunk(
-                header: chunk(20_000).header,
-                blocks: chunk(20_000, seed: 2).blocks
-            )
+            let damaged = try StoredChunk(header: chunk(20_000).header, blocks: chunk(20_000, seed: 2).blocks)
             let reply = await node.ask(.writeChunkAndManifest(chunkName(0), damaged, Self.first))
             #expect(reply.failureCode == .badRequest)
             #expect(try await Self.row(on: Self.restart(machine, simulator)) == Self.created)

@@ -17,8 +17,7 @@ struct ChunkTests {
             let chunk = chunk(3 * Limit.blockBytes + 5)
             #expect(await node.ask(.writeChunk(chunkName(0), chunk)).number == 0)
             #expect(await node.ask(.writeChunk(chunkName(0), chunk)).number == 0, "twice is once")
-            guard
-                case .blocks(let whole) = await node.ask(.readChunk(chunkName(0), blocks: nil)),
+            guard case .blocks(let whole) = await node.ask(.readChunk(chunkName(0), blocks: nil)),
                 case .blocks(let part) = await node.ask(.readChunk(chunkName(0), blocks: 1..<3))
             else { return #expect(Bool(false), "not read") }
             #expect(whole == chunk.whole)
@@ -49,11 +48,7 @@ struct ChunkTests {
             _ = await node.ask(.readChunk(chunkName(1), blocks: nil))
             #expect(disk.passingBytes == (written, 0), "what clients read is kept")
             // A pull leaves nothing in the page cache.
-            let pull = PullRequest(
-                source: chunkName(1),
-                target: chunkName(3),
-                sources: [node.node.id]
-            )
+            let pull = PullRequest(source: chunkName(1), target: chunkName(3), sources: [node.node.id])
             #expect(await node.ask(.pullChunk(pull)).number == 0)
             #expect(disk.passingBytes == (2 * written, UInt64(Limit.chunkBytes)))
         }
@@ -83,10 +78,7 @@ struct ChunkTests {
             let node = try await TestNode.alone(on: simulator.machine("a"))
             let sound = chunk(1_000)
             var blocks = sound.blocks
-            blocks.setInteger(
-                blocks.getInteger(at: 500, as: UInt8.self).map { $0 ^ 1 } ?? 0,
-                at: 500
-            )
+            blocks.setInteger(blocks.getInteger(at: 500, as: UInt8.self).map { $0 ^ 1 } ?? 0, at: 500)
             let damaged = try StoredChunk(header: sound.header, blocks: blocks)
             let reply = await node.ask(.writeChunk(chunkName(0), damaged))
             #expect(reply.failureCode == .badRequest)
@@ -107,11 +99,9 @@ struct ChunkTests {
             #expect(await node.ask(.dropManifest(manifest(1), keeping: [])).number == 0)
             let dropped = await node.ask(.readChunk(chunkName(0, of: manifest(1)), blocks: nil))
             #expect(dropped.failureCode == .notFound)
-            guard
-                case .blocks = await node.ask(
-                    .readChunk(chunkName(0, of: manifest(2)), blocks: nil)
-                )
-            else { return #expect(Bool(false), "the other manifest's chunk is gone") }
+            guard case .blocks = await node.ask(.readChunk(chunkName(0, of: manifest(2)), blocks: nil)) else {
+                return #expect(Bool(false), "the other manifest's chunk is gone")
+            }
         }
     }
 
@@ -155,10 +145,7 @@ struct ChunkTests {
             )
             let moved = await nodes[0].ask(request).number
             #expect(moved == UInt64(chunk.header.storedBytes))
-            guard
-                case .blocks(let slice) = await nodes[0].ask(
-                    .readChunk(chunkName(0, of: manifest(2)), blocks: nil)
-                )
+            guard case .blocks(let slice) = await nodes[0].ask(.readChunk(chunkName(0, of: manifest(2)), blocks: nil))
             else { return #expect(Bool(false), "not there") }
             #expect(slice == chunk.whole, "the same bytes as stored")
             #expect(network.statistics.bodyBytes == before, "requests carry no chunk")
@@ -184,9 +171,9 @@ struct ChunkTests {
             )
             #expect(reply.number == 0)
             #expect(network.statistics.sent == sent)
-            guard
-                case .blocks(let slice) = await nodes[0].ask(.readChunk(chunkName(9), blocks: nil))
-            else { return #expect(Bool(false), "not there") }
+            guard case .blocks(let slice) = await nodes[0].ask(.readChunk(chunkName(9), blocks: nil)) else {
+                return #expect(Bool(false), "not there")
+            }
             #expect(slice == chunk.whole)
         }
     }
@@ -214,9 +201,7 @@ struct ChunkTests {
             #expect(await nodes[0].ask(request(2)).failureCode == .sourceUnavailable)
             let nowhere = PullRequest(source: chunkName(0), target: chunkName(7), sources: [])
             #expect(await nodes[0].ask(.pullChunk(nowhere)).failureCode == .sourceUnavailable)
-            let unwritten = await nodes[0].ask(
-                .readChunk(chunkName(2, of: manifest(2)), blocks: nil)
-            )
+            let unwritten = await nodes[0].ask(.readChunk(chunkName(2, of: manifest(2)), blocks: nil))
             #expect(unwritten.failureCode == .notFound)
         }
     }
@@ -228,11 +213,7 @@ struct ChunkTests {
             let chunk = chunk(200_000)
             _ = await nodes[1].ask(.writeChunk(chunkName(0), chunk))
             let request = PeerRequest.pullChunk(
-                PullRequest(
-                    source: chunkName(0),
-                    target: chunkName(5),
-                    sources: [nodes[1].node.id]
-                )
+                PullRequest(source: chunkName(0), target: chunkName(5), sources: [nodes[1].node.id])
             )
             let replies = await gather(
                 from: Array(0..<5),
@@ -322,19 +303,13 @@ struct ChunkTests {
             #expect(damaged.failureCode == .corrupt)
             let pulled = await nodes[0].ask(
                 .pullChunk(
-                    PullRequest(
-                        source: chunkName(0),
-                        target: chunkName(1),
-                        sources: nodes.dropFirst().map(\.node.id)
-                    )
+                    PullRequest(source: chunkName(0), target: chunkName(1), sources: nodes.dropFirst().map(\.node.id))
                 )
             )
             #expect(pulled.number == UInt64(chunk.header.storedBytes))
-            guard
-                case .blocks(let slice) = await nodes[0].ask(
-                    .readChunk(chunkName(1), blocks: nil)
-                )
-            else { return #expect(Bool(false), "acknowledged and not there") }
+            guard case .blocks(let slice) = await nodes[0].ask(.readChunk(chunkName(1), blocks: nil)) else {
+                return #expect(Bool(false), "acknowledged and not there")
+            }
             #expect(slice == chunk.whole)
         }
     }

@@ -36,29 +36,16 @@ struct ComposeTests {
                 ComposeRequest(
                     target: Self.target,
                     pieces: [
-                        ChunkPiece(
-                            source: chunkName(0),
-                            range: 299_990..<300_000,
-                            sources: sources
-                        ),
-                        ChunkPiece(
-                            source: chunkName(1),
-                            range: start..<(start + 9),
-                            sources: sources
-                        ),
+                        ChunkPiece(source: chunkName(0), range: 299_990..<300_000, sources: sources),
+                        ChunkPiece(source: chunkName(1), range: start..<(start + 9), sources: sources),
                         ChunkPiece(source: chunkName(0), range: 0..<1, sources: sources),
                     ]
                 )
             )
             var wanted = ByteBuffer()
-            for (chunk, range) in [
-                (own, 299_990..<300_000), (other, start..<(start + 9)), (own, 0..<1),
-            ] {
+            for (chunk, range) in [(own, 299_990..<300_000), (other, start..<(start + 9)), (own, 0..<1)] {
                 let content = try chunk.content()
-                let piece = content.getSlice(
-                    at: content.readerIndex + range.lowerBound,
-                    length: range.count
-                )
+                let piece = content.getSlice(at: content.readerIndex + range.lowerBound, length: range.count)
                 wanted.writeImmutableBuffer(try #require(piece))
             }
             guard case .composed(let made) = await nodes[0].ask(request) else {
@@ -85,13 +72,7 @@ struct ComposeTests {
             let request = PeerRequest.composeChunk(
                 ComposeRequest(
                     target: Self.target,
-                    pieces: [
-                        ChunkPiece(
-                            source: chunkName(0),
-                            range: 5..<200_000,
-                            sources: [nodes[1].node.id]
-                        )
-                    ]
+                    pieces: [ChunkPiece(source: chunkName(0), range: 5..<200_000, sources: [nodes[1].node.id])]
                 )
             )
             let replies = await gather(
@@ -121,11 +102,7 @@ struct ComposeTests {
                     ComposeRequest(
                         target: Self.target,
                         pieces: [
-                            ChunkPiece(
-                                source: chunkName(0),
-                                range: range,
-                                sources: nodes.dropFirst().map(\.node.id)
-                            )
+                            ChunkPiece(source: chunkName(0), range: range, sources: nodes.dropFirst().map(\.node.id))
                         ]
                     )
                 )

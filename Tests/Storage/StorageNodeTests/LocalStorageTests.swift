@@ -25,9 +25,7 @@ struct LocalStorageTests {
                 return #expect(Bool(false), "no row")
             }
             #expect(try await local.digests(of: nil).count == PartitionID.all.count)
-            #expect(
-                try await local.chunkNames(after: chunkName(0)) == [chunkName(1), chunkName(2)]
-            )
+            #expect(try await local.chunkNames(after: chunkName(0)) == [chunkName(1), chunkName(2)])
             let names = [chunkName(2), chunkName(7)]
             #expect(try await local.missingChunks(among: names) == [chunkName(7)])
             #expect(try await local.deleteCopies(of: names) == 1)
@@ -59,11 +57,9 @@ struct LocalStorageTests {
             let machine = simulator.machine("a")
             let node = try await TestNode.alone(on: machine)
             let names = (0...Limit.chunkNames).map { chunkName($0) }
-            await #expect(
-                throws: PeerCallError.invalid(
-                    .tooMany(count: names.count, limit: Limit.chunkNames)
-                )
-            ) { try await node.node.deleteCopies(of: names) }
+            await #expect(throws: PeerCallError.invalid(.tooMany(count: names.count, limit: Limit.chunkNames))) {
+                try await node.node.deleteCopies(of: names)
+            }
             machine.engine.failNextSync()
             _ = await node.put(key("a"), value(live: true))
             do throws(PeerCallError) {

@@ -34,11 +34,7 @@ final class LogRecorder: LogHandler {
     }
 
     func log(event: LogEvent) {
-        let line = Line(
-            level: event.level,
-            text: event.message.description,
-            metadata: event.metadata ?? [:]
-        )
+        let line = Line(level: event.level, text: event.message.description, metadata: event.metadata ?? [:])
         self.lines.withLock { $0.append(line) }
     }
 }

@@ -44,18 +44,13 @@ struct NonBlockingTests {
             #expect(Self.reply(node, .readIfChanged(first)) == .unchanged)
             #expect(Self.reply(node, .readIfChanged(first), epoch: 2) == nil)
             #expect(Self.reply(node, .readIfChanged(Self.ballot(9))) == Self.reply(node, .read))
-            #expect(
-                Self.reply(node, .readIfChanged(first), "b") == .row(accepted: .zero, value: nil)
-            )
+            #expect(Self.reply(node, .readIfChanged(first), "b") == .row(accepted: .zero, value: nil))
             #expect(Self.reply(node, .read, "b") == .row(accepted: .zero, value: nil))
             let promise = Self.reply(node, .prepare(Self.ballot(9)))
             #expect(promise == .promised(accepted: first, value: live))
             let conflict = RegisterReply.conflict(newest: Self.ballot(9))
             #expect(Self.reply(node, .prepare(Self.ballot(8))) == conflict)
-            let late = try await node.node.register(
-                key("a"),
-                .accept(Self.ballot(8), live, generation: 0)
-            )
+            let late = try await node.node.register(key("a"), .accept(Self.ballot(8), live, generation: 0))
             #expect(late == conflict)
         }
     }

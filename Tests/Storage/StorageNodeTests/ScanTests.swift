@@ -25,8 +25,7 @@ struct ScanTests {
             let reply = await node.ask(.scan(ScanRequest(subject, after: after, limit: limit)))
             let page = try #require(reply.page)
             #expect(page.rows.count <= limit)
-            let liveGroup =
-                page.rows.last?.content == .deleted ? nil : Self.group(of: page.rows.last, subject)
+            let liveGroup = page.rows.last?.content == .deleted ? nil : Self.group(of: page.rows.last, subject)
             // The next page would skip a group whose prefix is the deleted key that ends this one.
             if let next = page.next, liveGroup != next,
                 ScanRequest(subject, after: nil, limit: 1).group(of: next) == next
@@ -43,13 +42,9 @@ struct ScanTests {
         return rows
     }
 
-    private static func group(
-        of row: ScannedRow?,
-        _ subject: ScanRequest.Subject
-    ) -> [UInt8]? {
-        guard
-            case .objects(_, let prefix, let delimiter?) = subject, let row,
-            case .live = row.content, case .object(_, let key) = row.key
+    private static func group(of row: ScannedRow?, _ subject: ScanRequest.Subject) -> [UInt8]? {
+        guard case .objects(_, let prefix, let delimiter?) = subject, let row, case .live = row.content,
+            case .object(_, let key) = row.key
         else { return nil }
         return CommonPrefix.of(key.bytes, prefix: prefix, delimiter: delimiter)
     }
@@ -73,11 +68,7 @@ struct ScanTests {
             let isLive = rows[key] ?? false
             if let after, !after.lexicographicallyPrecedes(Array(key.utf8)) { continue }
             let group = delimiter.flatMap {
-                CommonPrefix.of(
-                    Array(key.utf8),
-                    prefix: Array(prefix.utf8),
-                    delimiter: Array($0.utf8)
-                )
+                CommonPrefix.of(Array(key.utf8), prefix: Array(prefix.utf8), delimiter: Array($0.utf8))
             }
             if let group {
                 guard group != after, !groups.contains(group) else { continue }
@@ -88,10 +79,7 @@ struct ScanTests {
         return result
     }
 
-    @Test(
-        "A scan reports the same keys as the reference model, in pages of any size",
-        arguments: UInt64(0)..<40
-    )
+    @Test("A scan reports the same keys as the reference model, in pages of any size", arguments: UInt64(0)..<40)
     func model(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             var random = SimulatedRuntime.SplitMix64(seed: seed)
@@ -115,11 +103,7 @@ struct ScanTests {
                 }
                 let found = try await Self.all(
                     node,
-                    .objects(
-                        Self.bucket,
-                        prefix: Array(prefix.utf8),
-                        delimiter: delimiter.map { Array($0.utf8) }
-                    ),
+                    .objects(Self.bucket, prefix: Array(prefix.utf8), delimiter: delimiter.map { Array($0.utf8) }),
                     after: after,
                     limit: random.pick([1, 2, 3, 7, Limit.scanRows])
                 )
@@ -150,27 +134,14 @@ struct ScanTests {
                 let body = record.encoded
                 _ = await node.put(
                     key(name),
-                    RegisterValue(
-                        changeNumber: 1,
-                        recentOperations: [],
-                        body: body,
-                        hasGarbage: false
-                    )
+                    RegisterValue(changeNumber: 1, recentOperations: [], body: body, hasGarbage: false)
                 )
             }
             for delimiter in [nil, Array("/".utf8)] as [[UInt8]?] {
-                let objects = ScanRequest.Subject.objects(
-                    Self.bucket,
-                    prefix: [],
-                    delimiter: delimiter
-                )
+                let objects = ScanRequest.Subject.objects(Self.bucket, prefix: [], delimiter: delimiter)
                 let shown = try await Self.all(node, objects, limit: 10)
                 #expect(shown.filter { $0.content != .deleted }.map(Self.text) == ["d/2"])
-                let versions = ScanRequest.Subject.versions(
-                    Self.bucket,
-                    prefix: [],
-                    delimiter: delimiter
-                )
+                let versions = ScanRequest.Subject.versions(Self.bucket, prefix: [], delimiter: delimiter)
                 let listed = try await Self.all(node, versions, limit: 10)
                 let first = delimiter == nil ? names : ["a", "d/1", "e/1"]
                 #expect(listed.map(Self.text) == first, "One key of each group is enough.")
@@ -197,12 +168,7 @@ struct ScanTests {
                 let body = record.versions.isEmpty ? nil : record.encoded
                 _ = await node.put(
                     key(name),
-                    RegisterValue(
-                        changeNumber: 1,
-                        recentOperations: [],
-                        body: body,
-                        hasGarbage: false
-                    )
+                    RegisterValue(changeNumber: 1, recentOperations: [], body: body, hasGarbage: false)
                 )
             }
             let subject = ScanRequest.Subject.judged(Self.bucket, prefix: Array("d/".utf8))
@@ -261,10 +227,7 @@ struct ScanTests {
             #expect(page.rows.count == Limit.scanRows)
             #expect(page.next != nil)
             let buckets = ScanRequest(.buckets, after: nil, limit: Limit.scanRows)
-            let reply = await node.node.handle(
-                PeerRequest.scan(buckets).message(epoch: 1),
-                from: node.node.id
-            )
+            let reply = await node.node.handle(PeerRequest.scan(buckets).message(epoch: 1), from: node.node.id)
             #expect(reply.head.readableBytes < 3 << 20)
             let all = try await Self.all(node, .buckets, limit: Limit.scanRows)
             #expect(all.count == 300, "the rest comes with the next pages")
@@ -284,14 +247,8 @@ struct ScanTests {
                 }
             }
             _ = await node.put(key("g/z"), value(live: true))
-            let subject = ScanRequest.Subject.objects(
-                Self.bucket,
-                prefix: [],
-                delimiter: Array("/".utf8)
-            )
-            let first = try #require(
-                await node.ask(.scan(ScanRequest(subject, after: nil, limit: 10))).page
-            )
+            let subject = ScanRequest.Subject.objects(Self.bucket, prefix: [], delimiter: Array("/".utf8))
+            let first = try #require(await node.ask(.scan(ScanRequest(subject, after: nil, limit: 10))).page)
             #expect(first.rows.count == 10 && first.next != nil)
             let rows = try await Self.all(node, subject, limit: 1_000)
             #expect(rows.filter { $0.content != .deleted }.map(Self.text) == ["g/z"])
@@ -305,11 +262,7 @@ struct ScanTests {
             for name in ["d/1", "d/2", "d/3", "e/1", "f"] {
                 _ = await node.put(key(name), value(live: name == "d/2" || name == "f"))
             }
-            let scan = ScanRequest(
-                .objects(Self.bucket, prefix: [], delimiter: Array("/".utf8)),
-                after: nil,
-                limit: 10
-            )
+            let scan = ScanRequest(.objects(Self.bucket, prefix: [], delimiter: Array("/".utf8)), after: nil, limit: 10)
             let page = try #require(await node.ask(.scan(scan)).page)
             #expect(page.rows.map(Self.text) == ["d/1", "d/2", "e/1", "f"])
             #expect(page.rows.map { $0.content == .deleted } == [true, false, true, false])
@@ -339,11 +292,7 @@ struct ScanTests {
             _ = await node.put(key("photos"), value(live: true))
             for limit in [1, 2, 10] {
                 let rows = try await Self.all(node, .buckets, limit: limit)
-                #expect(
-                    rows.map(\.key.description) == [
-                        "bucket backup", "bucket music", "bucket photos",
-                    ]
-                )
+                #expect(rows.map(\.key.description) == ["bucket backup", "bucket music", "bucket photos"])
                 #expect(rows[1].content == .deleted)
                 #expect(rows[2].content == .live(record.encoded))
             }

@@ -79,12 +79,9 @@ struct StorageNodeTests {
         try Simulator.run { simulator in
             let node = try await TestNode.open(on: simulator.machine("a"))
             let ballot = Ballot(round: 1, node: 0, incarnation: 1, sequence: 0)
-            guard
-                case .register(let promise) = await node.ask(
-                    .register(.layout, .prepare(ballot)),
-                    epoch: 0
-                )
-            else { return #expect(Bool(false), "no promise") }
+            guard case .register(let promise) = await node.ask(.register(.layout, .prepare(ballot)), epoch: 0) else {
+                return #expect(Bool(false), "no promise")
+            }
             #expect(promise == .promised(accepted: .zero, value: nil))
             let read = PeerRequest.register(.layout, .read)
             #expect(await node.ask(read, epoch: 7).isNeedLayout)
@@ -116,10 +113,7 @@ struct StorageNodeTests {
                 capacityBytes: 1,
                 address: stranger.address
             )
-            let rival = try LayoutPlan.next(
-                after: try LayoutPlan.first(nodes: [other]),
-                nodes: [other]
-            )
+            let rival = try LayoutPlan.next(after: try LayoutPlan.first(nodes: [other]), nodes: [other])
             #expect(await node.ask(.pushLayout(rival)).failureCode == .layoutConflict)
             #expect(node.node.layouts.layout?.record == two)
             machine.crash()
@@ -129,21 +123,12 @@ struct StorageNodeTests {
         }
     }
 
-    @Test(
-        "Of two concurrent layouts of one epoch, one is adopted",
-        arguments: UInt64(0)..<10
-    )
+    @Test("Of two concurrent layouts of one epoch, one is adopted", arguments: UInt64(0)..<10)
     func rivals(seed: UInt64) throws {
         try Simulator.run(seed: seed) { simulator in
             let node = try await TestNode.open(on: simulator.machine("a"))
             let own = node.node.description
-            let bigger = LayoutNode(
-                id: own.id,
-                name: own.name,
-                zone: own.zone,
-                capacityBytes: 7,
-                address: own.address
-            )
+            let bigger = LayoutNode(id: own.id, name: own.name, zone: own.zone, capacityBytes: 7, address: own.address)
             let rivals = try [own, bigger].map { try LayoutPlan.first(nodes: [$0]) }
             let replies = await gather(
                 from: rivals,
@@ -195,9 +180,9 @@ struct StorageNodeTests {
             machine.crash()
             machine.restart()
             let again = try await TestNode.open(on: machine)
-            guard
-                case .register(.row(_, let found)) = await again.ask(.register(key("k"), .read))
-            else { return #expect(Bool(false), "no row") }
+            guard case .register(.row(_, let found)) = await again.ask(.register(key("k"), .read)) else {
+                return #expect(Bool(false), "no row")
+            }
             #expect(found == value)
         }
     }
@@ -228,9 +213,7 @@ struct StorageNodeTests {
             for _ in 0..<100 {
                 func noise(_ most: Int) -> ByteBuffer {
                     let count = random.number(in: 0...most)
-                    return ByteBuffer(
-                        bytes: (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
-                    )
+                    return ByteBuffer(bytes: (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) })
                 }
                 let message = PeerMessage(
                     kind: UInt8(random.number(in: 0...255)),
@@ -302,8 +285,7 @@ struct StorageNodeTests {
         #expect(!node.node.isInService)
         let requests: [PeerRequest] = [
             .describe, .register(key("k"), .read), .readChunk(chunkName(0), blocks: nil),
-            .scan(ScanRequest(.buckets, after: nil, limit: 1)),
-            .dropManifest(manifest(), keeping: []),
+            .scan(ScanRequest(.buckets, after: nil, limit: 1)), .dropManifest(manifest(), keeping: []),
         ]
         for request in requests {
             #expect(await node.ask(request).failureCode == .outOfService, "\(request.kind)")
@@ -326,8 +308,8 @@ struct StorageNodeTests {
                     }
                 }
             }
-            // One for the first and the ceiling of promises, one for those that arrived meanwhile;
-            // and one more for each turn that rows take which share a lock.
+            // One for the first and the ceiling of promises, one for those that arrived meanwhile; and one more for
+            // each turn that rows take which share a lock.
             let syncs = machine.engine.syncCount - before
             #expect((1...8).contains(syncs), "\(syncs) syncs for 200 accepts")
             _ = await node.put(key("alone"), value(live: true))
@@ -353,9 +335,7 @@ struct StorageNodeTests {
         }
     }
 
-    @Test(
-        "Concurrent chunks beyond the memory limit wait, all are written, and no memory leaks"
-    )
+    @Test("Concurrent chunks beyond the memory limit wait, all are written, and no memory leaks")
     func waitInLine() throws {
         try Simulator.run { simulator in
             let node = try await TestNode.alone(on: simulator.machine("a")) {

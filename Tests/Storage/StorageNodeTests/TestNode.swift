@@ -15,12 +15,7 @@ struct TestNode: Sendable {
     let machine: SimulatedMachine
 
     static func settings(_ name: String) -> StorageNodeSettings {
-        StorageNodeSettings(
-            name: name,
-            zone: "zone of \(name)",
-            capacityBytes: 1 << 40,
-            address: "\(name):7332"
-        )
+        StorageNodeSettings(name: name, zone: "zone of \(name)", capacityBytes: 1 << 40, address: "\(name):7332")
     }
 
     /// Logs nothing.
@@ -65,15 +60,8 @@ struct TestNode: Sendable {
         var nodes: [TestNode] = []
         for name in names {
             let node = try await Self.open(on: simulator.machine(name), change)
-            let peers = network.join(
-                node.machine,
-                as: node.node.id,
-                address: "\(name):7332",
-                handler: node.node
-            )
-            node.node.attach(
-                LoopbackNetwork(own: node.node.id, handler: node.node, remote: peers)
-            )
+            let peers = network.join(node.machine, as: node.node.id, address: "\(name):7332", handler: node.node)
+            node.node.attach(LoopbackNetwork(own: node.node.id, handler: node.node, remote: peers))
             nodes.append(node)
         }
         let layout = try LayoutPlan.first(nodes: nodes.map(\.node.description))
@@ -183,11 +171,7 @@ func value(live: Bool, garbage: Bool = false, content: Int = 0) -> RegisterValue
         manifest: manifest(),
         fence: Ballot(round: 1, node: 0, incarnation: 1, sequence: 0)
     )
-    let record = ObjectRecord(
-        versions: live ? [version] : [],
-        garbage: garbage ? [dropped] : [],
-        modified: modified
-    )
+    let record = ObjectRecord(versions: live ? [version] : [], garbage: garbage ? [dropped] : [], modified: modified)
     return RegisterValue(
         changeNumber: 1,
         recentOperations: [],

@@ -12,9 +12,7 @@ package final class LoopExecutor: TaskExecutor {
     }
 
     /// Does `work` on the loop.
-    package func run<Value: Sendable>(
-        _ work: @concurrent @Sendable () async throws -> Value
-    ) async rethrows -> Value {
+    package func run<Value: Sendable>(_ work: @concurrent @Sendable () async throws -> Value) async rethrows -> Value {
         try await withTaskExecutorPreference(self) { try await work() }
     }
 }

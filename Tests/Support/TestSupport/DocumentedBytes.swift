@@ -1,8 +1,7 @@
 import Foundation
 import StoreModel
 
-/// The hexadecimal examples of a documentation page: blocks that begin with three backticks, `hex`
-/// and a name.
+/// The hexadecimal examples of a documentation page: blocks that begin with three backticks, `hex` and a name.
 package struct DocumentedBytes {
     package enum Failure: Error { case noExample(String) }
 
@@ -24,9 +23,8 @@ package struct DocumentedBytes {
 
     package static func text(page: String) throws -> String {
         // The package may be reached through a symbolic link.
-        let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
+        let root = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
         return try String(contentsOf: root.appendingPathComponent(page), encoding: .utf8)
     }
 

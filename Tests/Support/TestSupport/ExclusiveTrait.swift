@@ -3,9 +3,9 @@ package import Testing
 
 /// Runs the tests of a suite one at a time, after the tests without this trait have finished.
 ///
-/// Swift Testing starts all tests at once, on a pool with one thread per processor. Tests that
-/// compute occupy these threads for minutes, and meanwhile the timeouts of other tests would
-/// expire. The cases of one parameterized test still run concurrently.
+/// Swift Testing starts all tests at once, on a pool with one thread per processor. Tests that compute occupy these
+/// threads for minutes, and meanwhile the timeouts of other tests would expire. The cases of one parameterized test
+/// still run concurrently.
 package struct ExclusiveTrait: SuiteTrait, TestTrait, TestScoping {
     private actor Turns {
         private var isTaken = false
@@ -16,8 +16,8 @@ package struct ExclusiveTrait: SuiteTrait, TestTrait, TestScoping {
         func acquire() async {
             if self.isTaken { await withCheckedContinuation { self.waiting.append($0) } }
             self.isTaken = true
-            // Swift Testing does not report which tests run. They have finished when the process
-            // uses almost no processor time, for several periods in a row: one may be a stall.
+            // Swift Testing does not report which tests run. They have finished when the process uses almost no
+            // processor time, for several periods in a row: one may be a stall.
             while self.idlePeriods < 4 {
                 let beforeMicroseconds = clock()
                 try? await Task.sleep(for: .milliseconds(250))

@@ -5,8 +5,7 @@ package final class TemporaryDirectory: Sendable {
     package let path: String
 
     package init() throws {
-        let url = FileManager.default.temporaryDirectory
-            .appendingPathComponent("triolet-\(UUID().uuidString)")
+        let url = FileManager.default.temporaryDirectory.appendingPathComponent("triolet-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
         self.path = url.path
     }
@@ -17,19 +16,15 @@ package final class TemporaryDirectory: Sendable {
     package func file(_ name: String, _ text: String, mode: Int = 0o600) throws -> String {
         let path = "\(self.path)/\(name)"
         try text.write(toFile: path, atomically: true, encoding: .utf8)
-        try FileManager.default.setAttributes(
-            [.posixPermissions: NSNumber(value: mode)],
-            ofItemAtPath: path
-        )
+        try FileManager.default.setAttributes([.posixPermissions: NSNumber(value: mode)], ofItemAtPath: path)
         return path
     }
 
     /// Paths of files whose name ends in `suffix`, by name.
     package func files(_ suffix: String) throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: self.path)
-            .filter { $0.hasSuffix(suffix) }
-            .sorted()
-            .map { "\(self.path)/\($0)" }
+        try FileManager.default.contentsOfDirectory(atPath: self.path).filter { $0.hasSuffix(suffix) }.sorted().map {
+            "\(self.path)/\($0)"
+        }
     }
 
     /// Disk space of a file, in bytes.

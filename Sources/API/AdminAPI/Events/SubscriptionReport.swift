@@ -33,8 +33,8 @@ package struct SubscriptionReport: Hashable, Sendable, Codable {
 
     /// One report for each subscription, sorted by bucket and webhook.
     package static func merged(_ reports: [Self]) -> [Self] {
-        Dictionary(grouping: reports) { [$0.bucket, $0.webhook] }.values
-            .map { $0.dropFirst().reduce(into: $0[0]) { $0.add($1) } }
-            .sorted { ($0.bucket, $0.webhook) < ($1.bucket, $1.webhook) }
+        Dictionary(grouping: reports) { [$0.bucket, $0.webhook] }.values.map {
+            $0.dropFirst().reduce(into: $0[0]) { $0.add($1) }
+        }.sorted { ($0.bucket, $0.webhook) < ($1.bucket, $1.webhook) }
     }
 }

@@ -28,10 +28,8 @@ package struct WebhookDocument: Sendable, Codable, AuditedBody, CustomReflectabl
     /// For the audit log, which gets only the host: a path may be a secret, too.
     package var withoutSecrets: Self {
         var document = self.listed
-        document.url = self.url?.urlWithoutSecrets
-            .split(separator: "/", omittingEmptySubsequences: false).prefix(3).joined(
-                separator: "/"
-            )
+        document.url = self.url?.urlWithoutSecrets.split(separator: "/", omittingEmptySubsequences: false).prefix(3)
+            .joined(separator: "/")
         return document
     }
 

@@ -2,9 +2,9 @@ import Foundation
 
 /// JSON Schema (draft 2020-12) of the bodies that ``AdminJSON`` encodes and decodes.
 ///
-/// A schema is derived by decoding a placeholder value: the decoder records each field that the
-/// type asks for. So a type and its schema cannot differ. The types must not be recursive, and an
-/// enumeration must be `CaseIterable` with strings as raw values.
+/// A schema is derived by decoding a placeholder value: the decoder records each field that the type asks for. So a
+/// type and its schema cannot differ. The types must not be recursive, and an enumeration must be `CaseIterable` with
+/// strings as raw values.
 final class JSONSchema {
     typealias Object = [String: Any]
 
@@ -15,9 +15,7 @@ final class JSONSchema {
     func schema(of type: any Decodable.Type) throws -> Object { try self.describe(type).schema }
 
     /// The schema of a type, and a placeholder value of it.
-    fileprivate func describe<Value: Decodable>(_ type: Value.Type) throws -> (
-        schema: Object, value: Value
-    ) {
+    fileprivate func describe<Value: Decodable>(_ type: Value.Type) throws -> (schema: Object, value: Value) {
         let schema: Object
         let value: Any?
         switch type {
@@ -44,9 +42,7 @@ final class JSONSchema {
             value = try Value(from: fields)
             // `AdminAPI.StatusReport.Node` is named `StatusReportNode`.
             let name = String(reflecting: type).split(separator: ".").dropFirst().joined()
-            self.components[name] = [
-                "type": "object", "properties": fields.properties, "required": fields.required,
-            ]
+            self.components[name] = ["type": "object", "properties": fields.properties, "required": fields.required]
             schema = ["$ref": "#/components/schemas/" + name]
         }
         guard let value = value as? Value else { throw Unsupported() }
@@ -138,9 +134,9 @@ private final class FieldRecorder: Decoder {
             return value
         }
 
-        func nestedContainer<Nested>(keyedBy _: Nested.Type, forKey _: Key) throws
-            -> KeyedDecodingContainer<Nested>
-        { throw Unsupported() }
+        func nestedContainer<Nested>(keyedBy _: Nested.Type, forKey _: Key) throws -> KeyedDecodingContainer<Nested> {
+            throw Unsupported()
+        }
 
         func nestedUnkeyedContainer(forKey _: Key) throws -> any UnkeyedDecodingContainer {
             throw Unsupported()

@@ -84,14 +84,15 @@ package struct OpenAPIDocument: Sendable {
         for route in self.routes {
             guard let description = route.description else { continue }
             let path = "/" + route.path.joined(separator: "/")
-            paths[path, default: [:]][route.method.rawValue.lowercased()] =
-                try Self.operation(route, description: description, schemas: schemas)
+            paths[path, default: [:]][route.method.rawValue.lowercased()] = try Self.operation(
+                route,
+                description: description,
+                schemas: schemas
+            )
         }
         var errors: Object = [:]
         for (status, text) in Self.errors {
-            errors["\(status)"] = [
-                "description": text, "content": try Self.content(ErrorBody.self, schemas: schemas),
-            ]
+            errors["\(status)"] = ["description": text, "content": try Self.content(ErrorBody.self, schemas: schemas)]
         }
         let components: Object = [
             "schemas": schemas.components,
@@ -104,10 +105,7 @@ package struct OpenAPIDocument: Sendable {
             "paths": paths,
             "components": components,
         ]
-        let data = try AdminJSON.encode(
-            JSONTree(document),
-            as: [.prettyPrinted, .withoutEscapingSlashes]
-        )
+        let data = try AdminJSON.encode(JSONTree(document), as: [.prettyPrinted, .withoutEscapingSlashes])
         return .text(String(decoding: data, as: UTF8.self), type: "application/json")
     }
 
@@ -134,23 +132,17 @@ package struct OpenAPIDocument: Sendable {
             return ["name": name, "in": "path", "required": true, "schema": text]
         }
         let query = description.query.map { item -> Object in
-            [
-                "name": item.name, "in": "query", "description": item.text,
-                "required": item.isRequired, "schema": text,
-            ]
+            ["name": item.name, "in": "query", "description": item.text, "required": item.isRequired, "schema": text]
         }
         // An empty requirement says that the token is optional.
         let token: [Object] = [["token": [String]()]]
         let isOptional = route.access == .localReads && !route.method.isChange
         var operation: Object = [
-            "operationId": description.id, "summary": description.summary,
-            "parameters": names + query, "responses": responses,
-            "security": route.access == .open ? [] : token + (isOptional ? [[:]] : []),
+            "operationId": description.id, "summary": description.summary, "parameters": names + query,
+            "responses": responses, "security": route.access == .open ? [] : token + (isOptional ? [[:]] : []),
         ]
         if let request = description.request {
-            operation["requestBody"] = [
-                "required": true, "content": try Self.content(request, schemas: schemas),
-            ]
+            operation["requestBody"] = ["required": true, "content": try Self.content(request, schemas: schemas)]
         }
         return operation
     }

@@ -14,9 +14,9 @@ extension AccessControl {
         if access.hasCondition(on: \.isOfEncryption) { context.pending.insert(.encryption) }
         if operation.continuesUpload {
             // Without an open upload the request writes nothing, so its keys may stay pending.
-            guard access.hasCondition(on: context.isPending),
-                let upload = try await self.openUpload(of: request)
-            else { return }
+            guard access.hasCondition(on: context.isPending), let upload = try await self.openUpload(of: request) else {
+                return
+            }
             context.set(upload, bucketOwner: access.owner)
             context.set(PolicyEncryption(of: upload.encryption, in: self.store))
         } else if operation != .renameObject, context.pending.contains(.encryption) {
@@ -42,8 +42,8 @@ extension AccessControl {
 extension PolicyContext {
     /// Sets the condition keys as the creation of an upload had them.
     ///
-    /// Different headers give the same access list unless that is public, and the class STANDARD
-    /// needs none. The upload does not record which were sent, so only its creation judges those.
+    /// Different headers give the same access list unless that is public, and the class STANDARD needs none. The upload
+    /// does not record which were sent, so only its creation judges those.
     fileprivate mutating func set(_ upload: UploadSummary, bucketOwner: String) {
         let attributes = upload.attributes
         self.pending.subtract([.tags, .lock, .websiteRedirect])

@@ -3,8 +3,8 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
-/// Reads what ``Authorizer`` needs for a request, and builds the access control lists (ACLs) of new
-/// buckets and objects.
+/// Reads what ``Authorizer`` needs for a request, and builds the access control lists (ACLs) of new buckets and
+/// objects.
 final class AccessControl: StoreClient {
     let store: any ObjectStore
     let credentials: any Credentials
@@ -12,12 +12,7 @@ final class AccessControl: StoreClient {
     /// See ``S3Settings/encryptsAll``.
     let encryptsAll: Bool
 
-    init(
-        store: any ObjectStore,
-        snapshots: SnapshotOperations,
-        credentials: any Credentials,
-        encryptsAll: Bool
-    ) {
+    init(store: any ObjectStore, snapshots: SnapshotOperations, credentials: any Credentials, encryptsAll: Bool) {
         self.encryptsAll = encryptsAll
         self.snapshots = snapshots
         self.store = store
@@ -32,10 +27,7 @@ final class AccessControl: StoreClient {
     ///
     /// - Returns: the request with its authorization.
     /// - Throws: `AccessDenied`, or `NoSuchBucket`.
-    func authorize(
-        _ request: GatewayRequest,
-        operation: S3Operation
-    ) async throws(S3Error) -> GatewayRequest {
+    func authorize(_ request: GatewayRequest, operation: S3Operation) async throws(S3Error) -> GatewayRequest {
         let version = request.target["versionId"]
         var action = Authorizer.Action(operation, hasVersion: version != nil)
         let user = request.sender.user
@@ -87,24 +79,20 @@ final class AccessControl: StoreClient {
         to source: CopySource,
         in bucket: (name: BucketName, snapshot: UInt64?),
         _ request: GatewayRequest
-    )
-        async throws(S3Error) -> (name: ObjectName, access: BucketAccess?)
-    {
+    ) async throws(S3Error) -> (name: ObjectName, access: BucketAccess?) {
         let access =
             Authorizer.isUnrestricted(request.sender.user)
             ? nil : try await self.access(toBucket: bucket.name, of: source, request)
-        let name = ObjectName(
-            request.reference(to: bucket.name),
-            source.key,
-            snapshot: bucket.snapshot
-        )
+        let name = ObjectName(request.reference(to: bucket.name), source.key, snapshot: bucket.snapshot)
         guard let access, name.snapshot != nil else { return (name, access) }
         return (name, try await self.access(toSnapshotOf: access, reading: name))
     }
 
-    private func access(toBucket name: BucketName, of source: CopySource, _ request: GatewayRequest)
-        async throws(S3Error) -> BucketAccess
-    {
+    private func access(
+        toBucket name: BucketName,
+        of source: CopySource,
+        _ request: GatewayRequest
+    ) async throws(S3Error) -> BucketAccess {
         if let own = request.access, own.bucket.name == name { return own }
         var subject = request.subject
         subject.source = source
@@ -141,9 +129,7 @@ final class AccessControl: StoreClient {
         )
     }
 
-    private static let ownerHeaders = [
-        "x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner",
-    ]
+    private static let ownerHeaders = ["x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"]
 
     /// Refuses the request of an import into this cluster, unless that has begun with this source.
     ///
@@ -159,36 +145,30 @@ final class AccessControl: StoreClient {
         }
         guard text == "\(ImportTarget(name, id: target.id))" else { return }
         // This cluster need not have a bucket with the name of the source, so that is read last.
-        guard target.settings.upstream?.isInternal != false,
-            try await self.bucket(request).id != target.id
-        else { throw S3Error(.importFromItself) }
+        guard target.settings.upstream?.isInternal != false, try await self.bucket(request).id != target.id else {
+            throw S3Error(.importFromItself)
+        }
     }
 
     /// Throws `AccessDenied` if the request expects another bucket owner.
     private func checkExpectedOwner(_ request: GatewayRequest) async throws(S3Error) {
         for name in Self.ownerHeaders {
             guard let expected = request.headers.first(name) else { continue }
-            guard expected.utf8.count == 12,
-                expected.hasOnlyDigits
-            else {
+            guard expected.utf8.count == 12, expected.hasOnlyDigits else {
                 throw S3Error(
                     .invalidBucketOwner,
-                    "The value of the expected bucket owner parameter must be an AWS Account ID... "
-                        + "[\(expected)]"
+                    "The value of the expected bucket owner parameter must be an AWS Account ID... " + "[\(expected)]"
                 )
             }
             var bucket = request.bucket
-            if name.hasPrefix("x-amz-source"), let text = request.headers.first("x-amz-copy-source")
-            {
+            if name.hasPrefix("x-amz-source"), let text = request.headers.first("x-amz-copy-source") {
                 bucket = try await self.snapshots.bucket(of: try CopySource(parsing: text)).name
             }
             let found = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
                 try await self.bucket(bucket, for: request)
             }
             let users = await self.credentials.users()
-            guard expected == users.owner(found.settings.access.owner).account else {
-                throw S3Error(.accessDenied)
-            }
+            guard expected == users.owner(found.settings.access.owner).account else { throw S3Error(.accessDenied) }
         }
     }
 
@@ -208,14 +188,10 @@ final class AccessControl: StoreClient {
     /// Repeats the decisions about a new object for a request that has been authorized again.
     ///
     /// `access` is the ACL with which the object is being written.
-    func checkNewObject(_ request: GatewayRequest, stillGets access: AccessList)
-        async throws(S3Error)
-    {
+    func checkNewObject(_ request: GatewayRequest, stillGets access: AccessList) async throws(S3Error) {
         _ = try request.newLock()
         _ = try request.replica()
-        guard try await self.newObjectAccess(request) == access else {
-            throw RequestRights.outdated
-        }
+        guard try await self.newObjectAccess(request) == access else { throw RequestRights.outdated }
     }
 
     /// The ACL of the object that the request creates.
@@ -241,10 +217,7 @@ final class AccessControl: StoreClient {
         case .preferred, .writer: break
         }
         let isByPolicy =
-            request.access?.isWrittenByPolicy(
-                of: request.sender.user,
-                context: request.authorization.context
-            ) == true
+            request.access?.isWrittenByPolicy(of: request.sender.user, context: request.authorization.context) == true
         list = try await self.list(
             headers,
             owner: isByPolicy ? settings.access.owner : list.owner,
@@ -254,10 +227,7 @@ final class AccessControl: StoreClient {
         if !list.grants.isEmpty, isByPolicy || request.access?.rules.boundaries.isEmpty == false {
             // With a grant the sender could give itself, or the public, what its policy withholds.
             try request.authorize(
-                .init(
-                    name: "s3:PutObjectAcl",
-                    authority: isByPolicy ? .bucketOwner : .authenticatedUsers
-                ),
+                .init(name: "s3:PutObjectAcl", authority: isByPolicy ? .bucketOwner : .authenticatedUsers),
                 key: request.resource.key,
                 context: request.authorization.context
             )
@@ -266,11 +236,7 @@ final class AccessControl: StoreClient {
     }
 
     /// The ACL that the headers describe.
-    func list(
-        _ headers: AccessHeaders?,
-        owner: String,
-        bucketOwner: String?
-    ) async throws(S3Error) -> AccessList {
+    func list(_ headers: AccessHeaders?, owner: String, bucketOwner: String?) async throws(S3Error) -> AccessList {
         switch headers {
         case nil: return AccessList(owner: owner)
         case .canned(let name):
@@ -280,10 +246,7 @@ final class AccessControl: StoreClient {
     }
 
     /// The ACL of single grants; full control of the owner becomes a flag of the list.
-    func list(
-        _ named: [AccessHeaders.Named],
-        owner: String
-    ) async throws(S3Error) -> AccessList {
+    func list(_ named: [AccessHeaders.Named], owner: String) async throws(S3Error) -> AccessList {
         guard named.count <= Limit.grants else { throw S3Error(.malformedACLError) }
         let users = try await self.users(knowing: named)
         var list = AccessList(owner: owner, isOwnerLimited: true)
@@ -299,8 +262,7 @@ final class AccessControl: StoreClient {
     }
 
     /// The cached users; read again if one of the grantees is unknown.
-    private func users(knowing named: [AccessHeaders.Named]) async throws(S3Error) -> UserDirectory
-    {
+    private func users(knowing named: [AccessHeaders.Named]) async throws(S3Error) -> UserDirectory {
         let users = await self.credentials.users()
         let isUnknown = named.contains { named in
             guard case .id(let id) = named.name else { return false }
@@ -312,10 +274,7 @@ final class AccessControl: StoreClient {
         }
     }
 
-    private static func grantee(
-        _ name: AccessHeaders.Named.Name,
-        users: UserDirectory
-    ) throws(S3Error) -> Grantee {
+    private static func grantee(_ name: AccessHeaders.Named.Name, users: UserDirectory) throws(S3Error) -> Grantee {
         switch name {
         case .id(let id):
             if id == users.root.id { return .user("") }
@@ -335,11 +294,7 @@ final class AccessControl: StoreClient {
         }
     }
 
-    static func grants(
-        _ canned: String,
-        _ owner: String,
-        _ bucketOwner: String?
-    ) -> [Grant] {
+    static func grants(_ canned: String, _ owner: String, _ bucketOwner: String?) -> [Grant] {
         switch canned {
         case "public-read": return [Grant(.allUsers, .read)]
         case "public-read-write": return [Grant(.allUsers, .read), Grant(.allUsers, .write)]
@@ -366,9 +321,7 @@ final class AccessControl: StoreClient {
 
     /// Refuses a rename or a completion whose ACL is older than the bucket's public access block.
     static let checkInherited: AccessCheck = { list, settings throws(ClusterError) in
-        guard list.isBlocked(by: settings), ObjectOwnership(of: settings) != .enforced else {
-            return
-        }
+        guard list.isBlocked(by: settings), ObjectOwnership(of: settings) != .enforced else { return }
         let message = "The object would have a public access list, and the bucket blocks those."
         throw ClusterError(.preconditionFailed, cause: S3Error(.accessDenied, message))
     }

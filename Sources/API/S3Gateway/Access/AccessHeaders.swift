@@ -21,14 +21,13 @@ enum AccessHeaders: Hashable, Sendable {
     }
 
     static let canned: Set<String> = [
-        "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read",
-        "bucket-owner-read", "bucket-owner-full-control", "log-delivery-write",
+        "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read",
+        "bucket-owner-full-control", "log-delivery-write",
     ]
 
     static let permissions: [(header: String, permission: Permission)] = [
-        ("x-amz-grant-read", .read), ("x-amz-grant-write", .write),
-        ("x-amz-grant-read-acp", .readAccess), ("x-amz-grant-write-acp", .writeAccess),
-        ("x-amz-grant-full-control", .fullControl),
+        ("x-amz-grant-read", .read), ("x-amz-grant-write", .write), ("x-amz-grant-read-acp", .readAccess),
+        ("x-amz-grant-write-acp", .writeAccess), ("x-amz-grant-full-control", .fullControl),
     ]
 
     /// Nil if the request has none of the headers.
@@ -38,17 +37,12 @@ enum AccessHeaders: Hashable, Sendable {
         for (header, permission) in Self.permissions {
             guard let text = headers.first(header) else { continue }
             for part in text.split(separator: ",") {
-                grants.append(
-                    Named(name: try Self.name(part, header: header), permission: permission)
-                )
+                grants.append(Named(name: try Self.name(part, header: header), permission: permission))
             }
         }
         guard let canned else { return grants.isEmpty ? nil : .grants(grants) }
         guard grants.isEmpty else {
-            throw S3Error(
-                .invalidRequest,
-                "Specifying both Canned ACLs and Header Grants is not allowed"
-            )
+            throw S3Error(.invalidRequest, "Specifying both Canned ACLs and Header Grants is not allowed")
         }
         guard Self.canned.contains(canned) else {
             throw .invalidArgument("", "x-amz-acl", canned)
@@ -63,8 +57,7 @@ enum AccessHeaders: Hashable, Sendable {
             throw .invalidArgument("Argument format not recognized", header, String(part))
         }
         let kind = sides[0].filter { !$0.isWhitespace }
-        let value = String(sides[1].drop(while: \.isWhitespace))
-            .trimmingQuotes
+        let value = String(sides[1].drop(while: \.isWhitespace)).trimmingQuotes
         switch kind {
         case "id": return .id(value)
         case "uri": return .group(value)

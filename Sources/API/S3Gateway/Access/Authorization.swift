@@ -27,8 +27,7 @@ struct Authorization: Sendable {
         ignoresPublicGrants: false
     )
 
-    /// Default of requests that were not authorized: allows nothing but what an object's ACL
-    /// grants.
+    /// Default of requests that were not authorized: allows nothing but what an object's ACL grants.
     static let none = Authorization(
         sender: "",
         hasSignature: false,
@@ -65,9 +64,7 @@ struct Authorization: Sendable {
     }
 
     /// Throws `AccessDenied` unless the sender has the permission for the object.
-    func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary)
-        throws(S3Error)
-    {
+    func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary) throws(S3Error) {
         if self.verdict == .allowed, self.deferred == nil { return }
         let object = object()
         try self.check(permission, on: object, tags: object.tags)
@@ -77,9 +74,7 @@ struct Authorization: Sendable {
         }
     }
 
-    private func check(_ permission: Permission, on object: ObjectSummary, tags: [Tag])
-        throws(S3Error)
-    {
+    private func check(_ permission: Permission, on object: ObjectSummary, tags: [Tag]) throws(S3Error) {
         var verdict = self.verdict
         if let deferred = self.deferred {
             var request = deferred.request
@@ -118,8 +113,7 @@ struct Authorization: Sendable {
         )
     }
 
-    /// Replaces errors that reveal which keys exist by `AccessDenied` if the sender may not list
-    /// them.
+    /// Replaces errors that reveal which keys exist by `AccessDenied` if the sender may not list them.
     func redacted(_ error: S3Error) -> S3Error {
         switch error.code {
         case .noSuchKey, .noSuchVersion, .methodNotAllowed:
@@ -132,22 +126,14 @@ struct Authorization: Sendable {
 extension AccessList {
     /// Whether the ACL grants the user a permission.
     ///
-    /// The owner may always read and write the ACL. Source: S3 User Guide, "Access control list
-    /// overview".
-    func grants(
-        _ permission: Permission,
-        to user: String,
-        hasSignature: Bool,
-        ignoringPublic: Bool
-    ) -> Bool {
+    /// The owner may always read and write the ACL. Source: S3 User Guide, "Access control list overview".
+    func grants(_ permission: Permission, to user: String, hasSignature: Bool, ignoringPublic: Bool) -> Bool {
         if user == self.owner, hasSignature {
             if !self.isOwnerLimited { return true }
             if permission == .readAccess || permission == .writeAccess { return true }
         }
         return self.grants.contains { grant in
-            guard grant.permission == permission || grant.permission == .fullControl else {
-                return false
-            }
+            guard grant.permission == permission || grant.permission == .fullControl else { return false }
             return switch grant.grantee {
             case .user(let id): id == user && hasSignature
             case .allUsers: !ignoringPublic

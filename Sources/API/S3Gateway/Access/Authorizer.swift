@@ -4,9 +4,9 @@ import StoreModel
 
 /// Decides whether an identity may perform an action on a resource; pure.
 ///
-/// Problem: requests, sources of copies, jobs, snapshots and the console all need rights, and a
-/// path that decides for itself misses a rule. Idea: each of them only describes what it wants, and
-/// ``authorize(_:_:on:context:)`` applies the rules in this order:
+/// Problem: requests, sources of copies, jobs, snapshots and the console all need rights, and a path that decides for
+/// itself misses a rule. Idea: each of them only describes what it wants, and ``authorize(_:_:on:context:)`` applies
+/// the rules in this order:
 ///
 ///     1. the root key may do everything
 ///     2. the policy of a key or a session refuses all that it does not allow
@@ -16,9 +16,9 @@ import StoreModel
 ///        so does the bucket's consent to a replication
 ///     6. otherwise the access list of the bucket or the object decides, or ownership
 ///
-/// Invariant: any identity other than root is refused unless a rule allows the action. Only this
-/// type knows who is exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision
-/// needs. Source: docs/reference/s3.md, "Authorization".
+/// Invariant: any identity other than root is refused unless a rule allows the action. Only this type knows who is
+/// exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision needs. Source: docs/reference/s3.md,
+/// "Authorization".
 enum Authorizer {
     /// What an identity wants to do.
     struct Action: Sendable {
@@ -45,9 +45,7 @@ enum Authorizer {
     /// Actions that no policy can deny the bucket's owner, who could not replace it otherwise.
     ///
     /// Source: S3 API Reference, "PutBucketPolicy".
-    private static let ofPolicies: Set<String> = [
-        "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy",
-    ]
+    private static let ofPolicies: Set<String> = ["s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"]
 
     /// The action that an access list gives only to the bucket's owner, since nothing undoes it.
     ///
@@ -89,9 +87,7 @@ enum Authorizer {
     }
 
     /// Whether ``authorize(_:_:on:context:)`` allows an action on the property of a user.
-    static func allows(_ identity: S3User?, _ operation: S3Operation, onPropertyOf owner: String)
-        -> Bool
-    {
+    static func allows(_ identity: S3User?, _ operation: S3Operation, onPropertyOf owner: String) -> Bool {
         (try? Self.authorize(identity, Action(operation), on: .property(of: owner))) != nil
     }
 
@@ -117,8 +113,7 @@ enum Authorizer {
         if case .object = action.authority {
             authorization.mayList = Self.mayList(key, as: identity, in: access, context: context)
             if access.dependsOnTags {
-                // Decisions that depend on tags are made when the object is known. Without an
-                // object there are no tags.
+                // Decisions that depend on tags are made when the object is known. Without an object there are no tags.
                 guard !access.deniesRegardlessOfTags(request) else { throw access.denial }
                 authorization.deferred = .init(identity: identity, access: access, request: request)
                 authorization.mayList = authorization.mayList && decision != .denied
@@ -130,9 +125,7 @@ enum Authorizer {
         switch decision {
         case .allowed: authorization.verdict = .allowed
         case .denied where isOwner && Self.ofPolicies.contains(action.name):
-            guard access.withBudget({ access.rules.isWithinBoundaries(request, &$0) }) else {
-                throw access.denial
-            }
+            guard access.withBudget({ access.rules.isWithinBoundaries(request, &$0) }) else { throw access.denial }
         case .denied: throw access.denial
         case .silent: break
         }
@@ -140,8 +133,8 @@ enum Authorizer {
         switch action.authority {
         case .object:
             authorization.skipsUpstream =
-                authorization.verdict == .open && authorization.deferred == nil
-                && !authorization.mayList && !isOwner && access.bucket.settings.readsThrough
+                authorization.verdict == .open && authorization.deferred == nil && !authorization.mayList && !isOwner
+                && access.bucket.settings.readsThrough
             return authorization
         case .bucket(let permission):
             isGranted =
@@ -165,12 +158,7 @@ enum Authorizer {
     ) -> Bool {
         var context = context
         if access.hasPolicy { context["s3:prefix"] = key.map { [$0.description] } }
-        let request = access.request(
-            Action(.listObjectsV2),
-            of: identity,
-            key: nil,
-            context: context
-        )
+        let request = access.request(Action(.listObjectsV2), of: identity, key: nil, context: context)
         return switch access.decision(on: request, of: identity) {
         case .allowed: true
         case .denied: false
@@ -188,11 +176,7 @@ enum Authorizer {
 extension Authorizer.Action {
     /// The action of an operation, for a request that names a version or not.
     init(_ operation: S3Operation, hasVersion: Bool = false, also further: [String] = []) {
-        self.init(
-            name: operation.action(hasVersion: hasVersion),
-            authority: operation.authority,
-            further: further
-        )
+        self.init(name: operation.action(hasVersion: hasVersion), authority: operation.authority, further: further)
     }
 
     /// The actions that read current objects, each with the one that reads old versions.
@@ -223,11 +207,6 @@ extension GatewayRequest {
         key: ObjectKey?,
         context: @autoclosure () throws(S3Error) -> PolicyContext
     ) throws(S3Error) -> Authorization {
-        try Authorizer.authorize(
-            self.sender.user,
-            action,
-            on: .bucket(self.access, key: key),
-            context: context()
-        )
+        try Authorizer.authorize(self.sender.user, action, on: .bucket(self.access, key: key), context: context())
     }
 }

@@ -5,8 +5,8 @@ import Synchronization
 
 /// The rules of one bucket as one request has read them: access list, policy and settings.
 ///
-/// ``Authorizer`` decides by them. The value also has the sender's own policies, and the request's
-/// budget of policy steps.
+/// ``Authorizer`` decides by them. The value also has the sender's own policies, and the request's budget of policy
+/// steps.
 final class BucketAccess: Sendable {
     let bucket: BucketSummary
     let block: PublicAccessBlock
@@ -34,8 +34,7 @@ final class BucketAccess: Sendable {
         mayReplicate: @autoclosure () -> Bool = false
     ) async {
         self.isReplicating =
-            bucket.settings.acceptedSource.map { $0.user == sender?.recordID && mayReplicate() }
-            ?? false
+            bucket.settings.acceptedSource.map { $0.user == sender?.recordID && mayReplicate() } ?? false
         self.bucket = bucket
         self.snapshot = nil
         let rules = sender?.rules ?? IdentityRules()
@@ -44,8 +43,7 @@ final class BucketAccess: Sendable {
         self.policy = bucket.settings[.policy].map {
             BucketPolicy(stored: $0, bucket: bucket.name.text)
         }
-        self.dependsOnTags =
-            self.policy?.dependsOnTags == true || rules.hasCondition(on: \.dependsOnTags)
+        self.dependsOnTags = self.policy?.dependsOnTags == true || rules.hasCondition(on: \.dependsOnTags)
         self.isRestricted = self.block.restrictsPublicBuckets && self.policy?.isPublic == true
         self.account =
             self.policy == nil && !rules.hasPolicy
@@ -88,8 +86,7 @@ final class BucketAccess: Sendable {
 
     /// The error for a request that the policy has denied.
     var denial: S3Error {
-        self.stepsSpent > PolicyBudget.requestSteps
-            ? PolicyBudget.exhaustion : S3Error(.accessDenied)
+        self.stepsSpent > PolicyBudget.requestSteps ? PolicyBudget.exhaustion : S3Error(.accessDenied)
     }
 
     var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
@@ -101,8 +98,8 @@ final class BucketAccess: Sendable {
 
     /// Whether a policy of the sender lets it write objects into a bucket that it does not own.
     ///
-    /// Such objects belong to the bucket's owner, as within one account of AWS. Otherwise a user
-    /// who may only write could read them, also after its policy is detached.
+    /// Such objects belong to the bucket's owner, as within one account of AWS. Otherwise a user who may only write
+    /// could read them, also after its policy is detached.
     func isWrittenByPolicy(of user: S3User?, context: PolicyContext) -> Bool {
         if self.isReplicating { return !self.isOwned(by: user) }
         guard !self.rules.policies.isEmpty, !self.isOwned(by: user) else { return false }
@@ -116,23 +113,16 @@ final class BucketAccess: Sendable {
     }
 
     /// The decision of the sender's policies and of the bucket's: any Deny wins.
-    func decision(on request: BucketPolicy.DecisionRequest, of user: S3User?)
-        -> BucketPolicy.Decision
-    {
-        let own =
-            self.rules.hasPolicy
-            ? self.withBudget { self.rules.decision(on: request, &$0) } : .silent
+    func decision(on request: BucketPolicy.DecisionRequest, of user: S3User?) -> BucketPolicy.Decision {
+        let own = self.rules.hasPolicy ? self.withBudget { self.rules.decision(on: request, &$0) } : .silent
         guard own != .denied else { return .denied }
         let ofBucket = self.bucketDecision(on: request, of: user)
         guard ofBucket == .silent else { return ofBucket }
-        return self.isReplicating && AcceptedSource.actions.contains(request.action)
-            ? .allowed : own
+        return self.isReplicating && AcceptedSource.actions.contains(request.action) ? .allowed : own
     }
 
     /// The decision of the bucket's policy, limited by its public access block.
-    func bucketDecision(on request: BucketPolicy.DecisionRequest, of user: S3User?)
-        -> BucketPolicy.Decision
-    {
+    func bucketDecision(on request: BucketPolicy.DecisionRequest, of user: S3User?) -> BucketPolicy.Decision {
         guard let policy = self.policy else { return .silent }
         let decision = self.withBudget { policy.decision(on: request, &$0) }
         guard decision == .allowed, self.isRestricted else { return decision }
@@ -157,10 +147,7 @@ final class BucketAccess: Sendable {
         let granted = min(left, PolicyBudget.decisionSteps)
         var budget = PolicyBudget(steps: granted)
         let value = evaluate(&budget)
-        self.stepsLeft.store(
-            budget.isExceeded ? -1 : left - granted + budget.steps,
-            ordering: .relaxed
-        )
+        self.stepsLeft.store(budget.isExceeded ? -1 : left - granted + budget.steps, ordering: .relaxed)
         return value
     }
 

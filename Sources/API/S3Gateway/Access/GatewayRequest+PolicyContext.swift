@@ -6,9 +6,9 @@ import StoreModel
 extension GatewayRequest {
     /// The request context of policies: the values of condition keys.
     ///
-    /// If a header occurs twice, the first value counts, as for the operations. `version` is the
-    /// one to be read or deleted. Source: IAM User Guide, "AWS global condition context keys"; S3
-    /// API Reference, "Amazon S3 Signature Version 4 Authentication Specific Policy Keys".
+    /// If a header occurs twice, the first value counts, as for the operations. `version` is the one to be read or
+    /// deleted. Source: IAM User Guide, "AWS global condition context keys"; S3 API Reference, "Amazon S3 Signature
+    /// Version 4 Authentication Specific Policy Keys".
     func policyContext(version: String?) throws(S3Error) -> PolicyContext {
         var context = PolicyContext(of: self.sender.user, at: self.renewed ?? self.received)
         context.set(self.exchange.client, isSecure: self.exchange.isSecure)
@@ -28,10 +28,8 @@ extension GatewayRequest {
         let keysMax = self.target["max-keys"] ?? ""
         context["s3:max-keys"] = [keysMax.isEmpty ? String(Limit.listEntries) : keysMax]
         context["s3:VersionId"] = version.map { [$0] }
-        // Decoded, since clients encode it in different ways. An invalid source fails the copy
-        // later.
-        if let source = try? self.headers.first("x-amz-copy-source").map(CopySource.init(parsing:))
-        {
+        // Decoded, since clients encode it in different ways. An invalid source fails the copy later.
+        if let source = try? self.headers.first("x-amz-copy-source").map(CopySource.init(parsing:)) {
             context[PolicyConditionKey.copySource] = ["\(source.bucket)/\(source.key)"]
         }
         // The tags of a PutObjectTagging are in its body, and replace these later.
@@ -41,15 +39,12 @@ extension GatewayRequest {
 
     /// The request context with the keys that enforce conditional writes and deletions.
     ///
-    /// RenameObject accepts more conditions than PutObject, and under some of them replaces any
-    /// object: policies do not see those.
+    /// RenameObject accepts more conditions than PutObject, and under some of them replaces any object: policies do not
+    /// see those.
     ///
-    /// Source: S3 User Guide, "Enforce conditional writes on Amazon S3 buckets" and "Enforce
-    /// conditional deletes on Amazon S3 buckets".
-    func policyContext(
-        version: String?,
-        of operation: S3Operation
-    ) throws(S3Error) -> PolicyContext {
+    /// Source: S3 User Guide, "Enforce conditional writes on Amazon S3 buckets" and "Enforce conditional deletes on
+    /// Amazon S3 buckets".
+    func policyContext(version: String?, of operation: S3Operation) throws(S3Error) -> PolicyContext {
         var context = try self.policyContext(version: version)
         context.pending = self.inheritance(of: operation)
         // An invalid lock fails the operation later.
@@ -67,8 +62,7 @@ extension GatewayRequest {
         case .createsObject, .renamesObject:
             context["s3:ObjectCreationOperation"] = ["true"]
             // An invalid condition fails the operation later.
-            guard let condition = try? TargetCondition(self.headers), let name = condition.header
-            else { break }
+            guard let condition = try? TargetCondition(self.headers), let name = condition.header else { break }
             context["s3:\(name)"] = self.headers.first(name.lowercased()).map { [$0] }
         case .preparesObject:
             context["s3:ObjectCreationOperation"] = ["false"]
@@ -86,8 +80,7 @@ extension GatewayRequest {
         if operation == .renameObject {
             return [.tags, .accessList, .storageClass, .websiteRedirect]
         }
-        return operation == .copyObject
-            && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
+        return operation == .copyObject && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
     }
 
     private func add(_ verified: VerifiedSignature, to context: inout PolicyContext) {
@@ -111,9 +104,7 @@ extension PolicyContext {
         self["aws:CurrentTime"] = [now.iso8601]
         self["aws:EpochTime"] = [String(now.seconds)]
         self["aws:ViaAWSService"] = ["false"]
-        self["aws:PrincipalType"] = [
-            user.map { $0.role == nil ? "User" : "AssumedRole" } ?? "Anonymous"
-        ]
+        self["aws:PrincipalType"] = [user.map { $0.role == nil ? "User" : "AssumedRole" } ?? "Anonymous"]
         guard let user else { return }
         self["aws:userid"] = [user.id]
         self["aws:username"] = [user.displayName]

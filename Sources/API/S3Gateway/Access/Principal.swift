@@ -31,16 +31,11 @@ enum Principal: Sendable {
     /// The same sender with its present policies; the expiry of a session does not count.
     ///
     /// - Throws: `InvalidAccessKeyId` if the key has ended, or has another secret or user by now.
-    func renewed(by credentials: any Credentials, at now: CalendarTime) async throws(S3Error)
-        -> Principal
-    {
+    func renewed(by credentials: any Credentials, at now: CalendarTime) async throws(S3Error) -> Principal {
         guard case .user(let verified, let old) = self else { return self }
         let found: Credential?
         do throws(ClusterError) {
-            found = try await credentials.credential(
-                for: verified.accessKey,
-                token: old.owner.session?.token.revealed
-            )
+            found = try await credentials.credential(for: verified.accessKey, token: old.owner.session?.token.revealed)
         } catch { throw S3Error(error, about: ErrorSubject()) }
         guard let new = found, new.owner.recordID == old.owner.recordID,
             new.secret == old.secret || new.previousSecret == old.secret
@@ -65,14 +60,11 @@ extension S3User {
 
     /// The value of `aws:PrincipalArn`.
     var arn: String {
-        self.role.map { AssumedRole.arn(of: $0.name) }
-            ?? "arn:aws:iam::\(self.account):user/\(self.displayName)"
+        self.role.map { AssumedRole.arn(of: $0.name) } ?? "arn:aws:iam::\(self.account):user/\(self.displayName)"
     }
 
     /// What the user's own policies are asked for an action that no bucket decides.
-    func request(_ action: String, on resource: String, context: PolicyContext)
-        -> BucketPolicy.DecisionRequest
-    {
+    func request(_ action: String, on resource: String, context: PolicyContext) -> BucketPolicy.DecisionRequest {
         .init(principal: self.principal, action: action, resource: resource, context: context)
     }
 }

@@ -15,8 +15,7 @@ struct PublicAccessBlock: Hashable, Sendable {
     /// The settings of a bucket; nothing is blocked by default.
     init(of settings: BucketSettings) {
         // Validated when it was stored: parsing does not fail.
-        self =
-            settings[.publicAccessBlock].flatMap { try? PublicAccessBlock(parsing: $0) } ?? .init()
+        self = settings[.publicAccessBlock].flatMap { try? PublicAccessBlock(parsing: $0) } ?? .init()
     }
 
     init(parsing document: [UInt8]) throws(S3Error) {
@@ -62,9 +61,8 @@ enum ObjectOwnership: String, Hashable, Sendable {
 
     init(parsing document: [UInt8]) throws(S3Error) {
         let root = try XMLNode(parsing: document)
-        guard root.name == "OwnershipControls", root.children.count == 1,
-            let rule = root.children.first, rule.name == "Rule",
-            let ownership = rule["ObjectOwnership"].flatMap(Self.init(rawValue:))
+        guard root.name == "OwnershipControls", root.children.count == 1, let rule = root.children.first,
+            rule.name == "Rule", let ownership = rule["ObjectOwnership"].flatMap(Self.init(rawValue:))
         else { throw S3Error(.malformedXML) }
         self = ownership
     }

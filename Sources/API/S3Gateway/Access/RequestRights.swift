@@ -6,18 +6,17 @@ import Synchronization
 
 /// Keeps the authorization of one request true until its end (time of check to time of use).
 ///
-/// Problem: a request is authorized at its head, and its body may last for weeks. Meanwhile its key
-/// may be deleted, a policy changed, or its bucket replaced. Idea: the first read of a bucket pins
-/// its id for the whole request, and an authorization expires after ``lifetime``. The store calls
-/// ``confirm()`` before each change, which authorizes the request again if that has happened.
+/// Problem: a request is authorized at its head, and its body may last for weeks. Meanwhile its key may be deleted, a
+/// policy changed, or its bucket replaced. Idea: the first read of a bucket pins its id for the whole request, and an
+/// authorization expires after ``lifetime``. The store calls ``confirm()`` before each change, which authorizes the
+/// request again if that has happened.
 ///
 /// Source: docs/protocol/authorization.md.
 final class RequestRights: RevocableRights {
     /// Repeats the decisions of a handler on a request that has just been authorized again.
     ///
     /// `hasNewRules` says whether the sender's policies or the bucket's rules have changed.
-    typealias Recheck =
-        @Sendable (GatewayRequest, _ hasNewRules: Bool) async throws(S3Error) -> Void
+    typealias Recheck = @Sendable (GatewayRequest, _ hasNewRules: Bool) async throws(S3Error) -> Void
 
     /// The time for which an authorization permits changes.
     static let lifetime = Duration.milliseconds(500)
@@ -29,8 +28,7 @@ final class RequestRights: RevocableRights {
     /// The answer to a request that is still allowed, but was prepared under other rules.
     static let outdated = S3Error(
         .slowDown,
-        "Nothing was written: the rights of this request have changed while it waited. "
-            + "Please send it again."
+        "Nothing was written: the rights of this request have changed while it waited. " + "Please send it again."
     )
 
     private struct State {
@@ -91,9 +89,7 @@ final class RequestRights: RevocableRights {
     var age: Duration { self.time.now.elapsed(since: self.state.withLock { $0.confirmed }) }
 
     /// Authorizes the request at its head, and keeps it until ``end()``.
-    func authorize(_ request: GatewayRequest, as operation: S3Operation) async throws(S3Error)
-        -> GatewayRequest
-    {
+    func authorize(_ request: GatewayRequest, as operation: S3Operation) async throws(S3Error) -> GatewayRequest {
         let authorized = try await self.control.authorize(request, operation: operation)
         self.state.withLock { $0.authorized = (authorized, operation) }
         return authorized
@@ -119,9 +115,7 @@ final class RequestRights: RevocableRights {
 
     /// Ends an upload whose right has ended; an outage of the cluster is left to its commit.
     func checkUpload() async throws(S3Error) {
-        if let refusal = await self.refusal(ifOlderThan: Self.transferInterval),
-            refusal.status < 500
-        {
+        if let refusal = await self.refusal(ifOlderThan: Self.transferInterval), refusal.status < 500 {
             throw refusal
         }
     }
@@ -159,9 +153,7 @@ final class RequestRights: RevocableRights {
     /// Authorizes the request under the present key, policies and bucket.
     private func renew(_ recheck: Recheck?) async throws(S3Error) -> GatewayRequest {
         let began = self.time.now
-        guard let (old, operation) = self.state.withLock({ $0.authorized }) else {
-            throw Self.outdated
-        }
+        guard let (old, operation) = self.state.withLock({ $0.authorized }) else { throw Self.outdated }
         if let refusal = await self.checkSession?() { throw refusal }
         let sender = try await old.sender.renewed(by: self.control.credentials, at: old.now)
         let new = try await self.control.authorize(old.renewed(as: sender), operation: operation)
@@ -179,11 +171,12 @@ final class RequestRights: RevocableRights {
 
     /// Receives a body that a handler needs as a whole, before it has changed anything.
     ///
-    /// - Throws: ``outdated`` if the body has outlasted the authorization; ``run(_:handler:)`` then
-    ///   starts the handler again, which gets the same bytes.
-    func document(of request: GatewayRequest, read: () async throws(S3Error) -> [UInt8])
-        async throws(S3Error) -> [UInt8]
-    {
+    /// - Throws: ``outdated`` if the body has outlasted the authorization; ``run(_:handler:)`` then starts the handler
+    ///   again, which gets the same bytes.
+    func document(
+        of request: GatewayRequest,
+        read: () async throws(S3Error) -> [UInt8]
+    ) async throws(S3Error) -> [UInt8] {
         if let body = self.state.withLock({ $0.lateBody.take() }) { return body }
         // A renewal during the body does not reach the handler, which has the old request.
         let authorized = self.state.withLock { $0.confirmed }
@@ -204,8 +197,7 @@ final class RequestRights: RevocableRights {
         while true {
             await self.time.sleep(for: Self.lifetime)
             if Task.isCancelled { return }
-            do throws(ClusterError) { _ = try await self.control.bucket(name, for: request) } catch
-            {
+            do throws(ClusterError) { _ = try await self.control.bucket(name, for: request) } catch {
                 guard error.code == .bucketNotFound else { continue }
                 _ = self.pin(.unstored, as: name)
             }
@@ -232,11 +224,9 @@ extension GatewayRequest {
         let others = other.sender.user?.rules
         let new = self.access?.bucket.settings
         let old = other.access?.bucket.settings
-        let kinds: [BucketDocument.Kind] = [
-            .policy, .publicAccessBlock, .ownershipControls, .acceptedSource,
-        ]
+        let kinds: [BucketDocument.Kind] = [.policy, .publicAccessBlock, .ownershipControls, .acceptedSource]
         return own?.policies.map(\.stored) == others?.policies.map(\.stored)
-            && own?.boundaries.map(\.stored) == others?.boundaries.map(\.stored)
-            && new?.access == old?.access && kinds.allSatisfy { new?[$0] == old?[$0] }
+            && own?.boundaries.map(\.stored) == others?.boundaries.map(\.stored) && new?.access == old?.access
+            && kinds.allSatisfy { new?[$0] == old?[$0] }
     }
 }

@@ -5,9 +5,9 @@ import Synchronization
 
 /// Authorizes a copy, a part copy or a rename once its source has been read.
 ///
-/// The target inherits properties that no header names. So the target's policy judges the request
-/// as the PutObject that would create the same object. Before the source was read, the request has
-/// passed if any source could. Source: docs/reference/s3.md, "Authorization".
+/// The target inherits properties that no header names. So the target's policy judges the request as the PutObject that
+/// would create the same object. Before the source was read, the request has passed if any source could. Source:
+/// docs/reference/s3.md, "Authorization".
 final class SourceAuthorization: Sendable {
     /// For reading the source's content.
     let reading: Authorization
@@ -34,9 +34,7 @@ final class SourceAuthorization: Sendable {
         self.request = request
         self.operation = operation
         self.control = control
-        let bucket =
-            operation == .renameObject
-            ? (source.bucket, nil) : try await control.snapshots.bucket(of: source)
+        let bucket = operation == .renameObject ? (source.bucket, nil) : try await control.snapshots.bucket(of: source)
         let (name, access) = try await control.access(to: source, in: bucket, request)
         self.name = name
         self.access = access
@@ -56,15 +54,9 @@ final class SourceAuthorization: Sendable {
 
     /// Repeats all decisions for the same request, which has been authorized again.
     func renew(for request: GatewayRequest) async throws(S3Error) {
-        let new = try await SourceAuthorization(
-            of: self.operation,
-            from: self.source,
-            request,
-            self.control
-        )
+        let new = try await SourceAuthorization(of: self.operation, from: self.source, request, self.control)
         // The name of a snapshot may stand for another one by now, or for a bucket.
-        guard new.name.bucket.name == self.name.bucket.name,
-            new.name.snapshot == self.name.snapshot,
+        guard new.name.bucket.name == self.name.bucket.name, new.name.snapshot == self.name.snapshot,
             let object = self.checked.withLock({ $0 })
         else { throw RequestRights.outdated }
         try new.check(object)
@@ -94,9 +86,7 @@ final class SourceAuthorization: Sendable {
         }
         let key = self.request.resource.key
         if !inherited.isEmpty { try self.request.authorize(action, key: key, context: context) }
-        if self.operation.continuesUpload, context.isPlain,
-            let kind = object.encryption?.kind, kind != .customer
-        {
+        if self.operation.continuesUpload, context.isPlain, let kind = object.encryption?.kind, kind != .customer {
             // A plain upload keeps such a part encrypted, so its object may get SSE-S3.
             var encrypted = context
             encrypted.set(.managed)
@@ -155,9 +145,7 @@ extension PolicyContext {
     mutating func set(_ list: AccessList, bucketOwner: String) {
         let claimed = self["s3:x-amz-acl"]?.filter(AccessHeaders.canned.contains) ?? []
         let candidates =
-            claimed
-            + (list.grants.isEmpty && claimed.isEmpty
-                ? [] : ["private"] + AccessHeaders.canned.sorted())
+            claimed + (list.grants.isEmpty && claimed.isEmpty ? [] : ["private"] + AccessHeaders.canned.sorted())
         let canned = candidates.first {
             AccessControl.grants($0, list.owner, bucketOwner) == list.grants
         }
@@ -171,8 +159,7 @@ extension PolicyContext {
                 case .logDelivery: "uri=\(GranteeGroup.logDelivery)"
                 }
             }
-            self["s3:\(header)"] =
-                canned == nil && !grantees.isEmpty ? [grantees.joined(separator: ",")] : nil
+            self["s3:\(header)"] = canned == nil && !grantees.isEmpty ? [grantees.joined(separator: ",")] : nil
         }
     }
 }

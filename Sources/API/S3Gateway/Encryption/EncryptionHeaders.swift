@@ -28,9 +28,11 @@ enum EncryptionHeaders {
     /// The encryption that an algorithm and a key id name, in headers or in a bucket's default.
     ///
     /// - Returns: nil for an algorithm that S3 does not have.
-    static func request(algorithm: String, keyID: String?, hasBucketKey: Bool = false)
-        throws(S3Error) -> EncryptionRequest?
-    {
+    static func request(
+        algorithm: String,
+        keyID: String?,
+        hasBucketKey: Bool = false
+    ) throws(S3Error) -> EncryptionRequest? {
         let keyID = keyID?.isEmpty == true ? nil : keyID
         switch algorithm {
         case "AES256":
@@ -39,12 +41,8 @@ enum EncryptionHeaders {
         case "aws:kms":
             // Responses repeat the id in a header.
             let bytes = (keyID ?? "").utf8
-            guard bytes.count <= KeyLabel.idBytes, bytes.allSatisfy({ (0x21...0x7E).contains($0) })
-            else {
-                throw S3Error(
-                    .invalidArgument,
-                    "A key id has at most \(KeyLabel.idBytes) visible characters of ASCII."
-                )
+            guard bytes.count <= KeyLabel.idBytes, bytes.allSatisfy({ (0x21...0x7E).contains($0) }) else {
+                throw S3Error(.invalidArgument, "A key id has at most \(KeyLabel.idBytes) visible characters of ASCII.")
             }
             return .named(
                 keyID.map(Self.keyName) ?? KeyVersion.defaultName,
@@ -104,11 +102,7 @@ extension GatewayRequest {
             hasBucketKey: self.headers.first(EncryptionHeaders.bucketKey)?.lowercased() == "true"
         )
         guard let request else {
-            throw .invalidArgument(
-                "The encryption method specified is not supported",
-                name,
-                algorithm
-            )
+            throw .invalidArgument("The encryption method specified is not supported", name, algorithm)
         }
         return request
     }
@@ -116,11 +110,11 @@ extension GatewayRequest {
     /// The key of SSE-C in the headers with this prefix; nil if there is none of them.
     ///
     /// - Throws: `InvalidArgument`, without the key in it.
-    func customerKey(_ settings: S3Settings, prefix: String = EncryptionHeaders.customer)
-        throws(S3Error) -> CustomerKey?
-    {
-        guard self.headers.indices.contains(where: { self.headers[$0].name.hasPrefix(prefix) })
-        else { return nil }
+    func customerKey(
+        _ settings: S3Settings,
+        prefix: String = EncryptionHeaders.customer
+    ) throws(S3Error) -> CustomerKey? {
+        guard self.headers.indices.contains(where: { self.headers[$0].name.hasPrefix(prefix) }) else { return nil }
         func invalid(_ message: String) -> S3Error {
             S3Error(.invalidArgument, message, [.init("ArgumentName", EncryptionHeaders.algorithm)])
         }
@@ -134,16 +128,13 @@ extension GatewayRequest {
         guard self.headers.first(prefix + "algorithm") == "AES256" else {
             throw invalid(subject + "provide a valid encryption algorithm.")
         }
-        guard let bytes = self.headers.first(prefix + "key").flatMap({ Base64.bytes($0) }),
-            let key = CustomerKey(bytes)
+        guard let bytes = self.headers.first(prefix + "key").flatMap({ Base64.bytes($0) }), let key = CustomerKey(bytes)
         else { throw invalid(subject + "provide an appropriate secret key.") }
         guard let md5 = self.headers.first(prefix + "key-md5") else {
             throw invalid(subject + "provide the client calculated MD5 of the secret key.")
         }
         guard Base64.bytes(md5) == Digest.md5(of: bytes) else {
-            throw invalid(
-                "The calculated MD5 hash of the key did not match the hash that was provided."
-            )
+            throw invalid("The calculated MD5 hash of the key did not match the hash that was provided.")
         }
         return key
     }
@@ -151,13 +142,10 @@ extension GatewayRequest {
     /// The key of SSE-C with which the request reads an object; nil if the object needs none.
     ///
     /// - Throws: 400 if the headers do not fit the object's encryption, 403 for another key.
-    func customerKey(toRead wrapped: WrappedKey?, _ settings: S3Settings) throws(S3Error)
-        -> CustomerKey?
-    {
+    func customerKey(toRead wrapped: WrappedKey?, _ settings: S3Settings) throws(S3Error) -> CustomerKey? {
         // Fast path: most objects are plain, and most requests say nothing of encryption.
         let isMentioned = self.headers.indices.contains {
-            self.headers[$0].prefix == .amazon
-                && self.headers[$0].name.hasPrefix(EncryptionHeaders.algorithm)
+            self.headers[$0].prefix == .amazon && self.headers[$0].name.hasPrefix(EncryptionHeaders.algorithm)
         }
         guard isMentioned || wrapped != nil else { return nil }
         try self.refuseEncryptionHeader()
@@ -169,9 +157,7 @@ extension GatewayRequest {
     /// The key of SSE-C with which the request adds a part; nil if the upload needs none.
     ///
     /// - Throws: 400 if the headers do not fit the upload's encryption.
-    func customerKey(toWrite upload: UploadSummary, _ settings: S3Settings) throws(S3Error)
-        -> CustomerKey?
-    {
+    func customerKey(toWrite upload: UploadSummary, _ settings: S3Settings) throws(S3Error) -> CustomerKey? {
         // Some clients repeat the header of the upload, which is true if that is encrypted.
         if upload.encryption == nil { try self.refuseEncryptionHeader() }
         let key = try self.customerKey(settings)
@@ -198,10 +184,7 @@ extension CustomerKey? {
     /// Throws `InvalidRequest` unless a part or a completion has the key of its upload.
     func check(continues upload: WrappedKey?) throws(S3Error) {
         do throws(S3Error) { try self.check(opens: upload) } catch {
-            throw S3Error(
-                .invalidRequest,
-                "The encryption parameters are not those with which the upload was created."
-            )
+            throw S3Error(.invalidRequest, "The encryption parameters are not those with which the upload was created.")
         }
     }
 
@@ -209,10 +192,7 @@ extension CustomerKey? {
     func check(opens wrapped: WrappedKey?) throws(S3Error) {
         guard let wrapped, wrapped.kind == .customer else {
             guard self != nil else { return }
-            throw S3Error(
-                .invalidRequest,
-                "The encryption parameters are not applicable to this object."
-            )
+            throw S3Error(.invalidRequest, "The encryption parameters are not applicable to this object.")
         }
         guard let key = self else {
             throw S3Error(
@@ -229,11 +209,7 @@ extension CustomerKey? {
 
 extension ResponseHeaders {
     /// Says how an object or an upload is encrypted; says nothing of a plain one.
-    mutating func addEncryption(
-        _ wrapped: WrappedKey?,
-        in store: any ObjectStore,
-        for request: GatewayRequest
-    ) {
+    mutating func addEncryption(_ wrapped: WrappedKey?, in store: any ObjectStore, for request: GatewayRequest) {
         guard let wrapped else { return }
         switch wrapped.kind {
         case .managed: self.add(name: EncryptionHeaders.algorithm, value: "AES256")

@@ -5,8 +5,8 @@ import StoreModel
 
 /// The encryption that a new object really gets, by which a policy judges its write.
 ///
-/// Headers do not say that: a default applies without any, a copy may keep the encryption of its
-/// source, and a part has that of its upload. Source: docs/operate/encryption.md, "Policies".
+/// Headers do not say that: a default applies without any, a copy may keep the encryption of its source, and a part has
+/// that of its upload. Source: docs/operate/encryption.md, "Policies".
 enum PolicyEncryption: Hashable, Sendable {
     case plain
     /// SSE-S3.
@@ -27,9 +27,7 @@ enum PolicyEncryption: Hashable, Sendable {
     /// What headers ask for, or nil; invalid ones fail the write after its authorization.
     init?(askedBy headers: [HeaderField]) {
         guard let algorithm = headers.first(EncryptionHeaders.algorithm) else {
-            guard let cipher = headers.first(EncryptionHeaders.customer + "algorithm") else {
-                return nil
-            }
+            guard let cipher = headers.first(EncryptionHeaders.customer + "algorithm") else { return nil }
             self = cipher == "AES256" ? .customer : .plain
             return
         }
@@ -50,8 +48,7 @@ enum PolicyEncryption: Hashable, Sendable {
 
     /// The default of a bucket, else that of the cluster; nil if there is none.
     init?(defaultOf bucket: BucketSummary, encryptsAll: Bool) {
-        guard let request = EncryptionRequest(defaultOf: bucket.settings, encryptsAll: encryptsAll)
-        else { return nil }
+        guard let request = EncryptionRequest(defaultOf: bucket.settings, encryptsAll: encryptsAll) else { return nil }
         self.init(request)
     }
 }
@@ -59,8 +56,7 @@ enum PolicyEncryption: Hashable, Sendable {
 extension PolicyContext {
     /// Whether the condition keys describe an object without encryption.
     var isPlain: Bool {
-        self[PolicyConditionKey.encryption] == nil
-            && self[PolicyConditionKey.customerAlgorithm] == nil
+        self[PolicyConditionKey.encryption] == nil && self[PolicyConditionKey.customerAlgorithm] == nil
     }
 
     /// Sets the condition keys as the headers of a PutObject with this encryption would.

@@ -51,8 +51,8 @@ extension BucketEncryption {
     /// - Throws: `MalformedXML`, `InvalidArgument`; `NotImplemented` for what would be ignored.
     init(document: [UInt8]) throws(S3Error) {
         let root = try XMLNode(parsing: document)
-        guard root.name == Self.root, root.children.count == 1, let rule = root.children.first,
-            rule.name == "Rule", rule.hasDistinctChildren, !rule.children.isEmpty
+        guard root.name == Self.root, root.children.count == 1, let rule = root.children.first, rule.name == "Rule",
+            rule.hasDistinctChildren, !rule.children.isEmpty
         else { throw S3Error(.malformedXML) }
         self.init()
         self.hasDefault = false
@@ -61,13 +61,12 @@ extension BucketEncryption {
             case Self.standard: try self.readDefault(node)
             case Self.blocked:
                 let types = node.all("EncryptionType").map(\.text)
-                guard types.count == node.children.count, [[], ["NONE"], ["SSE-C"]].contains(types)
-                else { throw S3Error(.malformedXML) }
-                self.blocksCustomerKeys = types.first.map { $0 == "SSE-C" }
-            case "BucketKeyEnabled":
-                guard let isEnabled = Bool(node.text.lowercased()) else {
+                guard types.count == node.children.count, [[], ["NONE"], ["SSE-C"]].contains(types) else {
                     throw S3Error(.malformedXML)
                 }
+                self.blocksCustomerKeys = types.first.map { $0 == "SSE-C" }
+            case "BucketKeyEnabled":
+                guard let isEnabled = Bool(node.text.lowercased()) else { throw S3Error(.malformedXML) }
                 self.label.isBucketKeyEnabled = isEnabled
             default: throw .notImplemented("\(node.name) of PutBucketEncryption")
             }
@@ -79,10 +78,7 @@ extension BucketEncryption {
         guard node.hasDistinctChildren,
             node.children.allSatisfy({ ["SSEAlgorithm", "KMSMasterKeyID"].contains($0.name) }),
             let algorithm = node["SSEAlgorithm"],
-            let request = try EncryptionHeaders.request(
-                algorithm: algorithm,
-                keyID: node["KMSMasterKeyID"]
-            )
+            let request = try EncryptionHeaders.request(algorithm: algorithm, keyID: node["KMSMasterKeyID"])
         else { throw S3Error(.malformedXML) }
         self.hasDefault = true
         guard case .named(let name, let label) = request else { return }

@@ -14,20 +14,14 @@ extension NotificationRules {
         let document = try XMLNode(parsing: body)
         guard document.name == Self.root else { throw S3Error(.malformedXML) }
         guard document.children.count <= Limit.notificationRules else {
-            throw S3Error(
-                .invalidArgument,
-                "A bucket has at most \(Limit.notificationRules) notification rules."
-            )
+            throw S3Error(.invalidArgument, "A bucket has at most \(Limit.notificationRules) notification rules.")
         }
         self.init(try document.children.map(NotificationRule.init(element:)))
         guard Set(self.rules.map { ExactText($0.id) }).count == self.rules.count else {
             throw S3Error(.invalidArgument, "Two rules are the same, or have the same Id.")
         }
         guard self.webhooks.count <= Limit.subscribers else {
-            throw S3Error(
-                .invalidArgument,
-                "A bucket subscribes to at most \(Limit.subscribers) webhooks."
-            )
+            throw S3Error(.invalidArgument, "A bucket subscribes to at most \(Limit.subscribers) webhooks.")
         }
         let bytesMax = Limit.bucketDocumentBytes - Self.subscriberBytes
         guard self.encoded.count <= bytesMax else { throw .tooLong(bytesMax: bytesMax) }
@@ -64,17 +58,12 @@ extension NotificationRule {
 
     fileprivate init(element: XMLNode) throws(S3Error) {
         guard element.name != "EventBridgeConfiguration" else {
-            throw S3Error(
-                .notImplemented,
-                "EventBridge is not implemented; subscribe to a webhook."
-            )
+            throw S3Error(.notImplemented, "EventBridge is not implemented; subscribe to a webhook.")
         }
         let names = element.all("Event").map(\.text)
-        guard
-            let kind = Kind.allCases.first(where: { element.name == $0.element + "Configuration" }),
+        guard let kind = Kind.allCases.first(where: { element.name == $0.element + "Configuration" }),
             let arn = element[kind.element], (1...Self.eventNamesMax).contains(names.count),
-            element.children.count == names.count
-                + ["Id", "Filter", kind.element].count(where: { element[$0] != nil })
+            element.children.count == names.count + ["Id", "Filter", kind.element].count(where: { element[$0] != nil })
         else { throw S3Error(.malformedXML) }
         self.init(webhook: try Self.webhook(in: arn), types: try Self.types(named: names))
         self.kind = kind
@@ -84,10 +73,7 @@ extension NotificationRule {
         self.id = element["Id"] ?? ""
         if self.id.isEmpty { self.id = Hexadecimal.text(StableHash.value(ofWords: self.encoded)) }
         guard self.id.utf8.count <= Self.textBytesMax else {
-            throw S3Error(
-                .invalidArgument,
-                "The Id of a rule has at most \(Self.textBytesMax) bytes."
-            )
+            throw S3Error(.invalidArgument, "The Id of a rule has at most \(Self.textBytesMax) bytes.")
         }
     }
 
@@ -97,9 +83,7 @@ extension NotificationRule {
         if arn.utf8.count <= Self.textBytesMax, fields.count >= 6, fields[0] == "arn" {
             let isOfMinIO = fields[1] == "minio"
             let name = String(fields[isOfMinIO ? 4 : fields.count - 1])
-            if (1...Limit.userNameBytes).contains(name.utf8.count), name.isASCII,
-                !isOfMinIO || fields[5] == "webhook"
-            {
+            if (1...Limit.userNameBytes).contains(name.utf8.count), name.isASCII, !isOfMinIO || fields[5] == "webhook" {
                 return name
             }
         }
@@ -113,11 +97,7 @@ extension NotificationRule {
                 name == "s3:" + $0.name || name == "s3:\($0.name.prefix { $0 != ":" }):*"
             }
             guard !named.isEmpty else {
-                throw .invalidArgument(
-                    "The event \(XMLWriter.printable(name)) is not supported.",
-                    "Event",
-                    name
-                )
+                throw .invalidArgument("The event \(XMLWriter.printable(name)) is not supported.", "Event", name)
             }
             types += named
         }
@@ -132,9 +112,9 @@ extension NotificationRule {
         guard filters.allSatisfy({ $0.name == "S3Key" }) else { throw S3Error(.malformedXML) }
         var unused: Set = ["prefix", "suffix"]
         for rule in filters.flatMap(\.children) {
-            guard rule.name == "FilterRule", let name = rule["Name"]?.lowercased(),
-                let value = rule["Value"]
-            else { throw S3Error(.malformedXML) }
+            guard rule.name == "FilterRule", let name = rule["Name"]?.lowercased(), let value = rule["Value"] else {
+                throw S3Error(.malformedXML)
+            }
             guard unused.remove(name) != nil, value.utf8.count <= Limit.keyBytes else {
                 throw .invalidArgument(
                     "A filter has one prefix and one suffix at most, each no longer than a key.",

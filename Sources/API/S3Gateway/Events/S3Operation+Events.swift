@@ -21,9 +21,7 @@ extension S3Operation {
         authority: .bucketOwner,
         effect: .none
     ) { gateway, request, _ throws(S3Error) in
-        let rules = try NotificationRules(
-            document: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
-        )
+        let rules = try NotificationRules(document: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes))
         try await gateway.buckets.checkWebhooks(of: rules, for: request)
         try await gateway.buckets.setDocument(
             .notification,
@@ -36,9 +34,7 @@ extension S3Operation {
 
 extension BucketOperations {
     /// Refuses a new subscription unless it is allowed; an old one may stay, and keep its events.
-    fileprivate func checkWebhooks(of rules: NotificationRules, for request: GatewayRequest)
-        async throws(S3Error)
-    {
+    fileprivate func checkWebhooks(of rules: NotificationRules, for request: GatewayRequest) async throws(S3Error) {
         let settings = try await self.bucket(request).settings
         let present = (try? settings.notificationRules())?.webhooks ?? []
         let added = rules.rules.filter { !present.contains($0.webhook) }
@@ -47,8 +43,7 @@ extension BucketOperations {
             try await self.store.webhooks(allowedFor: request.bucket)
         }
         guard let refused = added.first(where: { !allowed.contains($0.webhook) }) else { return }
-        let valid =
-            allowed.isEmpty ? "none" : allowed.map(NotificationRule.arn).joined(separator: ", ")
+        let valid = allowed.isEmpty ? "none" : allowed.map(NotificationRule.arn).joined(separator: ", ")
         throw .invalidArgument(
             "An administrator has allowed no such webhook for this bucket (allowed: \(valid)).",
             "ARN",

@@ -19,8 +19,7 @@ package struct WebhookFormat: Sendable {
         let token = webhook.token
         self.region = region
         // As in MinIO, a token of two words brings its own scheme.
-        self.authorization =
-            token.isEmpty ? nil : SecretText(token.contains(" ") ? token : "Bearer " + token)
+        self.authorization = token.isEmpty ? nil : SecretText(token.contains(" ") ? token : "Bearer " + token)
         self.key = Self.key(in: webhook.signingSecret).map(AuthenticationKey.init)
     }
 
@@ -35,9 +34,7 @@ package struct WebhookFormat: Sendable {
     }
 
     /// The headers and the JSON of a POST; `seconds` is the time of this attempt, since 1970.
-    package func request(for message: EventMessage, at seconds: UInt64) -> (
-        headers: [HeaderField], body: [UInt8]
-    ) {
+    package func request(for message: EventMessage, at seconds: UInt64) -> (headers: [HeaderField], body: [UInt8]) {
         let body = self.body(of: message)
         let id = message.id.description
         var headers = [
@@ -72,14 +69,8 @@ package struct WebhookFormat: Sendable {
         add(#","Records":[{"eventVersion":"2.3","eventSource":"aws:s3","awsRegion":"#, self.region)
         add(#","eventTime":"#, Self.text(of: event.time))
         add(#","eventName":"#, event.effect.type.name)
-        add(
-            #","userIdentity":{"principalId":"#,
-            sender.principal.isEmpty ? Self.service : sender.principal
-        )
-        add(
-            #"},"requestParameters":{"sourceIPAddress":"#,
-            sender.address.isEmpty ? Self.service : sender.address
-        )
+        add(#","userIdentity":{"principalId":"#, sender.principal.isEmpty ? Self.service : sender.principal)
+        add(#"},"requestParameters":{"sourceIPAddress":"#, sender.address.isEmpty ? Self.service : sender.address)
         add(#"},"responseElements":{"x-amz-request-id":"#, request)
         add(#","x-amz-id-2":"#, request)
         add(#"},"s3":{"s3SchemaVersion":"1.0","configurationId":"#, message.rule)
@@ -107,7 +98,8 @@ package struct WebhookFormat: Sendable {
 
     /// A key as events have it: percent-encoded apart from slashes, with `+` for a space.
     package static func formEncoded(_ key: ObjectKey) -> String {
-        key.bytes.split(separator: 0x20, omittingEmptySubsequences: false)
-            .map { PercentEncoding.encode($0, escapingSlash: false) }.joined(separator: "+")
+        key.bytes.split(separator: 0x20, omittingEmptySubsequences: false).map {
+            PercentEncoding.encode($0, escapingSlash: false)
+        }.joined(separator: "+")
     }
 }

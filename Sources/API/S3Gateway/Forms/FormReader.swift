@@ -4,8 +4,8 @@ import S3Protocol
 
 /// Reads a POST form: first its fields, then, as a body source, the bytes of its file.
 ///
-/// The end of the file is reported only after the complete request has arrived. An actor for the
-/// same reason as ``CheckedBody``.
+/// The end of the file is reported only after the complete request has arrived. An actor for the same reason as
+/// ``CheckedBody``.
 package actor FormReader: BodySource {
     private let raw: any BodySource
     private var decoder: FormDecoder
@@ -23,11 +23,7 @@ package actor FormReader: BodySource {
         do {
             while !self.decoder.hasFile {
                 guard !self.decoder.hasEnded else {
-                    throw S3Error.invalidArgument(
-                        "POST requires exactly one file upload per request.",
-                        "file",
-                        "0"
-                    )
+                    throw S3Error.invalidArgument("POST requires exactly one file upload per request.", "file", "0")
                 }
                 _ = try await self.step()
             }
@@ -45,20 +41,12 @@ package actor FormReader: BodySource {
             guard let content = try await self.step() else { continue }
             self.received += UInt64(content.readableBytes)
             guard self.received <= self.sizes.upperBound else {
-                throw self.wrongSize(
-                    .entityTooLarge,
-                    name: "MaxSizeAllowed",
-                    limit: self.sizes.upperBound
-                )
+                throw self.wrongSize(.entityTooLarge, name: "MaxSizeAllowed", limit: self.sizes.upperBound)
             }
             return content
         }
         guard self.received >= self.sizes.lowerBound else {
-            throw self.wrongSize(
-                .entityTooSmall,
-                name: "MinSizeAllowed",
-                limit: self.sizes.lowerBound
-            )
+            throw self.wrongSize(.entityTooSmall, name: "MinSizeAllowed", limit: self.sizes.lowerBound)
         }
         // The rest of the form is ignored, but it must arrive.
         while try await self.raw.next() != nil {}
@@ -66,11 +54,7 @@ package actor FormReader: BodySource {
     }
 
     private func wrongSize(_ code: S3Error.Code, name: String, limit: UInt64) -> S3Error {
-        S3Error(
-            code,
-            nil,
-            [.init("ProposedSize", String(self.received)), .init(name, String(limit))]
-        )
+        S3Error(code, nil, [.init("ProposedSize", String(self.received)), .init(name, String(limit))])
     }
 
     /// Decodes the next piece; nil if it has no bytes of the file.

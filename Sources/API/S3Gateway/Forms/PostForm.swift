@@ -16,11 +16,10 @@ struct PostForm: Sendable {
 
     /// Replaces the variable `${filename}` in all fields by `filename`.
     ///
-    /// The variable stays if the file has no name (nil), as in S3. An empty name replaces it:
-    /// browsers send that for a form without a file.
+    /// The variable stays if the file has no name (nil), as in S3. An empty name replaces it: browsers send that for a
+    /// form without a file.
     ///
-    /// - Throws: `InvalidArgument` without a key, and `MaxPostPreDataLengthExceeded` if a field
-    ///   becomes too long.
+    /// - Throws: `InvalidArgument` without a key, and `MaxPostPreDataLengthExceeded` if a field becomes too long.
     init(_ fields: [HeaderField], filename: String?) throws(S3Error) {
         var expanded = fields
         if let filename {
@@ -36,11 +35,7 @@ struct PostForm: Sendable {
         }
         guard let key = expanded.first("key") else { throw .missingField("key") }
         guard !key.isEmpty else {
-            throw .invalidArgument(
-                "User key must have a length greater than 0.",
-                "key",
-                fields.first("key") ?? ""
-            )
+            throw .invalidArgument("User key must have a length greater than 0.", "key", fields.first("key") ?? "")
         }
         self.key = try RequestResource.key(Array(key.utf8))
         self.fields = expanded
@@ -56,17 +51,13 @@ struct PostForm: Sendable {
         guard bytes <= FormDecoder.valueBytes else {
             throw S3Error(.maxPostPreDataLengthExceeded)
         }
-        return String(
-            decoding: Array(value.utf8).replacing(variable, with: filename.utf8),
-            as: UTF8.self
-        )
+        return String(decoding: Array(value.utf8).replacing(variable, with: filename.utf8), as: UTF8.self)
     }
 
     /// The response that `success_action_redirect` and `success_action_status` select.
     ///
-    /// A redirect that is not an absolute HTTP URL counts as absent. Source: S3 API Reference,
-    /// "POST Object": "If Amazon S3 cannot interpret the URL, it acts as if the field is not
-    /// present."
+    /// A redirect that is not an absolute HTTP URL counts as absent. Source: S3 API Reference, "POST Object": "If
+    /// Amazon S3 cannot interpret the URL, it acts as if the field is not present."
     var success: Success {
         for name in ["success_action_redirect", "redirect"] {
             if let text = self.fields.first(name), Self.isURL(text) { return .redirect(text) }
@@ -81,28 +72,25 @@ struct PostForm: Sendable {
     private static func isURL(_ text: String) -> Bool {
         guard text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else { return false }
         let start = String(decoding: text.utf8.prefix(8), as: UTF8.self).lowercased()
-        guard let scheme = ["http://", "https://"].first(where: { start.hasPrefix($0) }) else {
-            return false
-        }
+        guard let scheme = ["http://", "https://"].first(where: { start.hasPrefix($0) }) else { return false }
         let host = text.utf8.dropFirst(scheme.count).prefix { !"/?#".utf8.contains($0) }
         return !host.isEmpty
     }
 
     /// Fields with the names of headers.
     private static let headers: Set<String> = [
-        "cache-control", "content-disposition", "content-encoding", "content-language",
-        "content-md5", "content-type", "expires",
+        "cache-control", "content-disposition", "content-encoding", "content-language", "content-md5", "content-type",
+        "expires",
     ]
     /// Fields with a header's prefix that are not headers.
     private static let signature: Set<String> = [
-        "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature", "x-amz-tagging",
-        "x-amz-trailer", "x-amz-content-sha256", "x-amz-acl", "x-amz-copy-source",
-        SecurityToken.header,
+        "x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature", "x-amz-tagging", "x-amz-trailer",
+        "x-amz-content-sha256", "x-amz-acl", "x-amz-copy-source", SecurityToken.header,
     ]
     /// Headers of the POST request that stay in effect.
     private static let kept: Set<String> = [
-        "host", "if-match", "if-none-match", "origin", "referer", "user-agent",
-        "x-amz-expected-bucket-owner", "x-forwarded-proto",
+        "host", "if-match", "if-none-match", "origin", "referer", "user-agent", "x-amz-expected-bucket-owner",
+        "x-forwarded-proto",
     ]
 
     /// The headers of an equivalent PutObject.

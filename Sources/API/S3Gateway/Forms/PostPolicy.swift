@@ -24,8 +24,7 @@ struct PostPolicy: Sendable {
         var budget = TextBudget(of: "the policy", bytesMax: FormDecoder.valueBytes)
         try budget.check { try $0.charge(json: bytes, valuesUpTo: TextBudget.headBytes) }
         let document: PostPolicyDocument
-        do { document = try JSONDecoder().decode(PostPolicyDocument.self, from: Data(bytes)) } catch
-        {
+        do { document = try JSONDecoder().decode(PostPolicyDocument.self, from: Data(bytes)) } catch {
             throw Self.invalid("Invalid JSON.")
         }
         guard let expiration = document.expiration else {
@@ -50,8 +49,8 @@ struct PostPolicy: Sendable {
     /// `2007-12-01T12:00:00.000Z`; fractions of seconds are ignored.
     private static func time(_ text: String) -> CalendarTime? {
         let bytes = Array(text.utf8)
-        guard (20...30).contains(bytes.count), bytes.last == 0x5A,
-            bytes[4] == 0x2D, bytes[7] == 0x2D, bytes[13] == 0x3A, bytes[16] == 0x3A
+        guard (20...30).contains(bytes.count), bytes.last == 0x5A, bytes[4] == 0x2D, bytes[7] == 0x2D,
+            bytes[13] == 0x3A, bytes[16] == 0x3A
         else { return nil }
         let fraction = bytes[19...].dropLast()
         guard fraction.isEmpty || fraction.first == 0x2E,
@@ -64,19 +63,14 @@ struct PostPolicy: Sendable {
     // MARK: - Evaluation
 
     /// Fields that need no condition.
-    private static let free: Set<String> = [
-        "awsaccesskeyid", "file", "policy", "signature", "x-amz-signature",
-    ]
+    private static let free: Set<String> = ["awsaccesskeyid", "file", "policy", "signature", "x-amz-signature"]
 
     /// Checks the fields against the conditions.
     ///
     /// - Returns: the valid sizes of the file, in bytes.
     /// - Throws: `AccessDenied`.
-    func check(
-        _ fields: [HeaderField],
-        bucket: BucketName,
-        at now: CalendarTime
-    ) throws(S3Error) -> ClosedRange<UInt64> {
+    func check(_ fields: [HeaderField], bucket: BucketName, at now: CalendarTime) throws(S3Error) -> ClosedRange<UInt64>
+    {
         guard now <= self.expiration else { throw Self.denied("Policy expired.") }
         var names = Self.free
         var sizes: ClosedRange<UInt64> = 0...Limit.objectBytes
@@ -98,11 +92,8 @@ struct PostPolicy: Sendable {
             case .prefix("content-type", let wanted):
                 // Each type of a comma-separated list must match.
                 name = "content-type"
-                holds = value(name).utf8.split(
-                    separator: UInt8(ascii: ","),
-                    omittingEmptySubsequences: false
-                )
-                .allSatisfy { $0.drop { $0 == 0x20 }.starts(with: wanted.utf8) }
+                holds = value(name).utf8.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+                    .allSatisfy { $0.drop { $0 == 0x20 }.starts(with: wanted.utf8) }
             case .prefix(let field, let wanted):
                 name = field
                 holds = value(field).utf8.starts(with: wanted.utf8)
@@ -140,25 +131,19 @@ extension PostPolicy.Condition: CustomStringConvertible {
         case .fields(let fields):
             guard fields.count == 1, let (name, value) = fields.first else {
                 throw PostPolicy.invalid(
-                    "Invalid Simple-Condition: Simple-Conditions must have exactly one property "
-                        + "specified."
+                    "Invalid Simple-Condition: Simple-Conditions must have exactly one property " + "specified."
                 )
             }
             self = .equal(name: name.lowercased(), value: value)
         case .list(let items):
-            guard items.count == 3, case .text(let kind) = items[0], kind.isASCII else {
-                throw Self.wrong
-            }
+            guard items.count == 3, case .text(let kind) = items[0], kind.isASCII else { throw Self.wrong }
             if kind.lowercased() == "content-length-range" {
-                guard let lower = items[1].size, let upper = items[2].size, lower <= upper else {
-                    throw Self.wrong
-                }
+                guard let lower = items[1].size, let upper = items[2].size, lower <= upper else { throw Self.wrong }
                 self = .length(lower...upper)
                 return
             }
             guard case .text(let field) = items[1], case .text(let value) = items[2],
-                field.isASCII || field.utf8.count <= 2 * TextBudget.fieldBytes,
-                field.hasPrefix("$"), field.count > 1
+                field.isASCII || field.utf8.count <= 2 * TextBudget.fieldBytes, field.hasPrefix("$"), field.count > 1
             else { throw Self.wrong }
             let name = field.dropFirst().lowercased()
             switch kind.lowercased() {

@@ -13,24 +13,15 @@ package struct AccessQuestion: Sendable {
         package let reason: String
     }
 
-    private static let ofSnapshots: [S3Operation] = [
-        .createSnapshot, .listSnapshots, .deleteSnapshot,
-    ]
+    private static let ofSnapshots: [S3Operation] = [.createSnapshot, .listSnapshots, .deleteSnapshot]
 
     /// The actions that requests have, by their names in lower case.
     private static let actions: [String: Authorizer.Action] = {
         let ofOperations =
-            (S3Operation.all.filter { $0.route.resource != .service && $0.authority != .allUsers }
-            + Self.ofSnapshots)
+            (S3Operation.all.filter { $0.route.resource != .service && $0.authority != .allUsers } + Self.ofSnapshots)
             .flatMap { [Authorizer.Action($0), Authorizer.Action($0, hasVersion: true)] }
-        let bypass = Authorizer.Action(
-            name: "s3:BypassGovernanceRetention",
-            authority: .bucketOwner
-        )
-        return Dictionary((ofOperations + [bypass]).map { ($0.name.lowercased(), $0) }) {
-            first,
-            _ in first
-        }
+        let bypass = Authorizer.Action(name: "s3:BypassGovernanceRetention", authority: .bucketOwner)
+        return Dictionary((ofOperations + [bypass]).map { ($0.name.lowercased(), $0) }) { first, _ in first }
     }()
 
     private let action: Authorizer.Action
@@ -42,15 +33,10 @@ package struct AccessQuestion: Sendable {
     /// `path` is the key, or the prefix of a list; `values` are those of further condition keys.
     ///
     /// - Throws: `InvalidArgument`.
-    package init(action name: String, bucket: BucketName, path: String, values: [String: String])
-        throws
-    {
+    package init(action name: String, bucket: BucketName, path: String, values: [String: String]) throws {
         let name = name.lowercased().hasPrefix("s3:") ? name : "s3:" + name
         guard let action = Self.actions[name.lowercased()] else {
-            throw S3Error(
-                .invalidArgument,
-                "no request to a bucket has the action \(name) (try s3:GetObject)"
-            )
+            throw S3Error(.invalidArgument, "no request to a bucket has the action \(name) (try s3:GetObject)")
         }
         let isOfObject = PolicyAction.matching(name.lowercased()).first?.resource == .object
         self.action = action
@@ -68,9 +54,11 @@ package struct AccessQuestion: Sendable {
     /// Answers for a user's name, an access key, `role/NAME` or `role/NAME/SUBJECT`.
     ///
     /// - Returns: nil if there is no such sender.
-    package func answer(for sender: String, keys: KeyDirectory, store: any ObjectStore)
-        async throws(ClusterError) -> Answer?
-    {
+    package func answer(
+        for sender: String,
+        keys: KeyDirectory,
+        store: any ObjectStore
+    ) async throws(ClusterError) -> Answer? {
         if sender == "root" || keys.rootCredential(for: sender) != nil {
             return Answer(isAllowed: true, reason: "the root key, which no policy binds")
         }
@@ -84,8 +72,7 @@ package struct AccessQuestion: Sendable {
             return Answer(isAllowed: false, reason: "the role's status: it is disabled")
         }
         let member = index.members[sender]
-        let credential =
-            member == nil ? role.flatMap(index.credential) ?? index.credentials[sender] : nil
+        let credential = member == nil ? role.flatMap(index.credential) ?? index.credentials[sender] : nil
         guard let user = member?.user ?? credential?.owner else { return nil }
         if member?.isDisabled ?? credential?.status.isDisabled == true {
             return Answer(isAllowed: false, reason: "the user's status: it is disabled")
@@ -97,11 +84,7 @@ package struct AccessQuestion: Sendable {
         var context = PolicyContext(of: user, at: now)
         for (name, value) in self.values { context[name] = [value] }
         guard self.action.name == "s3:CreateBucket" else {
-            let access = await BucketAccess(
-                try await store.bucket(self.bucket),
-                for: user,
-                credentials: keys
-            )
+            let access = await BucketAccess(try await store.bucket(self.bucket), for: user, credentials: keys)
             return self.answer(
                 for: user,
                 in: access,
@@ -109,8 +92,7 @@ package struct AccessQuestion: Sendable {
                 context: context
             )
         }
-        let isAllowed =
-            (try? Authorizer.authorizeCreation(of: self.bucket, by: user, context: context)) != nil
+        let isAllowed = (try? Authorizer.authorizeCreation(of: self.bucket, by: user, context: context)) != nil
         let request = user.request(self.action.name, on: self.bucket.arn, context: context)
         return Self.answer(
             isAllowed,
@@ -121,13 +103,10 @@ package struct AccessQuestion: Sendable {
         )
     }
 
-    private func object(of id: BucketID, in store: any ObjectStore) async throws(ClusterError)
-        -> ObjectSummary?
-    {
+    private func object(of id: BucketID, in store: any ObjectStore) async throws(ClusterError) -> ObjectSummary? {
         guard let key, case .object = self.action.authority else { return nil }
         do throws(ClusterError) {
-            return try await store.open(ObjectName(BucketReference(self.bucket, id: id), key))
-                .summary
+            return try await store.open(ObjectName(BucketReference(self.bucket, id: id), key)).summary
         } catch {
             guard error.code == .objectNotFound else { throw error }
             return nil
@@ -157,21 +136,16 @@ package struct AccessQuestion: Sendable {
                 )
                 if case .object(let permission) = self.action.authority {
                     // A key without an object is judged like a private object of the owner.
-                    try authorization.check(
-                        permission,
-                        on: object ?? ObjectSummary(privateTo: access.owner)
-                    )
+                    try authorization.check(permission, on: object ?? ObjectSummary(privateTo: access.owner))
                 }
             }
         } catch { isAllowed = false }
-        let owner =
-            access.ownership == .enforced ? access.owner : object?.access.owner ?? access.owner
+        let owner = access.ownership == .enforced ? access.owner : object?.access.owner ?? access.owner
         return Self.answer(
             isAllowed,
             to: request,
             rules: access.rules,
-            bucketPolicy: access.bucketDecision(on: request, of: user) == .silent
-                ? nil : access.policy,
+            bucketPolicy: access.bucketDecision(on: request, of: user) == .silent ? nil : access.policy,
             otherRight: owner == user.recordID ? "ownership" : "an access list"
         )
     }

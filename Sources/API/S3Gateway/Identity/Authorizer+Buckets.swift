@@ -26,14 +26,11 @@ extension Authorizer {
             "s3:PutBucketTagging": settings[.tagging] != nil,
         ]
         let decisions = actions.filter(\.value).map(\.key).map {
-            identity.rules.decision(
-                on: identity.request($0, on: bucket.arn, context: context),
-                &budget
-            )
+            identity.rules.decision(on: identity.request($0, on: bucket.arn, context: context), &budget)
         }
-        guard !decisions.contains(.denied),
-            decisions[0] == .allowed || identity.rules.createsBuckets
-        else { throw S3Error(.accessDenied) }
+        guard !decisions.contains(.denied), decisions[0] == .allowed || identity.rules.createsBuckets else {
+            throw S3Error(.accessDenied)
+        }
         return decisions[0] == .allowed
     }
 
@@ -49,15 +46,14 @@ extension Authorizer {
         let own = access.withBudget { access.rules.decision(on: request, &$0) }
         let isAllowed =
             access.isOwned(by: identity)
-            ? own != .denied
-            : own == .allowed && access.decision(on: request, of: identity) != .denied
+            ? own != .denied : own == .allowed && access.decision(on: request, of: identity) != .denied
         guard isAllowed else { throw access.denial }
     }
 
     /// Authorizes a fork, in which no policy that names its source protects an object any more.
     ///
-    /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The
-    /// bucket's own policy does not bind an owner without a boundary, who could replace it.
+    /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The bucket's own policy
+    /// does not bind an owner without a boundary, who could replace it.
     static func authorizeFork(
         of access: BucketAccess,
         as fork: BucketName,
@@ -73,16 +69,10 @@ extension Authorizer {
             (rules.policies + rules.boundaries).map(\.parsed)
             + [isOwner && rules.boundaries.isEmpty ? nil : access.policy].compactMap(\.self)
         let denials = binding.flatMap(\.statements).filter { !$0.isAllowing }
-        var request = access.request(
-            Action(.listObjectsV2),
-            of: identity,
-            key: nil,
-            context: context
-        )
+        var request = access.request(Action(.listObjectsV2), of: identity, key: nil, context: context)
         let readsAll = access.withBudget { budget in
             rules.decision(on: request, &budget) != .denied
-                && ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"].allSatisfy {
-                    action in
+                && ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"].allSatisfy { action in
                     request.action = action
                     return !denials.contains { $0.mayMatchAnObject(request, &budget) }
                         && rules.boundaries.allSatisfy {
@@ -93,10 +83,7 @@ extension Authorizer {
                 }
         }
         guard readsAll else {
-            throw S3Error(
-                .accessDenied,
-                "A fork needs the right to list and read all objects of its source."
-            )
+            throw S3Error(.accessDenied, "A fork needs the right to list and read all objects of its source.")
         }
     }
 }

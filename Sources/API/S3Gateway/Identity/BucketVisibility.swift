@@ -16,9 +16,7 @@ package struct BucketVisibility {
     /// For a request to the console.
     ///
     /// - Throws: `AccessDenied` if a policy denies `s3:ListAllMyBuckets`.
-    package init(for user: S3User, from client: ClientAddress, isSecure: Bool, time: any TimeSource)
-        throws(S3Error)
-    {
+    package init(for user: S3User, from client: ClientAddress, isSecure: Bool, time: any TimeSource) throws(S3Error) {
         var context = PolicyContext(of: user, at: time.calendarTime)
         context.set(client, isSecure: isSecure)
         try self.init(for: user, context: context, time: time)
@@ -37,9 +35,7 @@ package struct BucketVisibility {
     /// Whether the list has a bucket; `isGranted` counts like its ownership.
     ///
     /// - Throws: `AccessDenied` if the whole list takes more steps than one request has.
-    package mutating func shows(_ bucket: BucketSummary, isGranted: Bool = false)
-        async throws(S3Error) -> Bool
-    {
+    package mutating func shows(_ bucket: BucketSummary, isGranted: Bool = false) async throws(S3Error) -> Bool {
         let isOwn = isGranted || bucket.isOwned(by: self.user)
         if isOwn, self.listsAll { return true }
         var rules = self.user.rules

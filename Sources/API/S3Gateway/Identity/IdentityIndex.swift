@@ -28,9 +28,7 @@ final class IdentityIndex: Sendable {
         var policies: [String: IdentityPolicy] = [:]
         for (name, stored) in record.identities.allPolicies {
             let known = previous?.policies[name]
-            policies[name] =
-                known?.stored == stored
-                ? known : IdentityPolicy(stored, origin: "the policy \(name)")
+            policies[name] = known?.stored == stored ? known : IdentityPolicy(stored, origin: "the policy \(name)")
         }
         let users = fixed.directory.adding(
             record.users.filter { $0 != .root }.map {
@@ -41,21 +39,15 @@ final class IdentityIndex: Sendable {
 
         var credentials: [String: Credential] = [:]
         for key in record.keys {
-            guard
-                var (user, status) = key.user == .root
-                    ? (fixed.root, .init()) : members[key.user.id]
-            else { continue }
+            guard var (user, status) = key.user == .root ? (fixed.root, .init()) : members[key.user.id] else {
+                continue
+            }
             var rules = user.rules
-            rules.boundaries =
-                key.policy.map { [IdentityPolicy($0, origin: "the key's policy")] } ?? []
+            rules.boundaries = key.policy.map { [IdentityPolicy($0, origin: "the key's policy")] } ?? []
             user = S3User(user, rules: rules)
             status.expiry = key.expiry.map { CalendarTime(seconds: Int64(clamping: $0)) }
             status.generation.append(key.created.microseconds)
-            credentials[key.id] = Credential(
-                secret: SecretKey(key.secret.revealed),
-                owner: user,
-                status: status
-            )
+            credentials[key.id] = Credential(secret: SecretKey(key.secret.revealed), owner: user, status: status)
         }
         for (id, credential) in fixed.credentials {
             credentials[id] = members[credential.owner.id].map {
@@ -66,9 +58,10 @@ final class IdentityIndex: Sendable {
         self.users = users
         self.policies = policies
         self.credentials = credentials
-        self.members = Dictionary(
-            members.values.map { ($0.user.displayName, ($0.user, $0.status.isDisabled)) }
-        ) { first, _ in first }
+        self.members = Dictionary(members.values.map { ($0.user.displayName, ($0.user, $0.status.isDisabled)) }) {
+            first,
+            _ in first
+        }
     }
 
     /// By canonical id, each user but root with its policies and its status.
@@ -76,15 +69,12 @@ final class IdentityIndex: Sendable {
         of users: UserDirectory,
         in identities: Identities,
         policies: [String: IdentityPolicy]
-    )
-        -> [String: (user: S3User, status: Credential.Status)]
-    {
+    ) -> [String: (user: S3User, status: Credential.Status)] {
         var inherited: [String: Set<String>] = [:]
         for group in identities.groups.values {
             for member in group.members { inherited[member, default: []].formUnion(group.policies) }
         }
-        let byID = Dictionary(identities.users.values.map { ($0.user.id, $0) }) { first, _ in first
-        }
+        let byID = Dictionary(identities.users.values.map { ($0.user.id, $0) }) { first, _ in first }
         return users.byID.filter { $0.value != users.root }.mapValues { user in
             // A user keeps its restrictions if the users file changes its name, or its id.
             let record = byID[user.id] ?? identities.users[user.displayName]
@@ -108,10 +98,7 @@ final class IdentityIndex: Sendable {
         guard let role = self.record.identities.roles[name], !role.isDisabled else { return nil }
         var rules = key.owner.rules
         rules.boundaries.append(
-            IdentityPolicy(
-                uniting: role.policies.compactMap { self.policies[$0] },
-                origin: "the role \(name)"
-            )
+            IdentityPolicy(uniting: role.policies.compactMap { self.policies[$0] }, origin: "the role \(name)")
         )
         var status = key.status
         status.generation.append(role.epoch)
@@ -125,8 +112,8 @@ final class IdentityIndex: Sendable {
 
     /// The parent of the sessions of a web identity; nil if its role does not exist or is disabled.
     ///
-    /// Its id follows from the issuer's URL and the subject. Its name is `ISSUER:SUBJECT` with
-    /// escaped slashes, so `home/${aws:username}/*` never reaches into the folder of another one.
+    /// Its id follows from the issuer's URL and the subject. Its name is `ISSUER:SUBJECT` with escaped slashes, so
+    /// `home/${aws:username}/*` never reaches into the folder of another one.
     func credential(of identity: WebIdentity) -> Credential? {
         guard let role = self.record.identities.roles[identity.role], !role.isDisabled,
             let url = self.record.identities.issuers[role.trust.issuer]?.url
@@ -144,10 +131,7 @@ final class IdentityIndex: Sendable {
             role: AssumedRole(name: identity.role, issuerURL: url, console: role.console)
         )
         let names = role.policies.filter { identity.policies?.contains($0) ?? true }
-        let rules = IdentityRules(
-            policies: names.compactMap { self.policies[$0] },
-            createsBuckets: false
-        )
+        let rules = IdentityRules(policies: names.compactMap { self.policies[$0] }, createsBuckets: false)
         var status = Credential.Status()
         status.generation = [role.epoch]
         // No request is verified by this secret; it only binds sessions to the issuer.

@@ -59,9 +59,7 @@ struct IdentityRules: Sendable {
             || self.boundaries.contains { $0.conditionKeys.contains(where: matches) }
     }
 
-    func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
-        -> Bool
-    {
+    func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         self.boundaries.allSatisfy { boundary in
             guard boundary.parsed.decision(on: request, &budget) == .allowed else { return false }
             // Tags can open an object to others, so they need their own Allow, except in MinIO.
@@ -73,16 +71,10 @@ struct IdentityRules: Sendable {
     }
 
     /// The decision of all policies; a request outside a boundary is denied.
-    func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
-        -> BucketPolicy.Decision
-    {
+    func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> BucketPolicy.Decision {
         guard self.isWithinBoundaries(request, &budget) else { return .denied }
         guard !self.policies.isEmpty else { return .silent }
-        return BucketPolicy.decision(
-            of: self.policies.lazy.flatMap { $0.parsed.statements },
-            on: request,
-            &budget
-        )
+        return BucketPolicy.decision(of: self.policies.lazy.flatMap { $0.parsed.statements }, on: request, &budget)
     }
 
     /// Whether a Deny statement matches, for the actions that need no Allow.

@@ -9,15 +9,14 @@ extension PolicyElements {
 
     /// The actions that no bucket policy has: those of the service, of snapshots, and of MinIO.
     private static let furtherActions = [
-        "ListAllMyBuckets", "CreateSnapshot", "ListSnapshots", "DeleteSnapshot",
-        "ForceDeleteBucket", "HeadBucket", "ListenBucketNotification", "ListenNotification",
-        "DeleteBucketCors", "PutObjectFanOut", "ResetBucketReplicationState",
+        "ListAllMyBuckets", "CreateSnapshot", "ListSnapshots", "DeleteSnapshot", "ForceDeleteBucket", "HeadBucket",
+        "ListenBucketNotification", "ListenNotification", "DeleteBucketCors", "PutObjectFanOut",
+        "ResetBucketReplicationState",
     ].map { Wildcard.characters("s3:" + $0.lowercased()) }
 
     /// Accepts the principal `*`, which changes nothing, and which many published examples have.
     func checkNoPrincipal() throws(S3Error) {
-        guard self["Principal"] != nil || self["NotPrincipal"] != nil, try self.principals() != .all
-        else { return }
+        guard self["Principal"] != nil || self["NotPrincipal"] != nil, try self.principals() != .all else { return }
         throw .malformedPolicy("This policy applies to its holder: remove the Principal.")
     }
 
@@ -26,22 +25,20 @@ extension PolicyElements {
             let pattern = text.lowercased()
             let elements = Wildcard.elements(pattern)
             guard
-                Self.otherServices.contains(where: pattern.hasPrefix)
-                    || !PolicyAction.matching(pattern).isEmpty
+                Self.otherServices.contains(where: pattern.hasPrefix) || !PolicyAction.matching(pattern).isEmpty
                     || Self.furtherActions.contains(where: { Wildcard.matches(elements, $0) })
             else {
-                throw .malformedPolicy(
-                    "Policy has invalid action: \"\(text)\" (valid: s3:*, s3:GetObject, s3:List*)"
-                )
+                throw .malformedPolicy("Policy has invalid action: \"\(text)\" (valid: s3:*, s3:GetObject, s3:List*)")
             }
             return try PolicyPattern(pattern, hasVariables: false)
         }
     }
 
     /// The resources of a statement; those of other services are not evaluated.
-    func identityResources(for actions: BucketPolicy.PatternSet, hasVariables: Bool) throws(S3Error)
-        -> BucketPolicy.PatternSet
-    {
+    func identityResources(
+        for actions: BucketPolicy.PatternSet,
+        hasVariables: Bool
+    ) throws(S3Error) -> BucketPolicy.PatternSet {
         let isForeign = actions.patterns.allSatisfy {
             Self.otherServices.contains(where: $0.text.hasPrefix)
         }
@@ -84,12 +81,8 @@ extension BucketPolicy.Statement {
         for text in self.resources.patterns.map(\.text) where text.hasSuffix("/*") {
             let bucket = text.dropLast(2)
             // With an inner wildcard the shorter pattern would match further objects.
-            guard !bucket.contains(where: "/?".contains), !bucket.dropLast().contains("*") else {
-                continue
-            }
-            self.resources.patterns.append(
-                try PolicyPattern(String(bucket), hasVariables: hasVariables)
-            )
+            guard !bucket.contains(where: "/?".contains), !bucket.dropLast().contains("*") else { continue }
+            self.resources.patterns.append(try PolicyPattern(String(bucket), hasVariables: hasVariables))
         }
     }
 }

@@ -1,58 +1,41 @@
 /// Judges a statement for all objects of a bucket at once, without knowing them.
 ///
-/// In both functions the resource of `request` is the bucket. Each errs only in the direction that
-/// its name allows, also if the budget is exceeded.
+/// In both functions the resource of `request` is the bucket. Each errs only in the direction that its name allows,
+/// also if the budget is exceeded.
 extension BucketPolicy.Statement {
     /// False only if the statement matches no object; conditions on objects count as true.
-    func mayMatchAnObject(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
-        -> Bool
-    {
+    func mayMatchAnObject(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         let start = Wildcard.characters(request.resource + "/")
         let mayMatch =
             self.matchesApartFromObjects(request, &budget)
             && (self.resources.isNegated
                 || self.resources.patterns.contains { pattern in
-                    guard let elements = pattern.elements(in: request.context, &budget) else {
-                        return false
-                    }
+                    guard let elements = pattern.elements(in: request.context, &budget) else { return false }
                     let fixed = elements.prefix { $0 != .any && $0 != .one }
-                    return fixed.starts(with: start)
-                        || fixed.count < elements.count && start.starts(with: fixed)
+                    return fixed.starts(with: start) || fixed.count < elements.count && start.starts(with: fixed)
                 })
         return mayMatch || budget.isExceeded
     }
 
     /// True only if the statement matches every object.
-    func matchesAllObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
-        -> Bool
-    {
+    func matchesAllObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         let start = Wildcard.characters(request.resource + "/")
-        return self.matchesApartFromObjects(request, &budget)
-            && self.conditions.allSatisfy(\.key.actions.isEmpty) && !self.resources.isNegated
+        return self.matchesApartFromObjects(request, &budget) && self.conditions.allSatisfy(\.key.actions.isEmpty)
+            && !self.resources.isNegated
             && self.resources.patterns.contains { pattern in
-                guard let elements = pattern.elements(in: request.context, &budget) else {
-                    return false
-                }
+                guard let elements = pattern.elements(in: request.context, &budget) else { return false }
                 return elements.last == .any && Wildcard.matches(elements, start, &budget)
             } && !budget.isExceeded
     }
 
     /// Whether principal and action match, and the conditions on keys that every action has.
-    private func matchesApartFromObjects(
-        _ request: BucketPolicy.DecisionRequest,
-        _ budget: inout PolicyBudget
-    ) -> Bool {
+    private func matchesApartFromObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool
+    {
         let action = Wildcard.characters(request.action.lowercased())
         return self.principals.contains(request.principal, isDenying: !self.isAllowing)
-            && self.actions.contains(
-                action,
-                in: request.context,
-                isDenying: !self.isAllowing,
-                budget: &budget
-            )
+            && self.actions.contains(action, in: request.context, isDenying: !self.isAllowing, budget: &budget)
             && self.conditions.allSatisfy {
-                !$0.key.actions.isEmpty
-                    || $0.holds(for: request, isDenying: !self.isAllowing, &budget)
+                !$0.key.actions.isEmpty || $0.holds(for: request, isDenying: !self.isAllowing, &budget)
             }
     }
 }

@@ -27,28 +27,24 @@ package struct JobAccessControl: JobAuthority {
 
     /// The sender with its present policies; a job outlasts the expiry of its session.
     private func user(of sender: JobSender) async throws(ClusterError) -> S3User? {
-        guard
-            let credential = try await self.credentials.credential(
-                for: sender.accessKey,
-                token: sender.sessionToken
-            ),
-            credential.revocation(at: self.time.calendarTime) == nil,
-            credential.owner.recordID == sender.user
+        guard let credential = try await self.credentials.credential(for: sender.accessKey, token: sender.sessionToken),
+            credential.revocation(at: self.time.calendarTime) == nil, credential.owner.recordID == sender.user
         else { return nil }
         return credential.owner
     }
 
-    package func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary)
-        async throws(ClusterError) -> Result<any JobRights, JobProblem>
-    {
+    package func rights(
+        of job: JobRecord,
+        source: BucketSummary,
+        target: BucketSummary
+    ) async throws(ClusterError) -> Result<any JobRights, JobProblem> {
         guard let user = try await self.user(of: job.sender) else {
             return .failure(.accessKeyDeleted)
         }
         if Authorizer.isUnrestricted(user) { return .success(AllRights()) }
         let context = PolicyContext(of: job.sender, as: user, at: self.time.calendarTime)
         let written = await BucketAccess(target, for: user, credentials: self.credentials)
-        let isForOwner =
-            written.ownership == .enforced || written.isWrittenByPolicy(of: user, context: context)
+        let isForOwner = written.ownership == .enforced || written.isWrittenByPolicy(of: user, context: context)
         let rights = UserRights(
             user: user,
             definition: job.definition,
@@ -60,11 +56,7 @@ package struct JobAccessControl: JobAuthority {
             store: self.store
         )
         do throws(S3Error) {
-            try job.definition.authorizeListing(
-                for: user,
-                in: rights.source,
-                context: rights.context
-            )
+            try job.definition.authorizeListing(for: user, in: rights.source, context: rights.context)
         } catch { return .failure(.accessDenied) }
         return .success(rights)
     }
@@ -115,9 +107,7 @@ private struct UserRights: JobRights {
             return self.allows(.init(.deleteObject), key: target, in: self.target)
         }
         let name = self.definition.includesVersions ? version.name : nil
-        for operation in version.tags.isEmpty
-            ? [S3Operation.getObject] : [.getObject, .getObjectTagging]
-        {
+        for operation in version.tags.isEmpty ? [S3Operation.getObject] : [.getObject, .getObjectTagging] {
             guard
                 self.allows(
                     .init(operation, hasVersion: name != nil),
@@ -137,8 +127,7 @@ private struct UserRights: JobRights {
             [$0]
         }
         let storageClass =
-            self.definition.storageClass
-            ?? (version.storageClass == .standard ? nil : version.storageClass)
+            self.definition.storageClass ?? (version.storageClass == .standard ? nil : version.storageClass)
         context["s3:x-amz-storage-class"] = storageClass.map { [$0.rawValue] }
         context.set(requestTags: version.tags)
         // A job has no customer's key, so it carries such content as it is.
@@ -193,17 +182,12 @@ private struct UserRights: JobRights {
 
 extension JobDefinition {
     /// Throws `AccessDenied` unless a user may list the keys of the job in its source's bucket.
-    func authorizeListing(for user: S3User, in source: BucketAccess?, context: PolicyContext)
-        throws(S3Error)
-    {
+    func authorizeListing(for user: S3User, in source: BucketAccess?, context: PolicyContext) throws(S3Error) {
         try Authorizer.authorize(
             user,
             .init(self.includesVersions ? .listObjectVersions : .listObjectsV2),
             on: .bucket(source),
-            context: context.with("s3:prefix", self.source.text).with(
-                "s3:max-keys",
-                String(Limit.listEntries)
-            )
+            context: context.with("s3:prefix", self.source.text).with("s3:max-keys", String(Limit.listEntries))
         )
     }
 }
@@ -213,9 +197,8 @@ extension PolicyContext {
     ///
     /// Only these are kept for a job: a header that the job ignores must satisfy no condition.
     private static let ofSender = [
-        "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer",
-        "s3:signatureversion", "s3:authType", "s3:signatureAge",
-        "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",
+        "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer", "s3:signatureversion", "s3:authType",
+        "s3:signatureAge", "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",
     ]
 
     /// What a job keeps of the context of the request that starts it.
@@ -243,10 +226,9 @@ extension JobSender {
 
     /// The role in which a web identity has started a job that is still active.
     var role: String? {
-        guard
-            case .web(let identity)? = self.sessionToken.flatMap(SecurityToken.init(parsing:))?
-                .claims.parent
-        else { return nil }
+        guard case .web(let identity)? = self.sessionToken.flatMap(SecurityToken.init(parsing:))?.claims.parent else {
+            return nil
+        }
         return identity.role
     }
 

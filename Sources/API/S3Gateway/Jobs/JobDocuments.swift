@@ -8,9 +8,7 @@ extension JobDefinition {
     /// Longest document, in bytes: two prefixes in which every character is escaped.
     static let documentBytesMax = 32 << 10
 
-    private static let operations: KeyValuePairs<String, Operation> = [
-        "Copy": .copy, "Move": .move, "Delete": .delete,
-    ]
+    private static let operations: KeyValuePairs<String, Operation> = ["Copy": .copy, "Move": .move, "Delete": .delete]
     private static let existingChoices: KeyValuePairs<String, Existing> = [
         "Replace": .replace, "Keep": .keep, "ReplaceIfDifferent": .replaceIfDifferent,
     ]
@@ -23,40 +21,33 @@ extension JobDefinition {
         let document = try XMLNode(parsing: body)
         var fields: [String: String] = [:]
         for child in document.children {
-            guard child.children.isEmpty, fields.updateValue(child.text, forKey: child.name) == nil
-            else { throw S3Error(.malformedXML) }
+            guard child.children.isEmpty, fields.updateValue(child.text, forKey: child.name) == nil else {
+                throw S3Error(.malformedXML)
+            }
         }
-        func choice<Value>(_ name: String, of values: KeyValuePairs<String, Value>) throws(S3Error)
-            -> Value?
-        {
+        func choice<Value>(_ name: String, of values: KeyValuePairs<String, Value>) throws(S3Error) -> Value? {
             guard let text = fields.removeValue(forKey: name) else { return nil }
             if let value = values.first(where: { $0.key == text })?.value { return value }
-            throw .invalidArgument(
-                "Invalid \(name) (valid: \(values.map(\.key).joined(separator: ", "))).",
-                name,
-                text
-            )
+            throw .invalidArgument("Invalid \(name) (valid: \(values.map(\.key).joined(separator: ", "))).", name, text)
         }
         func keys(_ name: String, in bucket: BucketName) throws(S3Error) -> KeyPrefix {
-            guard let text = fields.removeValue(forKey: name),
-                !text.isEmpty || name.hasSuffix("Prefix")
-            else {
+            guard let text = fields.removeValue(forKey: name), !text.isEmpty || name.hasSuffix("Prefix") else {
                 throw S3Error(.invalidRequest, "The job needs the element \(name).")
             }
             guard let prefix = KeyPrefix(text, in: bucket) else { throw S3Error(.keyTooLong) }
             return prefix
         }
 
-        guard document.name == "Job", let operation = try choice("Operation", of: Self.operations)
-        else {
+        guard document.name == "Job", let operation = try choice("Operation", of: Self.operations) else {
             throw S3Error(.invalidRequest, "Expected a document Job with an Operation.")
         }
         let kind = fields["Key"] == nil ? "Prefix" : "Key"
         let source = try keys(kind, in: bucket)
         var target: KeyPrefix?
         if operation != .delete {
-            guard let name = BucketName(fields.removeValue(forKey: "TargetBucket") ?? bucket.text)
-            else { throw S3Error(.invalidBucketName) }
+            guard let name = BucketName(fields.removeValue(forKey: "TargetBucket") ?? bucket.text) else {
+                throw S3Error(.invalidBucketName)
+            }
             target = try keys("Target" + kind, in: name)
         }
         self.init(operation, source, to: target)
@@ -66,16 +57,12 @@ extension JobDefinition {
         if operation == .copy { self.keepsTimes = try choice("Preserve", of: Self.flags) ?? false }
         if operation != .delete {
             self.existing = try choice("Existing", of: Self.existingChoices) ?? .replace
-            self.storageClass = try fields.removeValue(forKey: "StorageClass").map {
-                text throws(S3Error) in
+            self.storageClass = try fields.removeValue(forKey: "StorageClass").map { text throws(S3Error) in
                 try StorageClass(headers: [HeaderField("x-amz-storage-class", text)])
             }
         }
         guard !self.includesVersions || self.existing != .replaceIfDifferent else {
-            throw S3Error(
-                .invalidRequest,
-                "Versions are not compared: keep or replace existing targets."
-            )
+            throw S3Error(.invalidRequest, "Versions are not compared: keep or replace existing targets.")
         }
         if let name = fields.keys.min() {
             throw S3Error(.invalidRequest, "This job has no element \(name).")
@@ -87,8 +74,9 @@ extension JobDefinition {
         let kind = self.isSingleKey ? "Key" : "Prefix"
         writer.element(
             "Operation",
-            Self.operations.first { $0.value == self.operation }?.key
-                ?? [.fork: "Fork", .import: "Import"][self.operation] ?? "Rollback"
+            Self.operations.first { $0.value == self.operation }?.key ?? [.fork: "Fork", .import: "Import"][
+                self.operation
+            ] ?? "Rollback"
         )
         writer.element("Bucket", self.source.bucket.text)
         writer.element("Snapshot", ifPresent: self.snapshot?.created.snapshotVersion)
@@ -96,10 +84,7 @@ extension JobDefinition {
         if let target = self.target {
             writer.element("TargetBucket", target.bucket.text)
             writer.element("Target" + kind, XMLWriter.printable(target.text))
-            writer.element(
-                "Existing",
-                ifPresent: Self.existingChoices.first { $0.value == self.existing }?.key
-            )
+            writer.element("Existing", ifPresent: Self.existingChoices.first { $0.value == self.existing }?.key)
             writer.element("StorageClass", ifPresent: self.storageClass?.rawValue)
             if self.operation == .copy { writer.element("Preserve", String(self.keepsTimes)) }
         }
@@ -208,10 +193,7 @@ extension JobProblem {
         case .unsupportedKey: ("UnsupportedKey", "The other store cannot have this key.")
         case .outdated: ("Outdated", "A client has edited it here, but the source's is newer.")
         case .contentLost:
-            (
-                "ContentLost",
-                "A version of it has lost its content here (see triolet repair lost)."
-            )
+            ("ContentLost", "A version of it has lost its content here (see triolet repair lost).")
         case .lossUnknown:
             (
                 "LossUnknown",

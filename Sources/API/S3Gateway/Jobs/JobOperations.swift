@@ -57,16 +57,8 @@ final class JobOperations: StoreClient {
             bucket: request.bucket
         )
         // No condition of a policy applies to the root user.
-        let attributes =
-            Authorizer.isUnrestricted(user)
-            ? [] : try request.policyContext(version: nil).senderAttributes
-        guard
-            let sender = JobSender(
-                accessKey: verified.accessKey,
-                of: user,
-                context: attributes
-            )
-        else {
+        let attributes = Authorizer.isUnrestricted(user) ? [] : try request.policyContext(version: nil).senderAttributes
+        guard let sender = JobSender(accessKey: verified.accessKey, of: user, context: attributes) else {
             throw S3Error(.invalidRequest, "User-Agent and Referer are too long for a job.")
         }
         try definition.authorizeListing(
@@ -75,19 +67,11 @@ final class JobOperations: StoreClient {
             context: PolicyContext(of: sender, as: user, at: request.received)
         )
 
-        let subject = ErrorSubject(
-            bucket: definition.target?.bucket.text,
-            sourceBucket: request.bucket.text
-        )
+        let subject = ErrorSubject(bucket: definition.target?.bucket.text, sourceBucket: request.bucket.text)
         let jobs = try self.jobStore()
         let earlier = request.target[Self.subresource] == "" ? nil : try await self.job(request)
         let started = try await self.withS3Errors(subject) { () throws(ClusterError) in
-            try await jobs.start(
-                definition,
-                in: request.authorizedBucket,
-                for: sender,
-                following: earlier
-            )
+            try await jobs.start(definition, in: request.authorizedBucket, for: sender, following: earlier)
         }
         return await self.response(try started.mapError { S3Error($0) }.get())
     }
@@ -135,16 +119,12 @@ final class JobOperations: StoreClient {
         let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
             try await jobs.jobs()
         }
-        guard case .user(let verified, _) = request.sender, let user = request.sender.user else {
-            return []
-        }
+        guard case .user(let verified, _) = request.sender, let user = request.sender.user else { return [] }
         let context = try request.policyContext(version: nil)
         let rules = IdentityRules(policies: user.rules.policies)
         var budget = PolicyBudget(steps: PolicyBudget.requestSteps / 4)
         return all.filter { job in
-            guard Authorizer.allows(user, .getJobs, onPropertyOf: job.sender.user) else {
-                return false
-            }
+            guard Authorizer.allows(user, .getJobs, onPropertyOf: job.sender.user) else { return false }
             // The other jobs of the user may concern keys that are outside the sender's boundaries.
             let isOwn = job.sender.accessKey == verified.accessKey
             guard isOwn || user.rules.boundaries.isEmpty else { return false }
@@ -173,9 +153,7 @@ final class JobOperations: StoreClient {
 
     private func response(_ job: JobRecord) async -> GatewayResponse {
         let owner = await self.credentials.users().owner(job.sender.user)
-        return .xml(
-            XMLWriter.document("Job") { job.write(to: &$0, owner: owner, withReport: true) }
-        )
+        return .xml(XMLWriter.document("Job") { job.write(to: &$0, owner: owner, withReport: true) })
     }
 }
 
@@ -187,17 +165,11 @@ extension S3Error {
         case .targetNotVersioned:
             self.init(.invalidRequest, JobProblem.targetNotVersioned.text.message)
         case .userLimit:
-            self.init(
-                .slowDown,
-                "A user may have \(Limit.userJobs) active jobs. Wait for one, or cancel it."
-            )
+            self.init(.slowDown, "A user may have \(Limit.userJobs) active jobs. Wait for one, or cancel it.")
         case .clusterLimit, .conflict:
             self.init(.slowDown, "The cluster has too many active jobs. Try again later.")
         case .olderRelease:
-            self.init(
-                .serviceUnavailable,
-                "Jobs start once all nodes have run release 0.3.0 or later."
-            )
+            self.init(.serviceUnavailable, "Jobs start once all nodes have run release 0.3.0 or later.")
         }
     }
 }

@@ -4,8 +4,8 @@ import StoreModel
 
 /// The permissions of object lock.
 ///
-/// No ACL grants them: without a policy only the bucket's owner has them. Source: S3 User Guide,
-/// "Locking objects with Object Lock", "Required permissions".
+/// No ACL grants them: without a policy only the bucket's owner has them. Source: S3 User Guide, "Locking objects with
+/// Object Lock", "Required permissions".
 extension GatewayRequest {
     /// The lock that the headers give a new object.
     ///
@@ -27,19 +27,15 @@ extension GatewayRequest {
     }
 
     /// Whether the request asks to bypass GOVERNANCE retention at a key, and its sender may do so.
-    func bypassesGovernance(at key: ObjectKey, context: () throws(S3Error) -> PolicyContext) -> Bool
-    {
-        guard self.headers.first("x-amz-bypass-governance-retention")?.lowercased() == "true" else {
-            return false
-        }
+    func bypassesGovernance(at key: ObjectKey, context: () throws(S3Error) -> PolicyContext) -> Bool {
+        guard self.headers.first("x-amz-bypass-governance-retention")?.lowercased() == "true" else { return false }
         return (try? self.require("s3:BypassGovernanceRetention", at: key, context: context)) != nil
     }
 
     /// Throws `AccessDenied` unless the sender may perform an operation on the request's object.
-    func require(_ operation: S3Operation, setting lock: ObjectLock = ObjectLock()) throws(S3Error)
-    {
-        try self.require(operation.action(hasVersion: false), at: self.object.key) {
-            () throws(S3Error) in try self.policyContext(setting: lock)
+    func require(_ operation: S3Operation, setting lock: ObjectLock = ObjectLock()) throws(S3Error) {
+        try self.require(operation.action(hasVersion: false), at: self.object.key) { () throws(S3Error) in
+            try self.policyContext(setting: lock)
         }
     }
 
@@ -55,11 +51,7 @@ extension GatewayRequest {
         at key: ObjectKey,
         context: () throws(S3Error) -> PolicyContext
     ) throws(S3Error) {
-        try self.authorize(
-            .init(name: action, authority: .bucketOwner),
-            key: key,
-            context: context()
-        )
+        try self.authorize(.init(name: action, authority: .bucketOwner), key: key, context: context())
     }
 }
 

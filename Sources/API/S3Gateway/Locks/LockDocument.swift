@@ -3,8 +3,7 @@ import StoreModel
 
 /// The XML documents of object lock.
 ///
-/// Source: S3 API Reference, "ObjectLockConfiguration", "ObjectLockRetention" and
-/// "ObjectLockLegalHold".
+/// Source: S3 API Reference, "ObjectLockConfiguration", "ObjectLockRetention" and "ObjectLockLegalHold".
 enum LockDocument {
     static let bytesMax = 4 << 10
 
@@ -13,21 +12,14 @@ enum LockDocument {
         let root = try Self.root(of: body, named: "ObjectLockConfiguration")
         try Self.check(root, hasOnly: ["ObjectLockEnabled", "Rule"])
         guard root["ObjectLockEnabled"] == "Enabled" else { throw S3Error(.malformedXML) }
-        guard let rule = root.children.first(where: { $0.name == "Rule" }) else {
-            return LockConfiguration()
-        }
+        guard let rule = root.children.first(where: { $0.name == "Rule" }) else { return LockConfiguration() }
         try Self.check(rule, hasOnly: ["DefaultRetention"])
         guard let fields = rule.children.first else { throw S3Error(.malformedXML) }
         try Self.check(fields, hasOnly: ["Mode", "Days", "Years"])
         guard fields.children.count == 2, let mode = Retention.Mode(name: fields["Mode"]),
             let count = Int(fields["Days"] ?? fields["Years"] ?? "")
         else { throw S3Error(.malformedXML) }
-        guard
-            let retention = LockConfiguration.DefaultRetention(
-                mode,
-                count: count,
-                isInYears: fields["Days"] == nil
-            )
+        guard let retention = LockConfiguration.DefaultRetention(mode, count: count, isInYears: fields["Days"] == nil)
         else { throw S3Error(.invalidRetentionPeriod) }
         return LockConfiguration(retention)
     }
@@ -79,9 +71,7 @@ enum LockDocument {
     private static func root(of body: [UInt8], named name: String) throws(S3Error) -> XMLNode {
         guard !body.isEmpty else { throw S3Error(.missingRequestBody) }
         let root = try XMLNode(parsing: body)
-        guard root.name == name || root.name == "ObjectLock" + name else {
-            throw S3Error(.malformedXML)
-        }
+        guard root.name == name || root.name == "ObjectLock" + name else { throw S3Error(.malformedXML) }
         return root
     }
 
@@ -91,8 +81,6 @@ enum LockDocument {
         if let name = names.first(where: { $0.contains("EventHold") }) {
             throw .notImplemented("An event hold (the element \(name))")
         }
-        guard known.isSuperset(of: names), Set(names).count == names.count else {
-            throw S3Error(.malformedXML)
-        }
+        guard known.isSuperset(of: names), Set(names).count == names.count else { throw S3Error(.malformedXML) }
     }
 }

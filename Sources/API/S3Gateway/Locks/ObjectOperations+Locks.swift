@@ -6,8 +6,7 @@ import StoreModel
 
 extension ObjectOperations {
     /// Responds with the document that `write` makes of a version's lock; 404 if that is nil.
-    func showLock(_ request: GatewayRequest, _ write: (ObjectLock) -> [UInt8]?)
-        async throws(S3Error) -> GatewayResponse
+    func showLock(_ request: GatewayRequest, _ write: (ObjectLock) -> [UInt8]?) async throws(S3Error) -> GatewayResponse
     {
         guard try await self.bucket(request).settings.hasObjectLock else {
             throw S3Error(ClusterError(.lockNotEnabled), about: request.subject)
@@ -26,13 +25,10 @@ extension ObjectOperations {
         let body = try await request.wholeBody(bytesMax: LockDocument.bytesMax)
         let lock = ObjectLock(retention: try LockDocument.retention(in: body, at: request.received))
         try request.require(.putObjectRetention, setting: lock)
-        let bypasses = request.bypassesGovernance(at: request.object.key) {
-            () throws(S3Error) in try request.policyContext(setting: lock)
+        let bypasses = request.bypassesGovernance(at: request.object.key) { () throws(S3Error) in
+            try request.policyContext(setting: lock)
         }
-        return try await self.editLock(
-            .retention(lock.retention, bypassesGovernance: bypasses),
-            request: request
-        )
+        return try await self.editLock(.retention(lock.retention, bypassesGovernance: bypasses), request: request)
     }
 
     func setLegalHold(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
@@ -42,9 +38,7 @@ extension ObjectOperations {
         return try await self.editLock(.legalHold(isOn), request: request)
     }
 
-    private func editLock(_ edit: VersionEdit, request: GatewayRequest) async throws(S3Error)
-        -> GatewayResponse
-    {
+    private func editLock(_ edit: VersionEdit, request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let version = try request.version()
         var opened: ObjectSummary?
         if request.access?.isReplicating == true {
@@ -53,8 +47,7 @@ extension ObjectOperations {
             }
         }
         if let opened { try request.checkMayEdit(opened) }
-        let edited = try await self.withS3Errors(request.subject) {
-            [opened] () throws(ClusterError) in
+        let edited = try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in
             try await self.store.edit(request.object, version, edit, ifStill: opened?.version)
         }
         return .empty(.ok, headers: Self.headers(edited))

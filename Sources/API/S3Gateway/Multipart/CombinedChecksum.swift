@@ -6,8 +6,7 @@ import StoreModel
 ///
 /// Source: docs/reference/s3.md, "Multipart uploads".
 extension [PartSummary] {
-    /// The CRC64NVME if each part has one, otherwise by an algorithm that all parts have; nil if
-    /// there is none.
+    /// The CRC64NVME if each part has one, otherwise by an algorithm that all parts have; nil if there is none.
     var checksum: Checksum? {
         let algorithms = [Checksum.Algorithm.crc64nvme] + Checksum.Algorithm.allCases
         return algorithms.lazy.compactMap { self.checksum(by: $0) }.first
@@ -20,8 +19,8 @@ extension [PartSummary] {
         var pieces: [ComposedChecksum.Part] = []
         var rest = self[...]
         while let part = rest.first {
-            if let source = part.source, let whole = source.checksum,
-                whole.algorithm == algorithm, let count = rest.countOfWholeSource
+            if let source = part.source, let whole = source.checksum, whole.algorithm == algorithm,
+                let count = rest.countOfWholeSource
             {
                 pieces.append((whole.value, source.objectBytes))
                 rest = rest.dropFirst(count)
@@ -32,21 +31,17 @@ extension [PartSummary] {
                 return nil
             }
         }
-        let value =
-            pieces.count == 1
-            ? pieces[0].value : ComposedChecksum.fullObject(algorithm, of: pieces)
+        let value = pieces.count == 1 ? pieces[0].value : ComposedChecksum.fullObject(algorithm, of: pieces)
         return value.map { Checksum(algorithm: algorithm, value: $0) }
     }
 }
 
 extension ArraySlice<PartSummary> {
-    /// The number of leading parts that together are the complete source of the first one; nil if
-    /// none.
+    /// The number of leading parts that together are the complete source of the first one; nil if none.
     fileprivate var countOfWholeSource: Int? {
         var bytes: UInt64 = 0
         for (index, part) in self.enumerated() {
-            guard let source = part.source, source.manifest == self.first?.source?.manifest,
-                source.offset == bytes
+            guard let source = part.source, source.manifest == self.first?.source?.manifest, source.offset == bytes
             else { return nil }
             bytes += part.size
             if bytes == source.objectBytes { return index + 1 }

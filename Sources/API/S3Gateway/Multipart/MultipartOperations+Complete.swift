@@ -6,10 +6,8 @@ import S3Protocol
 import StoreModel
 
 extension MultipartOperations {
-    func completeUpload(
-        _ request: GatewayRequest,
-        identity: ResponseIdentity
-    ) async throws(S3Error) -> GatewayResponse {
+    func completeUpload(_ request: GatewayRequest, identity: ResponseIdentity) async throws(S3Error) -> GatewayResponse
+    {
         let condition = try TargetCondition(request.headers)
         let upload = try request.upload()
         let expected = try CompletionChecks(request.headers)
@@ -17,13 +15,7 @@ extension MultipartOperations {
         let namesKey = request.headers.first(EncryptionHeaders.customer + "key") != nil
         let key = namesKey ? try request.customerKey(self.settings) : nil
         let list = try await self.completedParts(request)
-        var complete = Self.completion(
-            of: upload,
-            list: list,
-            condition: condition,
-            expected: expected,
-            key: key
-        )
+        var complete = Self.completion(of: upload, list: list, condition: condition, expected: expected, key: key)
         complete.token = request.invocationID
         if let replica = try request.replica() {
             complete.replica = replica
@@ -89,10 +81,7 @@ extension MultipartOperations {
         )
     }
 
-    private func content(
-        _ summary: ObjectSummary,
-        request: GatewayRequest
-    ) -> KeepAliveResponse.Content {
+    private func content(_ summary: ObjectSummary, request: GatewayRequest) -> KeepAliveResponse.Content {
         var headers = ResponseHeaders()
         headers.addNewVersion(summary.name)
         headers.addExpiry(summary.expiry)
@@ -136,20 +125,14 @@ private struct CompletionChecks: Sendable {
 
     /// The checksum of the object, of the kind that the upload was created with.
     ///
-    /// `claims` are the stored `parts` as the client named them. The object has no checksum if a
-    /// part has none, because it was copied without reading its bytes.
-    func compose(
-        _ kind: ChecksumKind?,
-        _ parts: [PartSummary],
-        _ claims: [PartClaim]
-    ) throws(S3Error) -> [Checksum] {
+    /// `claims` are the stored `parts` as the client named them. The object has no checksum if a part has none, because
+    /// it was copied without reading its bytes.
+    func compose(_ kind: ChecksumKind?, _ parts: [PartSummary], _ claims: [PartClaim]) throws(S3Error) -> [Checksum] {
         guard let kind else { return try self.combine(parts, claims: claims) }
         try self.check(kind)
         var found: [ComposedChecksum.Part] = []
         for (part, claim) in zip(parts, claims) {
-            guard let own = part.checksums.first(where: { $0.algorithm == kind.algorithm }) else {
-                continue
-            }
+            guard let own = part.checksums.first(where: { $0.algorithm == kind.algorithm }) else { continue }
             if let other = claim.uncheckedAlgorithm(for: part) {
                 throw S3Error(
                     .badDigest,
@@ -157,8 +140,7 @@ private struct CompletionChecks: Sendable {
                         + "what we received."
                 )
             }
-            if kind.isComposite, !claim.checksums.contains(where: { $0.algorithm == own.algorithm })
-            {
+            if kind.isComposite, !claim.checksums.contains(where: { $0.algorithm == own.algorithm }) {
                 throw Self.missing(kind, part: part)
             }
             found.append((own.value, part.size))
@@ -181,16 +163,12 @@ private struct CompletionChecks: Sendable {
     }
 
     /// Algorithms that S3 rejects here unless the upload was created with them.
-    private static let declaredOnly: Set<Checksum.Algorithm> = [
-        .sha512, .md5, .xxhash64, .xxhash3, .xxhash128,
-    ]
+    private static let declaredOnly: Set<Checksum.Algorithm> = [.sha512, .md5, .xxhash64, .xxhash3, .xxhash128]
 
     /// The checksum of an object whose upload was created without an algorithm.
     ///
-    /// It is a CRC64NVME, and as in S3 only that is compared: some clients add the CRC32 of the
-    /// body to every request.
-    private func combine(_ parts: [PartSummary], claims: [PartClaim]) throws(S3Error) -> [Checksum]
-    {
+    /// It is a CRC64NVME, and as in S3 only that is compared: some clients add the CRC32 of the body to every request.
+    private func combine(_ parts: [PartSummary], claims: [PartClaim]) throws(S3Error) -> [Checksum] {
         for (part, claim) in zip(parts, claims) where claim.uncheckedAlgorithm(for: part) != nil {
             throw S3Error(
                 .invalidPart,
@@ -208,8 +186,7 @@ private struct CompletionChecks: Sendable {
                         + "checksum Type: \(algorithm.headerSuffix)"
                 )
             }
-            if algorithm == .crc64nvme, expected.parts == nil,
-                let combined = parts.checksum(by: algorithm),
+            if algorithm == .crc64nvme, expected.parts == nil, let combined = parts.checksum(by: algorithm),
                 combined != expected.checksum
             {
                 throw Self.mismatch(algorithm)
@@ -243,10 +220,7 @@ private struct CompletionChecks: Sendable {
     }
 
     private static func mismatch(_ algorithm: Checksum.Algorithm) -> S3Error {
-        S3Error(
-            .badDigest,
-            "The \(algorithm.headerSuffix) you specified did not match the calculated checksum."
-        )
+        S3Error(.badDigest, "The \(algorithm.headerSuffix) you specified did not match the calculated checksum.")
     }
 }
 

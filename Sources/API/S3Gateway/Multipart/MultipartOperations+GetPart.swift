@@ -31,10 +31,7 @@ extension MultipartOperations {
                 [.init("UploadId", name.id.description), .init("PartNumber", number.description)]
             )
         case .unknown:
-            throw S3Error(
-                .invalidRequest,
-                "The parts of this object are not known. Use GetObject instead."
-            )
+            throw S3Error(.invalidRequest, "The parts of this object are not known. Use GetObject instead.")
         case .part(let part):
             return try await self.response(part, of: found.whole, request: request)
         }
@@ -138,9 +135,8 @@ extension ResponseHeaders {
 extension GatewayRequest {
     /// Throws unless the sender may read the parts of the upload or object.
     ///
-    /// Parts of a completed upload are the object's content. Parts of an open upload can be read by
-    /// its initiator, and by users with both actions in a policy: the object's ACL takes effect
-    /// only when the object exists.
+    /// Parts of a completed upload are the object's content. Parts of an open upload can be read by its initiator, and
+    /// by users with both actions in a policy: the object's ACL takes effect only when the object exists.
     fileprivate func check(_ whole: FoundPart.Whole) throws(S3Error) {
         switch whole {
         case .object(let object):
@@ -149,19 +145,14 @@ extension GatewayRequest {
             let keepsVersions = self.access?.bucket.settings.versioning != .never
             let read = keepsVersions ? "s3:GetObjectVersion" : "s3:GetObject"
             for action in [read, "s3:GetIncompleteUpload"] {
-                try self.authorizeReading(action, version: nil).check(
-                    .read,
-                    on: upload.object
-                )
+                try self.authorizeReading(action, version: nil).check(.read, on: upload.object)
             }
         }
     }
 
     /// Throws unless the sender may list the keys and uploads of the bucket.
     fileprivate func checkMayList() throws(S3Error) {
-        guard try self.authorizeReading("s3:GetObject", version: nil).mayList else {
-            throw S3Error(.accessDenied)
-        }
+        guard try self.authorizeReading("s3:GetObject", version: nil).mayList else { throw S3Error(.accessDenied) }
     }
 
     fileprivate func authorizeReading(_ object: ObjectSummary) throws(S3Error) -> Authorization {
@@ -169,9 +160,7 @@ extension GatewayRequest {
         return try self.authorizeReading(action, version: object.name)
     }
 
-    private func authorizeReading(_ action: String, version: VersionName?) throws(S3Error)
-        -> Authorization
-    {
+    private func authorizeReading(_ action: String, version: VersionName?) throws(S3Error) -> Authorization {
         try self.authorize(
             .init(name: action, authority: .object(.read)),
             key: self.resource.key,

@@ -4,10 +4,8 @@ import S3Protocol
 import StoreModel
 
 extension MultipartOperations {
-    func uploadPartCopy(
-        _ request: GatewayRequest,
-        identity: ResponseIdentity
-    ) async throws(S3Error) -> GatewayResponse {
+    func uploadPartCopy(_ request: GatewayRequest, identity: ResponseIdentity) async throws(S3Error) -> GatewayResponse
+    {
         try RefusedCopyHeaders.checkPart(request.headers)
         let directives = try PartCopyDirectives(request.headers)
         request.record.update {
@@ -60,10 +58,7 @@ extension MultipartOperations {
         upload: UploadSummary,
         authorization: SourceAuthorization
     ) throws(S3Error) -> CopyPartRequest {
-        let sourceKey = try request.customerKey(
-            self.settings,
-            prefix: EncryptionHeaders.customerOfSource
-        )
+        let sourceKey = try request.customerKey(self.settings, prefix: EncryptionHeaders.customerOfSource)
 
         let now = request.now
         var copy = CopyPartRequest(
@@ -86,9 +81,7 @@ extension MultipartOperations {
         copy.sourceVersion = directives.source.versionName
         copy.key = try request.customerKey(toWrite: upload, self.settings)
         copy.sourceKey = sourceKey
-        copy.checksums = CopyChecksums(
-            requiring: directives.computesChecksum ? upload.checksum?.algorithm : nil
-        )
+        copy.checksums = CopyChecksums(requiring: directives.computesChecksum ? upload.checksum?.algorithm : nil)
         return copy
     }
 
@@ -98,8 +91,7 @@ extension MultipartOperations {
         request: GatewayRequest
     ) -> KeepAliveResponse.Content {
         var headers: ResponseHeaders = [
-            "x-triolet-copy-mode": copied.mode.rawValue,
-            "x-triolet-copy-bytes-moved": String(copied.bytesMoved),
+            "x-triolet-copy-mode": copied.mode.rawValue, "x-triolet-copy-bytes-moved": String(copied.bytesMoved),
         ]
         headers.addSourceVersion(copied.source.name)
         headers.addEncryption(upload.encryption, in: self.store, for: request)

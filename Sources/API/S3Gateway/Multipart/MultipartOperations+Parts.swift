@@ -14,11 +14,7 @@ extension MultipartOperations {
         checks.computed = upload.checksum?.algorithm
         checks.addsCRC64 = true
         let body = try request.body(bytesMax: Limit.partBytesMax, checks: checks)
-        var put = PutPartRequest(
-            upload: name,
-            number: number,
-            checksums: checks.checksum.map { [$0] } ?? []
-        )
+        var put = PutPartRequest(upload: name, number: number, checksums: checks.checksum.map { [$0] } ?? [])
         put.records = upload.records
         put.announcedBytes = body.announcedBytes
         put.key = try request.customerKey(toWrite: upload, self.settings)
@@ -35,10 +31,7 @@ extension MultipartOperations {
     }
 
     /// The upload, if it is open.
-    func upload(
-        _ name: UploadName,
-        _ request: GatewayRequest
-    ) async throws(S3Error) -> UploadSummary {
+    func upload(_ name: UploadName, _ request: GatewayRequest) async throws(S3Error) -> UploadSummary {
         try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.upload(name)
         }
@@ -46,15 +39,8 @@ extension MultipartOperations {
 
     func listParts(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let most = Limit.listEntries
-        let limit = min(
-            most,
-            try UploadParameters.count("max-parts", request.target["max-parts"], absent: most)
-        )
-        let marker = try UploadParameters.count(
-            "part-number-marker",
-            request.target["part-number-marker"],
-            absent: 0
-        )
+        let limit = min(most, try UploadParameters.count("max-parts", request.target["max-parts"], absent: most))
+        let marker = try UploadParameters.count("part-number-marker", request.target["part-number-marker"], absent: 0)
         let list = ListPartsRequest(
             upload: try request.upload(),
             after: PartNumber(min(marker, Limit.parts)),

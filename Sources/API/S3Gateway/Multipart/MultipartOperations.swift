@@ -113,11 +113,7 @@ private struct UploadsQuery {
         }
         let upload = UploadID(self.uploadMarker)
         guard upload != nil || self.uploadMarker.isEmpty else {
-            throw .invalidArgument(
-                "Invalid uploadId marker",
-                "upload-id-marker",
-                self.uploadMarker
-            )
+            throw .invalidArgument("Invalid uploadId marker", "upload-id-marker", self.uploadMarker)
         }
         let marker = Array(self.keyMarker.utf8)
         let start = self.parameters.start(marker)
@@ -150,11 +146,7 @@ private struct UploadsQuery {
         return (key, next.upload ?? uploads.last.flatMap { $0.key == key ? $0.upload : nil })
     }
 
-    func writeEntries(
-        _ page: UploadPage,
-        owner: (String) -> S3User,
-        into writer: inout XMLWriter
-    ) {
+    func writeEntries(_ page: UploadPage, owner: (String) -> S3User, into writer: inout XMLWriter) {
         for case .upload(let key, let upload) in page.entries {
             writer.element("Upload") { writer in
                 writer.element("Key", self.parameters.shown(key.bytes))

@@ -5,9 +5,8 @@ import StoreModel
 
 /// One sign-in by the authorization code flow with PKCE.
 ///
-/// The browser keeps the verifier, from which challenge and nonce follow. So no node stores
-/// anything, and another node may finish the sign-in. Source: OpenID Connect Core 1.0, section 3.1;
-/// RFC 7636.
+/// The browser keeps the verifier, from which challenge and nonce follow. So no node stores anything, and another node
+/// may finish the sign-in. Source: OpenID Connect Core 1.0, section 3.1; RFC 7636.
 package struct CodeFlow: Sendable, CustomReflectable {
     private let role: String
     private let redirectURI: String
@@ -15,8 +14,7 @@ package struct CodeFlow: Sendable, CustomReflectable {
     private let service: SecurityTokenService
 
     /// `verifier` is a random secret; the issuer checks `redirectURI` against its registration.
-    package init(role: String, redirectURI: String, verifier: String, service: SecurityTokenService)
-    {
+    package init(role: String, redirectURI: String, verifier: String, service: SecurityTokenService) {
         self.role = role
         self.redirectURI = redirectURI
         self.verifier = verifier
@@ -24,9 +22,9 @@ package struct CodeFlow: Sendable, CustomReflectable {
     }
 
     /// The roles that may sign in, by name.
-    package static func roles(of service: SecurityTokenService) async throws(STSError) -> [(
-        role: String, issuer: String
-    )] {
+    package static func roles(
+        of service: SecurityTokenService
+    ) async throws(STSError) -> [(role: String, issuer: String)] {
         try await service.index().record.identities.roles.sortedByName.filter(\.value.signsIn).map {
             ($0.key, $0.value.trust.issuer)
         }
@@ -55,9 +53,7 @@ package struct CodeFlow: Sendable, CustomReflectable {
     }
 
     /// Exchanges the code for a token, and that for a key which lasts at most `seconds`.
-    package func finish(code: String, seconds: Int64, event: inout AuditEvent)
-        async throws(STSError) -> TemporaryKey
-    {
+    package func finish(code: String, seconds: Int64, event: inout AuditEvent) async throws(STSError) -> TemporaryKey {
         let (role, issuer, metadata) = try await self.parties()
         guard let url = metadata.token else { throw .issuer("it has no token_endpoint with HTTPS") }
         var request = IssuerRequest(url: url, caFile: issuer.caFile)
@@ -74,9 +70,7 @@ package struct CodeFlow: Sendable, CustomReflectable {
             request.authorization = "Basic " + Base64.text(Array(pair.joined(separator: ":").utf8))
         }
         request.form = Self.form(fields)
-        let token = try WebToken(
-            parsing: try await self.service.issuers.document(request)["id_token"]?.text ?? ""
-        )
+        let token = try WebToken(parsing: try await self.service.issuers.document(request)["id_token"]?.text ?? "")
         guard token.claims["nonce"]?.text == self.digest(for: "nonce ") else {
             throw .token("belongs to another sign-in")
         }
@@ -86,8 +80,7 @@ package struct CodeFlow: Sendable, CustomReflectable {
 
     private func parties() async throws(STSError) -> (RoleRecord, IssuerRecord, IssuerMetadata) {
         let identities = try await self.service.index().record.identities
-        guard let role = identities.roles[self.role], role.signsIn,
-            let issuer = identities.issuers[role.trust.issuer]
+        guard let role = identities.roles[self.role], role.signsIn, let issuer = identities.issuers[role.trust.issuer]
         else { throw .denied("This role does not sign in to the console.") }
         return (role, issuer, try await self.service.issuers.metadata(of: issuer))
     }
@@ -97,9 +90,7 @@ package struct CodeFlow: Sendable, CustomReflectable {
     }
 
     private static func form(_ fields: [String: String]) -> String {
-        fields.sortedByName.map { "\($0.key)=\(PercentEncoding.encode($0.value.utf8))" }.joined(
-            separator: "&"
-        )
+        fields.sortedByName.map { "\($0.key)=\(PercentEncoding.encode($0.value.utf8))" }.joined(separator: "&")
     }
 
     package var customMirror: Mirror { Mirror(self, children: []) }

@@ -14,9 +14,9 @@ struct IssuerMetadata: Sendable {
 
 /// Fetches and caches the keys of issuers.
 ///
-/// Any client can send a token, so no token may cause unbounded work. One fetch per issuer runs at
-/// a time, and ``pause`` lies between two. While an issuer fails, only one request waits for it.
-/// A token whose key was fetched within ``renewalAge`` never waits.
+/// Any client can send a token, so no token may cause unbounded work. One fetch per issuer runs at a time, and
+/// ``pause`` lies between two. While an issuer fails, only one request waits for it. A token whose key was fetched
+/// within ``renewalAge`` never waits.
 /// Source: docs/protocol/identities.md, "Issuers".
 final class IssuerCache: Sendable {
     /// The age at which keys are fetched again, so that a withdrawn one stops counting.
@@ -26,8 +26,8 @@ final class IssuerCache: Sendable {
     /// The age up to which keys count while their issuer fails.
     static let ageMax = Duration.seconds(3_600)
     static let pause = Duration.seconds(5)
-    /// The requests that may wait for one issuer although its keys are recent: any forged token
-    /// does that, and takes a request slot meanwhile.
+    /// The requests that may wait for one issuer although its keys are recent: any forged token does that, and takes a
+    /// request slot meanwhile.
     static let waitersMax = 16
 
     private final class Entry: Sendable {
@@ -62,9 +62,7 @@ final class IssuerCache: Sendable {
     }
 
     /// With `needsNew` the result is that of the last fetch, which is at most ``pause`` old.
-    func metadata(of issuer: IssuerRecord, needsNew: Bool = false) async throws(STSError)
-        -> IssuerMetadata
-    {
+    func metadata(of issuer: IssuerRecord, needsNew: Bool = false) async throws(STSError) -> IssuerMetadata {
         let entry = self.entries.withLock { entries in
             let entry = entries[issuer] ?? Entry()
             entries[issuer] = entry
@@ -90,8 +88,8 @@ final class IssuerCache: Sendable {
 
     /// Begins to fetch the keys that have reached ``backgroundAge``, and forgets deleted issuers.
     ///
-    /// Without this an idle node would miss a withdrawal, and accept the key again for the rest of
-    /// ``ageMax`` if the issuer then failed. `issuers` returns nil if they cannot be read.
+    /// Without this an idle node would miss a withdrawal, and accept the key again for the rest of ``ageMax`` if the
+    /// issuer then failed. `issuers` returns nil if they cannot be read.
     func renew(among issuers: () async -> Set<IssuerRecord>?) async {
         let now = self.environment.time.now
         let due = self.entries.withLock { $0 }.filter { _, entry in
@@ -119,9 +117,7 @@ final class IssuerCache: Sendable {
         let own = AsyncPromise<Void>()
         let awaited: AsyncPromise<Void>? = entry.state.withLock { state in
             if let fetch = state.fetch { return state.last?.error == nil ? fetch : nil }
-            if let last = state.last,
-                self.environment.time.now.elapsed(since: last.end) < Self.pause
-            {
+            if let last = state.last, self.environment.time.now.elapsed(since: last.end) < Self.pause {
                 return nil
             }
             state.fetch = own
@@ -151,13 +147,9 @@ final class IssuerCache: Sendable {
             throw .issuer("its URL is invalid")
         }
         let proof = try await self.authorization(for: issuer)
-        let document = try await self.document(
-            IssuerRequest(url: url, caFile: issuer.caFile, authorization: proof)
-        )
+        let document = try await self.document(IssuerRequest(url: url, caFile: issuer.caFile, authorization: proof))
         guard document["issuer"]?.text == issuer.url else {
-            throw .issuer(
-                "its discovery names the issuer \(document["issuer"]?.text?.prefix(200) ?? "-")"
-            )
+            throw .issuer("its discovery names the issuer \(document["issuer"]?.text?.prefix(200) ?? "-")")
         }
         // A remote issuer must not direct requests to the plain ports of this machine.
         func address(_ name: String) -> ServerURL? {
@@ -170,18 +162,15 @@ final class IssuerCache: Sendable {
         }
         guard
             let keys = WebKeySet(
-                try await self.document(
-                    IssuerRequest(url: location, caFile: issuer.caFile, authorization: proof)
-                )
+                try await self.document(IssuerRequest(url: location, caFile: issuer.caFile, authorization: proof))
             )
         else { throw .issuer("its jwks_uri has no key set") }
         return IssuerMetadata(
             keys: keys,
             authorization: address("authorization_endpoint"),
             token: address("token_endpoint"),
-            takesSecretInForm: document["token_endpoint_auth_methods_supported"]?.texts?.contains(
-                "client_secret_basic"
-            ) == false
+            takesSecretInForm: document["token_endpoint_auth_methods_supported"]?.texts?.contains("client_secret_basic")
+                == false
         )
     }
 
@@ -194,9 +183,7 @@ final class IssuerCache: Sendable {
         }
         guard response.status == 200 else {
             let code = request.form == nil ? nil : document?["error"]?.text?.prefix(40)
-            throw .issuer(
-                "it answers with the status \(response.status)" + (code.map { " (\($0))" } ?? "")
-            )
+            throw .issuer("it answers with the status \(response.status)" + (code.map { " (\($0))" } ?? ""))
         }
         guard let document else { throw .issuer("its answer is no JSON object") }
         return document

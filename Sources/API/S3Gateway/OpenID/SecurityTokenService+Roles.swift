@@ -14,11 +14,10 @@ struct AcceptedIdentity: Sendable {
 extension SecurityTokenService {
     /// Verifies a token, and finds the one role that accepts it.
     ///
-    /// Without a name every role is considered. So is, for an unknown name, every role that takes
-    /// policies from a claim: clients of MinIO send any name then, because boto3 insists on one.
-    /// All that needs no key is checked first, so that most wrong tokens never reach an issuer.
-    func accept(_ token: WebToken, as name: String?, event: inout AuditEvent) async throws(STSError)
-        -> AcceptedIdentity
+    /// Without a name every role is considered. So is, for an unknown name, every role that takes policies from a
+    /// claim: clients of MinIO send any name then, because boto3 insists on one. All that needs no key is checked
+    /// first, so that most wrong tokens never reach an issuer.
+    func accept(_ token: WebToken, as name: String?, event: inout AuditEvent) async throws(STSError) -> AcceptedIdentity
     {
         try token.checkValidity(at: self.keys.environment.time.calendarTime)
         let index = try await self.index()
@@ -51,9 +50,10 @@ extension SecurityTokenService {
         return AcceptedIdentity(identity: identity, role: role, credential: credential)
     }
 
-    private static func match(_ token: WebToken, among roles: [String: RoleRecord]) throws(STSError)
-        -> (WebIdentity, RoleRecord)
-    {
+    private static func match(
+        _ token: WebToken,
+        among roles: [String: RoleRecord]
+    ) throws(STSError) -> (WebIdentity, RoleRecord) {
         var matches: [(WebIdentity, RoleRecord)] = []
         var unmatched = ""
         var budget = PolicyBudget()
@@ -66,9 +66,7 @@ extension SecurityTokenService {
                 }
                 identity.policies = role.policies.filter { claimed.contains(ExactText($0)) }
             }
-            if let claim = token.unmatchedClaim(of: role.trust, &budget)
-                ?? (identity.policies == [] ? claim : nil)
-            {
+            if let claim = token.unmatchedClaim(of: role.trust, &budget) ?? (identity.policies == [] ? claim : nil) {
                 unmatched = claim
             } else {
                 matches.append((identity, role))

@@ -12,13 +12,9 @@ struct WebKeySet: Sendable {
     ///
     /// The set is empty once the issuer has withdrawn its last key. Go writes `null` for that list.
     init?(_ document: JSONValue) {
-        guard
-            case .list(let entries)? = document["keys"].map({ $0 == .null ? .list([]) : $0 })
-        else { return nil }
+        guard case .list(let entries)? = document["keys"].map({ $0 == .null ? .list([]) : $0 }) else { return nil }
         self.keys = entries.compactMap { entry in
-            guard entry["use"]?.text ?? "sig" == "sig", let key = Self.key(of: entry) else {
-                return nil
-            }
+            guard entry["use"]?.text ?? "sig" == "sig", let key = Self.key(of: entry) else { return nil }
             return (entry["kid"]?.text, entry["alg"]?.text, key)
         }
     }

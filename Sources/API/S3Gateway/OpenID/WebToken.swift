@@ -4,8 +4,8 @@ import StoreModel
 
 /// A signed JSON Web Token (JWT) of an issuer, whose signature is not verified yet.
 ///
-/// Only the issuer's own key set counts: keys and addresses in the header are never used.
-/// Source: RFC 7519; RFC 8725, "JSON Web Token Best Current Practices".
+/// Only the issuer's own key set counts: keys and addresses in the header are never used. Source: RFC 7519; RFC 8725,
+/// "JSON Web Token Best Current Practices".
 struct WebToken: Sendable, CustomReflectable {
     /// The longest token, in bytes, as in AWS.
     static let bytesMax = 20_000
@@ -27,17 +27,12 @@ struct WebToken: Sendable, CustomReflectable {
         // Clients send the line break at the end of a token's file.
         var bytes = Array(text.utf8)
         while let last = bytes.last, last <= 0x20 { bytes.removeLast() }
-        let texts = bytes.split(
-            separator: UInt8(ascii: "."),
-            maxSplits: 2,
-            omittingEmptySubsequences: false
-        )
+        let texts = bytes.split(separator: UInt8(ascii: "."), maxSplits: 2, omittingEmptySubsequences: false)
         let parts = texts.compactMap { Base64.bytes(ofURLText: $0) }
-        guard parts.count == 3, let header = JSONValue(object: parts[0]),
-            let claims = JSONValue(object: parts[1])
+        guard parts.count == 3, let header = JSONValue(object: parts[0]), let claims = JSONValue(object: parts[1])
         else { throw .token("is missing, or is no JSON Web Token") }
-        guard let algorithm = header["alg"]?.text.flatMap(PublicKey.Algorithm.init),
-            header["crit"] == nil, !parts[2].isEmpty
+        guard let algorithm = header["alg"]?.text.flatMap(PublicKey.Algorithm.init), header["crit"] == nil,
+            !parts[2].isEmpty
         else {
             let valid = PublicKey.Algorithm.allCases.map(\.rawValue).joined(separator: ", ")
             throw .token("is unsigned, or has another algorithm than \(valid)")
@@ -63,16 +58,13 @@ struct WebToken: Sendable, CustomReflectable {
         guard Double(now.seconds) < expiry else {
             throw STSError(code: "ExpiredTokenException", message: "The token has expired.")
         }
-        guard let start = (self.claims["nbf"] ?? .integer(0)).number,
-            start <= Double(now.seconds) + Self.skewSeconds
+        guard let start = (self.claims["nbf"] ?? .integer(0)).number, start <= Double(now.seconds) + Self.skewSeconds
         else { throw .token("is not valid yet") }
     }
 
     /// The values of a claim, which is one scalar or a list; `a/b` names the member `b` of `a`.
     func values(of claim: String) -> [String] {
-        let value =
-            self.claims[claim]
-            ?? claim.split(separator: "/").reduce(self.claims) { $0?[String($1)] }
+        let value = self.claims[claim] ?? claim.split(separator: "/").reduce(self.claims) { $0?[String($1)] }
         return value?.scalars ?? []
     }
 

@@ -17,8 +17,7 @@ extension AccessControl {
             // The authorization of the root user knows nothing of the bucket's ownership.
             let settings = try await self.bucket(request).settings
             list =
-                ObjectOwnership(of: settings) == .enforced
-                ? AccessList(owner: settings.access.owner) : summary.access
+                ObjectOwnership(of: settings) == .enforced ? AccessList(owner: settings.access.owner) : summary.access
         }
         return .xml(Self.document(list, users: await self.credentials.users()))
     }
@@ -44,11 +43,7 @@ extension AccessControl {
         let list: AccessList
         if body.isEmpty {
             guard let headers else { throw Self.missingList }
-            list = try await self.list(
-                headers,
-                owner: owner,
-                bucketOwner: settings.access.owner
-            )
+            list = try await self.list(headers, owner: owner, bucketOwner: settings.access.owner)
         } else {
             list = try await self.list(parsing: body, owner: owner)
         }
@@ -56,12 +51,7 @@ extension AccessControl {
         let version = try request.version()
         try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in
             guard request.resource.key == nil else {
-                _ = try await self.store.edit(
-                    request.object,
-                    version,
-                    .access(list),
-                    ifStill: opened
-                )
+                _ = try await self.store.edit(request.object, version, .access(list), ifStill: opened)
                 return
             }
             try await self.store.set(.access(list), of: request.authorizedBucket)
@@ -69,16 +59,9 @@ extension AccessControl {
         return .empty(.ok)
     }
 
-    private static let missingList = S3Error(
-        .missingSecurityHeader,
-        nil,
-        [.init("MissingHeaderName", "x-amz-acl")]
-    )
+    private static let missingList = S3Error(.missingSecurityHeader, nil, [.init("MissingHeaderName", "x-amz-acl")])
 
-    private func list(
-        parsing body: [UInt8],
-        owner: String
-    ) async throws(S3Error) -> AccessList {
+    private func list(parsing body: [UInt8], owner: String) async throws(S3Error) -> AccessList {
         let policy = try XMLNode(parsing: body)
         guard policy.name == "AccessControlPolicy",
             let list = policy.children.first(where: { $0.name == "AccessControlList" })
@@ -95,8 +78,7 @@ extension AccessControl {
         }
         var named: [AccessHeaders.Named] = []
         for grant in list.children {
-            guard grant.name == "Grant",
-                let grantee = grant.children.first(where: { $0.name == "Grantee" }),
+            guard grant.name == "Grant", let grantee = grant.children.first(where: { $0.name == "Grantee" }),
                 let permission = grant["Permission"].flatMap(Permission.init(name:))
             else { throw S3Error(.malformedACLError) }
             let name: AccessHeaders.Named.Name
@@ -131,17 +113,11 @@ extension AccessControl {
         }
     }
 
-    private static func write(
-        _ grantee: Grantee,
-        users: UserDirectory,
-        into writer: inout XMLWriter
-    ) {
+    private static func write(_ grantee: Grantee, users: UserDirectory, into writer: inout XMLWriter) {
         let isUser = if case .user = grantee { true } else { false }
         writer.element(
             "Grantee",
-            attributes: [
-                ("xmlns:xsi", Self.instance), ("xsi:type", isUser ? "CanonicalUser" : "Group"),
-            ]
+            attributes: [("xmlns:xsi", Self.instance), ("xsi:type", isUser ? "CanonicalUser" : "Group")]
         ) { writer in
             switch grantee {
             case .user(let id):

@@ -39,10 +39,7 @@ extension BucketOperations {
             writer.element("Name", (request.snapshot?.addressed ?? request.bucket).text)
             writer.element("Prefix", query.shown(query.parameters.prefix))
             writer.element("ContinuationToken", ifPresent: request.target["continuation-token"])
-            writer.element(
-                "NextContinuationToken",
-                ifPresent: page.next.map(ContinuationToken.text)
-            )
+            writer.element("NextContinuationToken", ifPresent: page.next.map(ContinuationToken.text))
             writer.element("StartAfter", ifPresent: start.map { query.shown(Array($0.utf8)) })
             writer.element("KeyCount", String(page.entries.count))
             query.writeCommon(page, into: &writer)
@@ -51,9 +48,7 @@ extension BucketOperations {
         return .xml(document, headers: ["x-amz-bucket-region": self.settings.region])
     }
 
-    private func page(_ query: ListQuery, request: GatewayRequest) async throws(S3Error)
-        -> ListPage
-    {
+    private func page(_ query: ListQuery, request: GatewayRequest) async throws(S3Error) -> ListPage {
         var list = ListRequest(
             bucket: request.authorizedBucket,
             prefix: query.parameters.prefix,
@@ -73,11 +68,7 @@ extension RequestTarget {
     func maxKeys() throws(S3Error) -> Int {
         guard let text = self["max-keys"], !text.isEmpty else { return Limit.listEntries }
         guard let limit = Int32(text), limit >= 0 else {
-            throw .invalidArgument(
-                "Provided max-keys not an integer or within integer range",
-                "max-keys",
-                text
-            )
+            throw .invalidArgument("Provided max-keys not an integer or within integer range", "max-keys", text)
         }
         return min(Int(limit), Limit.listEntries)
     }
@@ -112,11 +103,7 @@ private struct ListQuery {
     }
 
     /// `owner` returns the user with an id of stored records; nil omits owners.
-    func writeEntries(
-        _ page: ListPage,
-        owner: ((String) -> S3User)?,
-        into writer: inout XMLWriter
-    ) {
+    func writeEntries(_ page: ListPage, owner: ((String) -> S3User)?, into writer: inout XMLWriter) {
         let names = self.parameters.names
         writer.reserve(page.entries.count * Self.entryBytes)
         for case .object(let key, let summary) in page.entries {

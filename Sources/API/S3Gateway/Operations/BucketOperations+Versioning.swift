@@ -19,9 +19,7 @@ extension BucketOperations {
     }
 
     func setBucketVersioning(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let versioning = try Versioning(
-            configuration: try await request.wholeBody(bytesMax: 64 << 10)
-        )
+        let versioning = try Versioning(configuration: try await request.wholeBody(bytesMax: 64 << 10))
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.set(.versioning(versioning), of: request.authorizedBucket)
         }
@@ -96,8 +94,8 @@ extension ResponseHeaders {
         if let name { self.add(name: "x-amz-version-id", value: name.description) }
     }
 
-    /// Adds the version id of a new object, unless it is the null version: S3 omits that here, and
-    /// has it in responses to copies.
+    /// Adds the version id of a new object, unless it is the null version: S3 omits that here, and has it in responses
+    /// to copies.
     mutating func addNewVersion(_ name: VersionName?) {
         if name != .null { self.addVersion(name) }
     }
@@ -135,11 +133,7 @@ private struct VersionsQuery {
         }
         let version = VersionMarker(self.versionMarker)
         guard version != nil || self.versionMarker.isEmpty else {
-            throw .invalidArgument(
-                "Invalid version id specified",
-                "version-id-marker",
-                self.versionMarker
-            )
+            throw .invalidArgument("Invalid version id specified", "version-id-marker", self.versionMarker)
         }
         let marker = Array(self.keyMarker.utf8)
         let start = self.parameters.start(marker)
@@ -153,10 +147,7 @@ private struct VersionsQuery {
         if let next = page.next {
             let key = self.parameters.marker(after: next.name)
             writer.element("NextKeyMarker", self.parameters.shown(key))
-            writer.element(
-                "NextVersionIdMarker",
-                ifPresent: Self.version(next, page: page)?.description
-            )
+            writer.element("NextVersionIdMarker", ifPresent: Self.version(next, page: page)?.description)
         }
         writer.element("MaxKeys", String(self.limit))
         writer.element("Delimiter", ifPresent: self.parameters.delimiter.map(self.parameters.shown))
@@ -166,36 +157,25 @@ private struct VersionsQuery {
 
     /// The version after which the next page begins; nil after a common prefix.
     ///
-    /// It is the last of this page, also if it is the last of its key, since clients pass the
-    /// marker on unchanged.
-    private static func version(
-        _ next: ListVersionsRequest.Marker,
-        page: VersionPage
-    ) -> VersionMarker? {
-        guard next.version == nil, case .version(let last)? = page.entries.last,
-            last.key.bytes == next.name
-        else { return next.version }
+    /// It is the last of this page, also if it is the last of its key, since clients pass the marker on unchanged.
+    private static func version(_ next: ListVersionsRequest.Marker, page: VersionPage) -> VersionMarker? {
+        guard next.version == nil, case .version(let last)? = page.entries.last, last.key.bytes == next.name else {
+            return next.version
+        }
         return VersionMarker(after: last.name, modified: last.modified, older: nil)
     }
 
     /// Versions and delete markers in the order of the page, then the common prefixes.
     ///
     /// `owner` returns the user with an id of stored records.
-    func writeEntries(
-        _ page: VersionPage,
-        owner: (String) -> S3User,
-        into writer: inout XMLWriter
-    ) {
+    func writeEntries(_ page: VersionPage, owner: (String) -> S3User, into writer: inout XMLWriter) {
         for case .version(let version) in page.entries {
             writer.element(version.isMarker ? "DeleteMarker" : "Version") { writer in
                 writer.element("Key", self.parameters.shown(version.key.bytes))
                 writer.element("VersionId", version.name.description)
                 writer.element("IsLatest", version.isLatest ? "true" : "false")
                 writer.element("LastModified") {
-                    $0.time(
-                        version.lastModified.calendarTime,
-                        milliseconds: version.listedMilliseconds
-                    )
+                    $0.time(version.lastModified.calendarTime, milliseconds: version.listedMilliseconds)
                 }
                 if !version.isMarker { Self.write(version, into: &writer) }
                 writer.owner(owner(version.owner))

@@ -12,12 +12,7 @@ final class BucketOperations: StoreClient {
     let accessControl: AccessControl
     let defaultOrigins: DefaultOrigins
 
-    init(
-        store: any ObjectStore,
-        settings: S3Settings,
-        credentials: any Credentials,
-        accessControl: AccessControl
-    ) {
+    init(store: any ObjectStore, settings: S3Settings, credentials: any Credentials, accessControl: AccessControl) {
         self.store = store
         self.settings = settings
         self.credentials = credentials
@@ -60,16 +55,13 @@ final class BucketOperations: StoreClient {
         return .xml(document)
     }
 
-    /// Creating one's own bucket again succeeds, as in us-east-1 of S3: clients do so before
-    /// uploads.
+    /// Creating one's own bucket again succeeds, as in us-east-1 of S3: clients do so before uploads.
     ///
-    /// A repetition changes nothing. So it fails if it has tags, or if it states an access list, an
-    /// ownership or object lock that the bucket does not have. Settings and tags are in the
-    /// bucket's first record, so that it is never visible without them.
+    /// A repetition changes nothing. So it fails if it has tags, or if it states an access list, an ownership or object
+    /// lock that the bucket does not have. Settings and tags are in the bucket's first record, so that it is never
+    /// visible without them.
     func createBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let document = try NewBucketDocument(
-            parsing: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
-        )
+        let document = try NewBucketDocument(parsing: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes))
         try self.checkLocation(document.region)
         var settings = try await self.newBucketSettings(request)
         settings[.tagging] = try document.tagging()
@@ -77,10 +69,7 @@ final class BucketOperations: StoreClient {
             of: request.bucket,
             by: request.sender.user,
             with: settings,
-            context: try request.policyContext(version: nil).with(
-                "s3:LocationConstraint",
-                document.region
-            )
+            context: try request.policyContext(version: nil).with("s3:LocationConstraint", document.region)
         )
         do throws(S3Error) {
             try await self.withS3Errors(request.subject) { [settings] () throws(ClusterError) in
@@ -94,22 +83,13 @@ final class BucketOperations: StoreClient {
             guard owner == request.sender.recordID || isByPolicy && owner.isEmpty else {
                 throw S3Error(.bucketAlreadyExists, nil, error.elements)
             }
-            guard document.tags.isEmpty, try existing.has(settings, statedBy: request) else {
-                throw error
-            }
+            guard document.tags.isEmpty, try existing.has(settings, statedBy: request) else { throw error }
         }
-        return .empty(
-            .ok,
-            headers: [
-                "Location": "/\(request.bucket)", "x-amz-bucket-arn": request.bucket.arn,
-            ]
-        )
+        return .empty(.ok, headers: ["Location": "/\(request.bucket)", "x-amz-bucket-arn": request.bucket.arn])
     }
 
     /// The settings of a new bucket from the headers.
-    private func newBucketSettings(
-        _ request: GatewayRequest
-    ) async throws(S3Error) -> BucketSettings {
+    private func newBucketSettings(_ request: GatewayRequest) async throws(S3Error) -> BucketSettings {
         let owner = request.sender.recordID
         let headers = try AccessHeaders.read(request.headers)
         var settings = BucketSettings(
@@ -123,11 +103,7 @@ final class BucketOperations: StoreClient {
         }
         guard let text = request.headers.first("x-amz-object-ownership") else { return settings }
         guard let ownership = ObjectOwnership(rawValue: text) else {
-            throw .invalidArgument(
-                "Invalid x-amz-object-ownership header",
-                "x-amz-object-ownership",
-                text
-            )
+            throw .invalidArgument("Invalid x-amz-object-ownership header", "x-amz-object-ownership", text)
         }
         if ownership == .enforced, headers != nil, !settings.access.grants.isEmpty {
             throw S3Error(.invalidBucketAclWithObjectOwnership)
@@ -137,10 +113,9 @@ final class BucketOperations: StoreClient {
     }
 
     private func checkLocation(_ region: String?) throws(S3Error) {
-        guard
-            !self.settings.acceptsAnyRegion, let region, !region.isEmpty,
-            region != self.settings.region
-        else { return }
+        guard !self.settings.acceptsAnyRegion, let region, !region.isEmpty, region != self.settings.region else {
+            return
+        }
         throw S3Error(
             .illegalLocationConstraint,
             "The \(region) location constraint is incompatible for the region specific endpoint "
@@ -184,18 +159,14 @@ final class BucketOperations: StoreClient {
         }
     }
 
-    /// Aborts all open uploads; returns false without doing so if the bucket has a version, a
-    /// delete marker, a snapshot or an unfinished move.
-    private func abortUploadsOfEmptyBucket(_ request: GatewayRequest) async throws(S3Error) -> Bool
-    {
+    /// Aborts all open uploads; returns false without doing so if the bucket has a version, a delete marker, a snapshot
+    /// or an unfinished move.
+    private func abortUploadsOfEmptyBucket(_ request: GatewayRequest) async throws(S3Error) -> Bool {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             let summary = try await self.bucket(request.bucket, for: request)
             let bucket = request.authorizedBucket
-            guard summary.snapshots.isEmpty, summary.settings.moveState ?? .finished == .finished
-            else { return false }
-            let versions = try await self.store.listVersions(
-                ListVersionsRequest(bucket: bucket, limit: 1)
-            )
+            guard summary.snapshots.isEmpty, summary.settings.moveState ?? .finished == .finished else { return false }
+            let versions = try await self.store.listVersions(ListVersionsRequest(bucket: bucket, limit: 1))
             guard versions.entries.isEmpty else { return false }
             for _ in 0..<Self.pagesOfUploads {
                 let page = try await self.store.listUploads(
@@ -215,8 +186,7 @@ final class BucketOperations: StoreClient {
         }
     }
 
-    /// Pages of uploads that one request aborts; with more, the response is `BucketNotEmpty`, and a
-    /// retry continues.
+    /// Pages of uploads that one request aborts; with more, the response is `BucketNotEmpty`, and a retry continues.
     private static var pagesOfUploads: Int { 10 }
 
     func bucketLocation(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
@@ -231,9 +201,7 @@ final class BucketOperations: StoreClient {
 
 extension BucketSettings {
     /// Whether a bucket with these settings has all that the headers of a CreateBucket ask for.
-    fileprivate func has(_ wanted: BucketSettings, statedBy request: GatewayRequest)
-        throws(S3Error) -> Bool
-    {
+    fileprivate func has(_ wanted: BucketSettings, statedBy request: GatewayRequest) throws(S3Error) -> Bool {
         if try AccessHeaders.read(request.headers) != nil {
             guard Set(self.access.grants) == Set(wanted.access.grants),
                 self.access.isOwnerLimited == wanted.access.isOwnerLimited
@@ -256,11 +224,7 @@ private struct BucketPage {
         self.prefix = target["prefix"] ?? ""
         if let text = target["max-buckets"] {
             guard let limit = Int(text), (1...10_000).contains(limit) else {
-                throw .invalidArgument(
-                    "Invalid max-buckets (valid: 1 to 10000).",
-                    "max-buckets",
-                    text
-                )
+                throw .invalidArgument("Invalid max-buckets (valid: 1 to 10000).", "max-buckets", text)
             }
             self.limit = limit
         } else {

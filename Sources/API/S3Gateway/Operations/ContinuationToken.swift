@@ -9,11 +9,7 @@ enum ContinuationToken {
 
     static func bytes(_ text: String) throws(S3Error) -> [UInt8] {
         guard let bytes = Base64.bytes(text), bytes.first == Self.version else {
-            throw .invalidArgument(
-                "The continuation token provided is incorrect",
-                "continuation-token",
-                text
-            )
+            throw .invalidArgument("The continuation token provided is incorrect", "continuation-token", text)
         }
         return Array(bytes.dropFirst())
     }

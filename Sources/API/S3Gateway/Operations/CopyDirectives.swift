@@ -30,20 +30,18 @@ struct CopyDirectives {
         self.sourceConditions = ReadConditions(copying: headers)
         self.storageClass = try StorageClass(headers: headers)
         self.mode = try CopyRequest.Mode(headers)
-        self.algorithm = try headers.first("x-amz-checksum-algorithm").map {
-            text throws(S3Error) in try BodyChecks.algorithm(text)
+        self.algorithm = try headers.first("x-amz-checksum-algorithm").map { text throws(S3Error) in
+            try BodyChecks.algorithm(text)
         }
         self.tags = try Self.tags(headers)
         let isReplacing = try Self.isReplacing(headers)
         self.metadata = isReplacing ? try MetadataHeaders.read(headers) : nil
         self.websiteRedirect = try MetadataHeaders.websiteRedirect(headers)
         self.changesSomething =
-            isReplacing || self.websiteRedirect != nil
-            || headers.first("x-amz-storage-class") != nil
+            isReplacing || self.websiteRedirect != nil || headers.first("x-amz-storage-class") != nil
             || headers.first(EncryptionHeaders.algorithm) != nil
             || headers.first(EncryptionHeaders.customer + "key") != nil
-            || headers.first(EncryptionHeaders.customerOfSource + "key") != nil
-            || self.source.version != nil
+            || headers.first(EncryptionHeaders.customerOfSource + "key") != nil || self.source.version != nil
     }
 
     private static func isReplacing(_ headers: [HeaderField]) throws(S3Error) -> Bool {
@@ -51,11 +49,7 @@ struct CopyDirectives {
         case nil, "COPY": return false
         case "REPLACE": return true
         case .some(let value):
-            throw .invalidArgument(
-                "Unknown metadata directive.",
-                "x-amz-metadata-directive",
-                value
-            )
+            throw .invalidArgument("Unknown metadata directive.", "x-amz-metadata-directive", value)
         }
     }
 
@@ -90,11 +84,7 @@ extension CopyRequest.Mode {
             return
         }
         guard let mode = Self(rawValue: text) else {
-            throw .invalidArgument(
-                "Invalid copy mode (valid: automatic, reference, independent).",
-                name,
-                text
-            )
+            throw .invalidArgument("Invalid copy mode (valid: automatic, reference, independent).", name, text)
         }
         self = mode
     }

@@ -6,22 +6,14 @@ import StoreModel
 extension CopyOperations {
     func renameObject(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let target = request.object
-        let named = try RenameSource(
-            parsing: request.headers.first(RenameSource.header),
-            in: request.bucket
-        )
+        let named = try RenameSource(parsing: request.headers.first(RenameSource.header), in: request.bucket)
         let key = named.key
         guard key.bytes.last != 0x2F, target.key.bytes.last != 0x2F else {
             throw S3Error(.invalidRequest, "Keys that end with a slash cannot be renamed.")
         }
         let source = CopySource(request.bucket, key)
         request.record.update { $0.source = "\(source.bucket)/\(source.key)" }
-        let authorization = try await SourceAuthorization(
-            of: .renameObject,
-            from: source,
-            request,
-            self.accessControl
-        )
+        let authorization = try await SourceAuthorization(of: .renameObject, from: source, request, self.accessControl)
         let etag = request.headers.first("x-amz-rename-source-if-match")
         try self.accessControl.checkDeletion(
             of: key,
@@ -37,8 +29,7 @@ extension CopyOperations {
         rename.accessCheck = AccessControl.checkInherited
         subject.condition = RenameConditions.first(of: request.headers)
         do throws(S3Error) {
-            _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
-                () throws(ClusterError) in
+            _ = try await self.withS3Errors(subject, redactedFor: authorization.reading) { () throws(ClusterError) in
                 try await self.store.rename(rename)
             }
         } catch {
@@ -46,8 +37,7 @@ extension CopyOperations {
             throw S3Error(
                 .noSuchKey,
                 "The specified key does not exist. A source without a leading slash is a key as it"
-                    + " stands. To name the bucket, too, send"
-                    + " /\(XMLWriter.printable(key.description)).",
+                    + " stands. To name the bucket, too, send" + " /\(XMLWriter.printable(key.description)).",
                 error.elements
             )
         }

@@ -17,10 +17,7 @@ final class CopyOperations: StoreClient {
         self.accessControl = accessControl
     }
 
-    func copyObject(
-        _ request: GatewayRequest,
-        identity: ResponseIdentity
-    ) async throws(S3Error) -> GatewayResponse {
+    func copyObject(_ request: GatewayRequest, identity: ResponseIdentity) async throws(S3Error) -> GatewayResponse {
         try RefusedCopyHeaders.checkObject(request.headers)
         var directives = try CopyDirectives(request.headers)
         request.record.update { [directives] in
@@ -38,8 +35,7 @@ final class CopyOperations: StoreClient {
         if authorization.isOfTarget, !directives.changesSomething {
             // As in S3: this is how existing objects get a default encryption that was set later.
             let bucket = try await self.bucket(request)
-            directives.changesSomething =
-                PolicyEncryption(defaultOf: bucket, encryptsAll: false) != nil
+            directives.changesSomething = PolicyEncryption(defaultOf: bucket, encryptsAll: false) != nil
         }
         var copy = try self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
@@ -69,10 +65,7 @@ final class CopyOperations: StoreClient {
         request: GatewayRequest,
         authorization: SourceAuthorization
     ) throws(S3Error) -> CopyRequest {
-        let sourceKey = try request.customerKey(
-            self.settings,
-            prefix: EncryptionHeaders.customerOfSource
-        )
+        let sourceKey = try request.customerKey(self.settings, prefix: EncryptionHeaders.customerOfSource)
         let source = authorization.name
         let target = request.object
         let changesNothing = authorization.isOfTarget && !directives.changesSomething
@@ -98,8 +91,7 @@ final class CopyOperations: StoreClient {
                     guard summary.size <= sizeMax else {
                         throw CopyDirectives.tooLarge(
                             sizeMax,
-                            cure: "Copy it in parts (UploadPartCopy), or raise the setting "
-                                + "s3.copy_limit."
+                            cure: "Copy it in parts (UploadPartCopy), or raise the setting " + "s3.copy_limit."
                         )
                     }
                 } catch {
@@ -127,10 +119,7 @@ final class CopyOperations: StoreClient {
         { writer in
             writer.element("LastModified", copied.summary.modified.calendarTime.iso8601)
             writer.element("ETag", "\"\(copied.summary.etag)\"")
-            writer.element(
-                "ChecksumType",
-                ifPresent: copied.summary.checksums.first?.type.rawValue
-            )
+            writer.element("ChecksumType", ifPresent: copied.summary.checksums.first?.type.rawValue)
             writer.checksums(copied.summary.checksums)
         }
     }
@@ -143,10 +132,7 @@ final class CopyOperations: StoreClient {
         headers.addExpiry(copied.summary.expiry)
         headers.addSourceVersion(copied.source)
         if copied.summary.storageClass != .standard {
-            headers.add(
-                name: "x-amz-storage-class",
-                value: copied.summary.storageClass.rawValue
-            )
+            headers.add(name: "x-amz-storage-class", value: copied.summary.storageClass.rawValue)
         }
         return headers
     }
@@ -164,11 +150,7 @@ final class CopyOperations: StoreClient {
 extension ReadConditions {
     /// Checks the conditions on the source of a copy.
     func checkCopy(of source: ObjectSummary, now: CalendarTime) throws(S3Error) {
-        switch self.evaluate(
-            etag: source.etag,
-            modified: source.modified.calendarTime,
-            now: now
-        ) {
+        switch self.evaluate(etag: source.etag, modified: source.modified.calendarTime, now: now) {
         case .holds: return
         // Only GET and HEAD answer 304 Not Modified; a copy fails with 412 instead.
         case .notModified(let condition), .failed(let condition):
@@ -181,8 +163,7 @@ extension CopyDirectives {
     fileprivate static let selfCopy = S3Error(
         .invalidRequest,
         "This copy request is illegal because it is trying to copy an object to itself without "
-            + "changing the object's metadata, storage class, website redirect location or "
-            + "encryption attributes."
+            + "changing the object's metadata, storage class, website redirect location or " + "encryption attributes."
     )
 
     static func tooLarge(_ bytesMax: UInt64, cure: String) -> S3Error {

@@ -6,18 +6,15 @@ import Runtime
 import S3Protocol
 import StoreModel
 
-/// Keep-alive response of long operations: sends whitespace before the result, so that clients do
-/// not time out.
+/// Keep-alive response of long operations: sends whitespace before the result, so that clients do not time out.
 ///
-/// An operation that finishes early has its own status. After ``S3Settings/keepAliveDelay`` the
-/// response begins with status 200 and the XML declaration; then spaces follow at intervals, and
-/// finally the result or an `<Error>`. Spaces come after the declaration, never before it, and the
-/// error has no namespace: clients misread anything else.
+/// An operation that finishes early has its own status. After ``S3Settings/keepAliveDelay`` the response begins with
+/// status 200 and the XML declaration; then spaces follow at intervals, and finally the result or an `<Error>`. Spaces
+/// come after the declaration, never before it, and the error has no namespace: clients misread anything else.
 ///
-/// Many clients treat status 200 as success, and a move then deletes its source. So the response
-/// does not begin until a majority of the target's replicas answers, and after an `<Error>` the
-/// connection is reset, which more clients notice. Source: S3 API Reference, "CopyObject" and
-/// "CompleteMultipartUpload"; docs/reference/s3.md.
+/// Many clients treat status 200 as success, and a move then deletes its source. So the response does not begin until a
+/// majority of the target's replicas answers, and after an `<Error>` the connection is reset, which more clients
+/// notice. Source: S3 API Reference, "CopyObject" and "CompleteMultipartUpload"; docs/reference/s3.md.
 final class KeepAliveResponse: Sendable {
     /// The response to a success.
     struct Content: Sendable {
@@ -40,12 +37,7 @@ final class KeepAliveResponse: Sendable {
     private let identity: ResponseIdentity
     private let target: ObjectName
 
-    init(
-        _ store: any ObjectStore,
-        _ settings: S3Settings,
-        _ request: GatewayRequest,
-        _ identity: ResponseIdentity
-    ) {
+    init(_ store: any ObjectStore, _ settings: S3Settings, _ request: GatewayRequest, _ identity: ResponseIdentity) {
         self.store = store
         self.settings = settings
         self.time = request.record.time
@@ -70,10 +62,7 @@ final class KeepAliveResponse: Sendable {
         let (result, hasBegun) = await self.wait(for: work, stopping)
         if hasBegun { return await self.finish(root, result: result) }
         let content = try result.get()
-        return .xml(
-            XMLWriter.document(root, content: content.write),
-            headers: content.headers
-        )
+        return .xml(XMLWriter.document(root, content: content.write), headers: content.headers)
     }
 
     private enum Event: Sendable {
@@ -118,8 +107,7 @@ final class KeepAliveResponse: Sendable {
                 case .clientClosed:
                     // The client is gone: cancel the work, which still reports `.done`.
                     group.cancelAll()
-                case .slow where group.isCancelled, .tick where group.isCancelled,
-                    .majority where group.isCancelled:
+                case .slow where group.isCancelled, .tick where group.isCancelled, .majority where group.isCancelled:
                     break
                 case .slow:
                     addTick(after: self.settings.keepAliveDelay - watchDelay)
@@ -159,11 +147,7 @@ final class KeepAliveResponse: Sendable {
 
     private func begin() async {
         var headers = ResponseHeaders()
-        self.identity.addHeaders(
-            to: &headers,
-            server: self.settings.serverName,
-            date: self.time.calendarTime.httpDate
-        )
+        self.identity.addHeaders(to: &headers, server: self.settings.serverName, date: self.time.calendarTime.httpDate)
         headers.add(name: "Content-Type", value: "application/xml")
         await self.exchange.begin(.ok, headers, flush: false)
         await self.write(Array(XMLWriter.declaration.utf8))
@@ -183,11 +167,7 @@ final class KeepAliveResponse: Sendable {
         var failure: S3Error?
         switch result {
         case .success(let content):
-            writer.element(
-                root,
-                attributes: [("xmlns", XMLWriter.namespace)],
-                content: content.write
-            )
+            writer.element(root, attributes: [("xmlns", XMLWriter.namespace)], content: content.write)
         case .failure(let error):
             failure = error
             writer.element("Error") { writer in

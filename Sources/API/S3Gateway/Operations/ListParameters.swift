@@ -2,10 +2,10 @@ import S3Protocol
 
 /// Prefix, delimiter and name encoding: the parameters that all lists have.
 ///
-/// Also translates markers. As in S3, a marker below a common prefix stands for the prefix: the
-/// next page has nothing below it. If a page ends within a common prefix that may still have to be
-/// listed, because all keys so far are deleted, the marker has one more character. The
-/// `start-after` and the continuation tokens of ListObjectsV2 are not markers.
+/// Also translates markers. As in S3, a marker below a common prefix stands for the prefix: the next page has nothing
+/// below it. If a page ends within a common prefix that may still have to be listed, because all keys so far are
+/// deleted, the marker has one more character. The `start-after` and the continuation tokens of ListObjectsV2 are not
+/// markers.
 struct ListParameters {
     /// U+10FFFF, which is no character: practically no key ends with it.
     private static let unfinished = Array("\u{10FFFF}".utf8)
@@ -27,9 +27,7 @@ struct ListParameters {
     /// The name after which the page of a marker begins.
     func start(_ marker: [UInt8]) -> [UInt8] {
         guard let group = self.commonPrefix(of: marker) else { return marker }
-        guard marker.suffix(Self.unfinished.count).elementsEqual(Self.unfinished) else {
-            return group
-        }
+        guard marker.suffix(Self.unfinished.count).elementsEqual(Self.unfinished) else { return group }
         return marker.dropLast(Self.unfinished.count)
     }
 

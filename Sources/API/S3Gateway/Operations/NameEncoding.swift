@@ -9,18 +9,12 @@ struct NameEncoding {
         case nil, "": self.isEncoded = false
         case "url": self.isEncoded = true
         case .some(let type):
-            throw .invalidArgument(
-                "Invalid Encoding Method specified in Request",
-                "encoding-type",
-                type
-            )
+            throw .invalidArgument("Invalid Encoding Method specified in Request", "encoding-type", type)
         }
     }
 
     func shown(_ bytes: [UInt8]) -> String {
-        self.isEncoded
-            ? PercentEncoding.encode(bytes, escapingSlash: false)
-            : String(decoding: bytes, as: UTF8.self)
+        self.isEncoded ? PercentEncoding.encode(bytes, escapingSlash: false) : String(decoding: bytes, as: UTF8.self)
     }
 
     /// Writes an encoded name.

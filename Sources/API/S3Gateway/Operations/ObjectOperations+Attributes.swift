@@ -15,9 +15,7 @@ extension ObjectOperations {
         _ = try request.customerKey(toRead: summary.encryption, self.settings)
         var parts: PartList?
         // S3 lists the parts only of objects with composite checksums.
-        if wanted.contains(.parts),
-            summary.parts.isEmpty || summary.checksums.first?.type == .composite
-        {
+        if wanted.contains(.parts), summary.parts.isEmpty || summary.checksums.first?.type == .composite {
             parts = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
                 try await object.parts()
             }
@@ -76,10 +74,7 @@ private struct PartsPage {
         let limit = "x-amz-max-parts"
         let marker = "x-amz-part-number-marker"
         let most = Limit.listEntries
-        self.limit = min(
-            most,
-            try UploadParameters.count(limit, headers.first(limit), absent: most)
-        )
+        self.limit = min(most, try UploadParameters.count(limit, headers.first(limit), absent: most))
         self.marker = try UploadParameters.count(marker, headers.first(marker), absent: 0)
     }
 }
@@ -87,20 +82,14 @@ private struct PartsPage {
 extension XMLWriter {
     /// Writes `ObjectParts` if the object was uploaded in parts.
     ///
-    /// As in recorded responses of S3, the parts are listed if the object has a composite checksum,
-    /// and only counted otherwise.
-    private mutating func parts(
-        of summary: ObjectSummary,
-        parts: PartList?,
-        page: PartsPage
-    ) {
+    /// As in recorded responses of S3, the parts are listed if the object has a composite checksum, and only counted
+    /// otherwise.
+    private mutating func parts(of summary: ObjectSummary, parts: PartList?, page: PartsPage) {
         let count = summary.parts.isEmpty ? parts?.count ?? 0 : summary.parts.parts
         guard count > 0 else { return }
         self.element("ObjectParts") { writer in
             writer.element("PartsCount", String(count))
-            guard summary.checksums.first?.type == .composite, let parts, parts.hasChecksums else {
-                return
-            }
+            guard summary.checksums.first?.type == .composite, let parts, parts.hasChecksums else { return }
             let start = parts.index(after: page.marker)
             let shown = (start..<min(start + page.limit, parts.count)).map { parts[$0] }
             let last = shown.last.map { Int($0.number.value) } ?? 0

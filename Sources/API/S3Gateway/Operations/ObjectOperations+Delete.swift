@@ -22,8 +22,8 @@ extension ObjectOperations {
             deletion.replica = replica
             deletion.condition = replica.condition
         }
-        deletion.bypassesGovernance = request.bypassesGovernance(at: request.object.key) {
-            () throws(S3Error) in try request.policyContext(setting: ObjectLock())
+        deletion.bypassesGovernance = request.bypassesGovernance(at: request.object.key) { () throws(S3Error) in
+            try request.policyContext(setting: ObjectLock())
         }
         let deleted = try await self.withS3Errors(subject) { () throws(ClusterError) in
             try await self.store.delete(deletion)
@@ -37,9 +37,7 @@ extension ObjectOperations {
     /// Deletes up to 1,000 keys, with one result for each.
     func deleteObjects(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         try self.checkIntegrity(request)
-        let list = try DeleteList(
-            parsing: try await request.wholeBody(bytesMax: DeleteList.bodyBytes)
-        )
+        let list = try DeleteList(parsing: try await request.wholeBody(bytesMax: DeleteList.bodyBytes))
         _ = try await self.bucket(request)
         let results = try await self.delete(list.entries, request: request)
         let document = XMLWriter.document("DeleteResult") { writer in
@@ -59,10 +57,7 @@ extension ObjectOperations {
                         writer.element("VersionId", ifPresent: entry.version)
                         if deleted.isMarker {
                             writer.element("DeleteMarker", "true")
-                            writer.element(
-                                "DeleteMarkerVersionId",
-                                ifPresent: deleted.version?.description
-                            )
+                            writer.element("DeleteMarkerVersionId", ifPresent: deleted.version?.description)
                         }
                     }
                 case .success: break
@@ -78,11 +73,10 @@ extension ObjectOperations {
     }
 
     /// Deletes the authorized entries together; returns the results of all entries in order.
-    private func delete(_ entries: [DeleteList.Entry], request: GatewayRequest)
-        async throws(S3Error) -> [Result<
-            DeleteResult, S3Error
-        >]
-    {
+    private func delete(
+        _ entries: [DeleteList.Entry],
+        request: GatewayRequest
+    ) async throws(S3Error) -> [Result<DeleteResult, S3Error>] {
         let (refusals, deletions) = try await self.authorize(entries, request: request)
         request.rights.onRenewal { renewed, hasNewRules throws(S3Error) in
             guard hasNewRules else { return }
@@ -104,29 +98,25 @@ extension ObjectOperations {
     }
 
     /// Returns a failure for each entry, and the deletions whose results are to replace theirs.
-    private func authorize(_ entries: [DeleteList.Entry], request: GatewayRequest)
-        async throws(S3Error) -> (
-            results: [Result<DeleteResult, S3Error>],
-            deletions: [(place: Int, deletion: DeleteRequest)]
-        )
-    {
+    private func authorize(
+        _ entries: [DeleteList.Entry],
+        request: GatewayRequest
+    ) async throws(S3Error) -> (
+        results: [Result<DeleteResult, S3Error>], deletions: [(place: Int, deletion: DeleteRequest)]
+    ) {
         var results: [Result<DeleteResult, S3Error>] = []
         var deletions: [(place: Int, deletion: DeleteRequest)] = []
-        let context =
-            try request.access == nil ? PolicyContext() : request.policyContext(version: nil)
+        let context = try request.access == nil ? PolicyContext() : request.policyContext(version: nil)
         var pausedAt = 0
         for (place, entry) in entries.enumerated() {
-            if let steps = request.access?.stepsSpent, steps - pausedAt > PolicyBudget.decisionSteps
-            {
+            if let steps = request.access?.stepsSpent, steps - pausedAt > PolicyBudget.decisionSteps {
                 // The event loop serves others meanwhile, and notices a closed connection.
                 pausedAt = steps
                 await request.record.time.sleep(for: .milliseconds(1))
                 if await request.exchange.body.isAbandoned() { throw S3Error(.requestTimeout) }
             }
             do throws(S3Error) {
-                deletions.append(
-                    (place, try await self.deletion(entry, request: request, context: context))
-                )
+                deletions.append((place, try await self.deletion(entry, request: request, context: context)))
                 results.append(.failure(S3Error(.internalError)))
             } catch {
                 results.append(.failure(error))
@@ -143,10 +133,7 @@ extension ObjectOperations {
     ) async throws(S3Error) -> DeleteRequest {
         let version = entry.version.flatMap { VersionName($0) }
         guard version != nil || entry.version == nil else { throw S3Error(.noSuchVersion) }
-        let name = ObjectName(
-            request.authorizedBucket,
-            try RequestResource.key(Array(entry.key.utf8))
-        )
+        let name = ObjectName(request.authorizedBucket, try RequestResource.key(Array(entry.key.utf8)))
         try self.accessControl.checkDeletion(
             of: name.key,
             version: entry.version,
@@ -155,12 +142,7 @@ extension ObjectOperations {
             context: context
         )
         if entry.condition.comparesObject {
-            try await self.accessControl.checkReading(
-                of: name,
-                version: version,
-                request: request,
-                context: context
-            )
+            try await self.accessControl.checkReading(of: name, version: version, request: request, context: context)
         }
         var deletion = DeleteRequest(
             name: name,
@@ -179,10 +161,7 @@ extension ObjectOperations {
             return
         }
         guard checks.contentMD5 != nil || checks.checksum != nil || checks.trailer != nil else {
-            throw S3Error(
-                .invalidRequest,
-                "Missing required header for this request: Content-MD5 OR x-amz-checksum-*"
-            )
+            throw S3Error(.invalidRequest, "Missing required header for this request: Content-MD5 OR x-amz-checksum-*")
         }
     }
 }

@@ -16,14 +16,13 @@ extension ObjectOperations {
         throw S3Error(ClusterError(.versionGone), about: request.subject)
     }
 
-    /// Maximum number of attempts to open an object whose content is deleted before the first bytes
-    /// are read.
+    /// Maximum number of attempts to open an object whose content is deleted before the first bytes are read.
     private static let opensMax = 3
 
     /// Longest body that is sent with its head in one step (128 KiB).
     ///
-    /// A connection buffers more than this before it applies backpressure, so streaming such a body
-    /// would not save memory.
+    /// A connection buffers more than this before it applies backpressure, so streaming such a body would not save
+    /// memory.
     private static let wholeBytesMax: UInt64 = 128 << 10
 
     /// Rejects `response-…` parameters of anonymous requests.
@@ -40,8 +39,7 @@ extension ObjectOperations {
     }
 
     /// - Returns: nil if the version's content was gone before anything of it was read.
-    private func getObjectOnce(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse?
-    {
+    private func getObjectOnce(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse? {
         // Authorized before conditions are evaluated, which reveal properties of the object.
         let object = try await self.openedObject(request, permission: .read)
         let summary = object.summary
@@ -51,13 +49,7 @@ extension ObjectOperations {
             if error.code == .versionGone { return nil }
             throw S3Error(error, about: request.subject)
         }
-        var response = try ObjectResponse(
-            summary,
-            request.target,
-            request.headers,
-            at: request.now,
-            parts: parts
-        )
+        var response = try ObjectResponse(summary, request.target, request.headers, at: request.now, parts: parts)
         if case .notModified = response.status {
             return .empty(.notModified, headers: response.headers)
         }
@@ -77,16 +69,10 @@ extension ObjectOperations {
             throw S3Error(error, about: request.subject)
         }
         if let first, first.readableBytes == response.bytes, response.bytes <= Self.wholeBytesMax {
-            return .whole(
-                HTTPResponse(response.status, headers: response.headers, body: .bytes(first))
-            )
+            return .whole(HTTPResponse(response.status, headers: response.headers, body: .bytes(first)))
         }
         request.rights.onRenewal { renewed, _ throws(S3Error) in
-            try await self.accessControl.checkStillReads(
-                summary,
-                at: renewed.object,
-                by: renewed.authorization
-            )
+            try await self.accessControl.checkStillReads(summary, at: renewed.object, by: renewed.authorization)
         }
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: response.headers, body, length: response.bytes)

@@ -7,10 +7,7 @@ import StoreModel
 extension ObjectOperations {
     func putObject(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let condition = try TargetCondition(request.headers)
-        let body = try request.body(
-            bytesMax: Limit.objectBytes,
-            checks: try BodyChecks.ofObject(request.headers)
-        )
+        let body = try request.body(bytesMax: Limit.objectBytes, checks: try BodyChecks.ofObject(request.headers))
         let summary = try await self.put(body, condition, request)
         var headers = ResponseHeaders(ofNew: summary)
         headers.addEncryption(summary.encryption, in: self.store, for: request)
@@ -77,10 +74,7 @@ extension ResponseHeaders {
     /// Adds checksums, and their type unless they belong to a part of an upload.
     mutating func addChecksums(_ checksums: [Checksum], withType: Bool = true) {
         for checksum in checksums {
-            self.add(
-                name: BodyChecks.prefix + checksum.algorithm.headerSuffix,
-                value: checksum.text
-            )
+            self.add(name: BodyChecks.prefix + checksum.algorithm.headerSuffix, value: checksum.text)
         }
         if withType, let type = checksums.first?.type {
             self.add(name: ChecksumType.header, value: type.rawValue)

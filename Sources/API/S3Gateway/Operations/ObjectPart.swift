@@ -5,9 +5,8 @@ import StoreModel
 
 /// The part that `partNumber` of GetObject and HeadObject selects.
 ///
-/// Parts count from 1 in their order in the object, regardless of the numbers they were uploaded
-/// with. An object that was not uploaded in parts is its own first part. Source: S3 API Reference,
-/// "GetObject".
+/// Parts count from 1 in their order in the object, regardless of the numbers they were uploaded with. An object that
+/// was not uploaded in parts is its own first part. Source: S3 API Reference, "GetObject".
 struct ObjectPart {
     /// Offsets in the object; empty if the part is empty.
     let range: Range<UInt64>
@@ -22,8 +21,7 @@ struct ObjectPart {
     ///
     /// `parts` is the result of ``ObjectHandle/parts(for:)``.
     ///
-    /// Throws `InvalidPartNumber`, `InvalidArgument`, and `InvalidRequest` if there is also a
-    /// `Range`.
+    /// Throws `InvalidPartNumber`, `InvalidArgument`, and `InvalidRequest` if there is also a `Range`.
     init?(
         _ target: RequestTarget,
         _ request: [HeaderField],
@@ -33,16 +31,12 @@ struct ObjectPart {
         guard let text = target["partNumber"] else { return nil }
         let number = Int(try UploadParameters.partNumber(text).value)
         guard request.first("range") == nil else {
-            throw S3Error(
-                .invalidRequest,
-                "Cannot specify both Range header and partNumber query parameter"
-            )
+            throw S3Error(.invalidRequest, "Cannot specify both Range header and partNumber query parameter")
         }
         let count = summary.parts.isEmpty ? parts?.count : summary.parts.parts
         guard number <= count ?? 1 else { throw .invalidPartNumber(number, of: count ?? 1) }
         self.count = count
-        self.range =
-            summary.parts.range(of: number) ?? parts?.range(at: number - 1) ?? 0..<summary.size
+        self.range = summary.parts.range(of: number) ?? parts?.range(at: number - 1) ?? 0..<summary.size
         self.type = summary.checksums.first?.type
         if count != nil, self.type == .composite {
             let part = parts.flatMap { number <= $0.count ? $0[number - 1] : nil }
@@ -58,8 +52,7 @@ extension ObjectHandle {
     /// The parts of the object, if the request selects one and the summary is not sufficient.
     func parts(for request: GatewayRequest) async throws(ClusterError) -> PartList? {
         guard request.target["partNumber"] != nil else { return nil }
-        let isChecked =
-            request.headers.wantsChecksums && self.summary.checksums.first?.type == .composite
+        let isChecked = request.headers.wantsChecksums && self.summary.checksums.first?.type == .composite
         guard self.summary.parts.isEmpty || isChecked else { return nil }
         return try await self.parts()
     }

@@ -6,8 +6,7 @@ import StoreModel
 
 /// The head of the response to GetObject and HeadObject, and the byte range that follows it.
 ///
-/// A pure function of object and request, so that it can be fuzzed without a store (target
-/// `object-reads`).
+/// A pure function of object and request, so that it can be fuzzed without a store (target `object-reads`).
 ///
 /// Source: S3 API Reference, "GetObject"; RFC 9110, sections 13.2 and 14.
 struct ObjectResponse {
@@ -21,8 +20,7 @@ struct ObjectResponse {
     /// Bytes of ``range``.
     var bytes: UInt64 { self.range.upperBound - self.range.lowerBound }
 
-    /// - Throws: `PreconditionFailed`, `InvalidRange`, `InvalidPartNumber`, and `InvalidArgument`
-    ///   for parameters.
+    /// - Throws: `PreconditionFailed`, `InvalidRange`, `InvalidPartNumber`, and `InvalidArgument` for parameters.
     init(
         _ summary: ObjectSummary,
         _ target: borrowing RequestTarget,
@@ -72,8 +70,7 @@ struct ObjectResponse {
         headers.addDescription(of: summary)
         headers.addReplication(of: summary)
         try headers.override(by: target)
-        // `Content-Range` cannot describe an empty part: the response is then a complete one
-        // without content.
+        // `Content-Range` cannot describe an empty part: the response is then a complete one without content.
         let isPartial = range.map { !$0.isEmpty } ?? false
         if let range, isPartial { headers.addContentRange(range, of: summary.size) }
         self.status = isPartial ? .partialContent : .ok
@@ -87,11 +84,7 @@ extension [HeaderField] {
     ///
     /// - Returns: false if the client has the content already: 304 Not Modified.
     /// - Throws: `PreconditionFailed`.
-    func needsContent(
-        etag: String,
-        modified: CalendarTime,
-        at now: CalendarTime
-    ) throws(S3Error) -> Bool {
+    func needsContent(etag: String, modified: CalendarTime, at now: CalendarTime) throws(S3Error) -> Bool {
         let conditions = ReadConditions(reading: self)
         switch conditions.evaluate(etag: etag, modified: modified, now: now) {
         case .failed(let condition): throw .preconditionFailed(condition)
@@ -106,14 +99,8 @@ extension [HeaderField] {
     ///
     /// - Returns: a range that is not empty.
     /// - Throws: `InvalidRange` if it contains none of the `size` bytes.
-    func range(
-        of size: UInt64,
-        etag: String,
-        modified: CalendarTime
-    ) throws(S3Error) -> Range<UInt64>? {
-        guard let text = self.first("range"), let range = ByteRange(parsing: text) else {
-            return nil
-        }
+    func range(of size: UInt64, etag: String, modified: CalendarTime) throws(S3Error) -> Range<UInt64>? {
+        guard let text = self.first("range"), let range = ByteRange(parsing: text) else { return nil }
         if let condition = self.first("if-range"), !condition.isEmpty {
             let isSame =
                 if let time = CalendarTime(httpDate: condition) {
@@ -124,11 +111,7 @@ extension [HeaderField] {
             if !isSame { return nil }
         }
         guard let resolved = range.resolved(size: size) else {
-            throw S3Error(
-                .invalidRange,
-                nil,
-                [.init("ActualObjectSize", String(size)), .init("RangeRequested", text)]
-            )
+            throw S3Error(.invalidRange, nil, [.init("ActualObjectSize", String(size)), .init("RangeRequested", text)])
         }
         return resolved
     }
@@ -137,10 +120,7 @@ extension [HeaderField] {
 extension ResponseHeaders {
     /// - Precondition: the range is not empty.
     mutating func addContentRange(_ range: Range<UInt64>, of size: UInt64) {
-        self.add(
-            name: "Content-Range",
-            value: "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(size)"
-        )
+        self.add(name: "Content-Range", value: "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(size)")
     }
 
     /// Adds the metadata that was stored with the object.
@@ -160,15 +140,8 @@ extension ResponseHeaders {
         only names: Set<String> = S3Operation.overrides
     ) throws(S3Error) {
         for item in target.query where names.contains(item.name) {
-            let value = try MetadataHeaders.checked(
-                item.name,
-                item.value,
-                max: ObjectMetadata.headerBytes
-            )
-            self.replaceOrAdd(
-                name: String(item.name.dropFirst("response-".utf8.count)),
-                value: value
-            )
+            let value = try MetadataHeaders.checked(item.name, item.value, max: ObjectMetadata.headerBytes)
+            self.replaceOrAdd(name: String(item.name.dropFirst("response-".utf8.count)), value: value)
         }
     }
 }

@@ -2,8 +2,8 @@ import S3Protocol
 
 /// Headers that request features this server does not have.
 ///
-/// Rejected for every operation, not ignored: an object that a client believes encrypted must not
-/// be stored in the clear, and one that it believes locked must not be deletable.
+/// Rejected for every operation, not ignored: an object that a client believes encrypted must not be stored in the
+/// clear, and one that it believes locked must not be deletable.
 enum RefusedHeaders {
 
     /// - Throws: `NotImplemented`.
@@ -31,8 +31,7 @@ enum RefusedHeaders {
         if case .user(let verified, _) = request.sender, verified.isPresigned { return }
         for parameter in request.target.query {
             let name = parameter.name.lowercased()
-            guard name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(LockHeaders.prefix)
-            else { continue }
+            guard name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(LockHeaders.prefix) else { continue }
             throw S3Error(
                 .invalidRequest,
                 "Encryption and object lock are requested by headers, or in a presigned URL."
@@ -44,9 +43,7 @@ enum RefusedHeaders {
     private static func missing(_ header: HeaderField, in operation: S3Operation) -> String? {
         let name = header.name
         let takesAttributes = operation != .renameObject && operation != .startJob
-        if name.hasPrefix(EncryptionHeaders.algorithm)
-            || name.hasPrefix(EncryptionHeaders.customerOfSource)
-        {
+        if name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(EncryptionHeaders.customerOfSource) {
             guard EncryptionHeaders.known.contains(name) else {
                 return "This feature of encryption"
             }

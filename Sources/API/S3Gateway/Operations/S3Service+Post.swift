@@ -11,12 +11,11 @@ extension S3Service {
 
     /// Stores the file of a POST form.
     ///
-    /// Sender and authorization follow from the form's fields: after these it is handled as a
-    /// PutObject.
+    /// Sender and authorization follow from the form's fields: after these it is handled as a PutObject.
     func postObject(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let reader = try Self.reader(of: request)
-        let (fields, filename) = try await self.forms.pending(request.exchange) {
-            () throws(S3Error) in try await reader.fields()
+        let (fields, filename) = try await self.forms.pending(request.exchange) { () throws(S3Error) in
+            try await reader.fields()
         }
         let form = try PostForm(fields, filename: filename)
         request.record.recordContentBegin()
@@ -28,9 +27,7 @@ extension S3Service {
         if case .user(let verified, _) = sender {
             request.record.update { $0.accessKey = verified.accessKey }
             let policy = try PostPolicy(parsing: fields.first("policy") ?? "")
-            await reader.require(
-                try policy.check(form.fields, bucket: request.bucket, at: request.now)
-            )
+            await reader.require(try policy.check(form.fields, bucket: request.bucket, at: request.now))
         }
         let posted = GatewayRequest(
             method: request.method,
@@ -45,10 +42,7 @@ extension S3Service {
             region: request.region,
             isForm: true
         )
-        let summary = try await self.putFile(
-            reader,
-            request: try await posted.rights.authorize(posted, as: .putObject)
-        )
+        let summary = try await self.putFile(reader, request: try await posted.rights.authorize(posted, as: .putObject))
         return self.response(form.success, request: posted, summary: summary)
     }
 
@@ -63,9 +57,7 @@ extension S3Service {
         let type = request.headers.first("content-type") ?? ""
         let kind = type.lowercased().utf8.prefix { $0 != UInt8(ascii: ";") }.filter { $0 != 0x20 }
         guard kind.elementsEqual("multipart/form-data".utf8) else {
-            throw .preconditionFailed(
-                "Bucket POST must be of the enclosure-type multipart/form-data"
-            )
+            throw .preconditionFailed("Bucket POST must be of the enclosure-type multipart/form-data")
         }
         let raw = try CheckedBody(
             request.exchange.body,
@@ -79,10 +71,7 @@ extension S3Service {
         return try FormReader(raw, contentType: type)
     }
 
-    private func putFile(
-        _ reader: FormReader,
-        request: GatewayRequest
-    ) async throws(S3Error) -> ObjectSummary {
+    private func putFile(_ reader: FormReader, request: GatewayRequest) async throws(S3Error) -> ObjectSummary {
         let headers = request.headers
         try RefusedHeaders.check(headers, of: .putObject)
         let condition = try TargetCondition(headers)
@@ -120,13 +109,7 @@ extension S3Service {
                 writer.element("ETag", "\"\(summary.etag)\"")
             }
             headers.add(name: "Content-Type", value: "application/xml")
-            return .whole(
-                HTTPResponse(
-                    .created,
-                    headers: headers,
-                    body: .bytes(ByteBuffer(bytes: document))
-                )
-            )
+            return .whole(HTTPResponse(.created, headers: headers, body: .bytes(ByteBuffer(bytes: document))))
         case .status(200): return .empty(.ok, headers: headers)
         default: return .empty(.noContent, headers: headers)
         }
@@ -135,8 +118,7 @@ extension S3Service {
     /// Adds to the query of a URL; characters that URLs cannot have are encoded.
     private static func url(_ url: String, adding query: String) -> String {
         let encoded = url.utf8.map { byte in
-            (0x21...0x7E).contains(byte)
-                ? String(UnicodeScalar(byte)) : PercentEncoding.encode([byte])
+            (0x21...0x7E).contains(byte) ? String(UnicodeScalar(byte)) : PercentEncoding.encode([byte])
         }.joined()
         let parts = encoded.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
         let base = parts[0].contains("?") ? "\(parts[0])&\(query)" : "\(parts[0])?\(query)"

@@ -4,8 +4,7 @@ import StoreModel
 
 /// A part of the gateway that uses the object store, whose errors become those of S3.
 ///
-/// Conforming types are classes, because each `async` call would copy a struct and retain all of
-/// its references.
+/// Conforming types are classes, because each `async` call would copy a struct and retain all of its references.
 protocol StoreClient: AnyObject, Sendable {
     var store: any ObjectStore { get }
 }
@@ -22,9 +21,7 @@ extension StoreClient {
     /// Reads a bucket, and pins its id for the rest of the request.
     ///
     /// - Throws: `bucketNotFound`, also if the request has read another bucket of that name.
-    func bucket(_ name: BucketName, for request: GatewayRequest) async throws(ClusterError)
-        -> BucketSummary
-    {
+    func bucket(_ name: BucketName, for request: GatewayRequest) async throws(ClusterError) -> BucketSummary {
         let bucket = try await self.store.bucket(name)
         guard request.rights.pin(bucket.id, as: name) else {
             throw ClusterError(.bucketNotFound, bucket: name)
@@ -38,17 +35,11 @@ extension StoreClient {
     }
 
     /// Opens the object of a request, and checks the sender's permission.
-    func openedObject(
-        _ request: GatewayRequest,
-        permission: Permission
-    ) async throws(S3Error) -> any ObjectHandle {
+    func openedObject(_ request: GatewayRequest, permission: Permission) async throws(S3Error) -> any ObjectHandle {
         let version = try request.version()
         do throws(S3Error) {
             let object = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-                try await self.store.open(
-                    request.authorization.scoped(request.object),
-                    version: version
-                )
+                try await self.store.open(request.authorization.scoped(request.object), version: version)
             }
             try request.authorization.check(permission, on: object.summary)
             return object

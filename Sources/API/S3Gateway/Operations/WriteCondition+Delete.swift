@@ -4,8 +4,7 @@ import StoreModel
 extension WriteCondition {
     /// Converts the conditions of a deletion, which may also name a size and a time.
     init(_ condition: DeleteCondition) {
-        let isPlain =
-            !condition.isAnyRequired && condition.size == nil && condition.modified == nil
+        let isPlain = !condition.isAnyRequired && condition.size == nil && condition.modified == nil
         if isPlain || condition.target == .absent {
             self.init(condition.target)
             return

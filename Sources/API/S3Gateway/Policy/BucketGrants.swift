@@ -3,10 +3,9 @@ package import StoreModel
 
 /// Grants that administrators give to users: statements of the bucket's own policy.
 ///
-/// Each permission has its statements, identified by their `Sid`, with the canonical ids of all
-/// users who have the permission. The rest of the policy is left unchanged. So the bucket's owner
-/// can see and revoke every permission, and there is no second set of rules for requests. Source:
-/// docs/operate/users.md, "What a grant is".
+/// Each permission has its statements, identified by their `Sid`, with the canonical ids of all users who have the
+/// permission. The rest of the policy is left unchanged. So the bucket's owner can see and revoke every permission, and
+/// there is no second set of rules for requests. Source: docs/operate/users.md, "What a grant is".
 package struct BucketGrants: Equatable, Sendable {
     package enum Permission: String, CaseIterable, Hashable, Sendable, Codable {
         /// List the bucket, and read objects including versions, tags, attributes and locks.
@@ -52,9 +51,7 @@ package struct BucketGrants: Equatable, Sendable {
             self.statements = []
             return
         }
-        guard case .object(var frame)? = try? JSONReader.value(of: policy) else {
-            throw .unreadable
-        }
+        guard case .object(var frame)? = try? JSONReader.value(of: policy) else { throw .unreadable }
         switch frame.removeValue(forKey: "Statement") {
         case .list(let statements)?: self.statements = statements
         case .object(let statement)?: self.statements = [.object(statement)]
@@ -92,25 +89,16 @@ package struct BucketGrants: Equatable, Sendable {
     }
 
     /// - Throws: `foreign`.
-    package mutating func grant(
-        _ permissions: [Permission],
-        to user: String
-    ) throws(Refusal) {
+    package mutating func grant(_ permissions: [Permission], to user: String) throws(Refusal) {
         try self.change(permissions) { $0.insert(user) }
     }
 
     /// - Throws: `foreign`.
-    package mutating func revoke(
-        _ permissions: [Permission],
-        of user: String
-    ) throws(Refusal) {
+    package mutating func revoke(_ permissions: [Permission], of user: String) throws(Refusal) {
         try self.change(permissions) { $0.remove(user) }
     }
 
-    private mutating func change(
-        _ permissions: [Permission],
-        _ change: (inout Set<String>) -> Void
-    ) throws(Refusal) {
+    private mutating func change(_ permissions: [Permission], _ change: (inout Set<String>) -> Void) throws(Refusal) {
         for template in permissions.flatMap(\.templates) {
             guard var users = self.users(of: template).map(Set.init) else {
                 throw .foreign(sid: template.sid)
@@ -137,8 +125,7 @@ package struct BucketGrants: Equatable, Sendable {
     /// The users of a grant's statement; nil if the statement has been edited.
     private func users(of template: Template) -> [String]? {
         guard let place = self.place(of: template) else { return [] }
-        guard case .object(let elements) = self.statements[place],
-            case .object(let principal)? = elements["Principal"],
+        guard case .object(let elements) = self.statements[place], case .object(let principal)? = elements["Principal"],
             case .list(let ids)? = principal["CanonicalUser"]
         else { return nil }
         let users = ids.compactMap { id in if case .text(let text) = id { text } else { nil } }
@@ -176,20 +163,19 @@ extension BucketGrants.Template {
     static let read = Self(
         sid: "TrioletRead",
         actions: [
-            "GetBucketLocation", "ListBucket", "ListBucketVersions", "ListBucketMultipartUploads",
-            "GetObject", "GetObjectVersion", "GetObjectAttributes", "GetObjectVersionAttributes",
-            "GetObjectTagging", "GetObjectVersionTagging",
+            "GetBucketLocation", "ListBucket", "ListBucketVersions", "ListBucketMultipartUploads", "GetObject",
+            "GetObjectVersion", "GetObjectAttributes", "GetObjectVersionAttributes", "GetObjectTagging",
+            "GetObjectVersionTagging",
         ],
         addedActions: [
-            "GetBucketVersioning", "GetBucketObjectLockConfiguration", "GetObjectRetention",
-            "GetObjectLegalHold",
+            "GetBucketVersioning", "GetBucketObjectLockConfiguration", "GetObjectRetention", "GetObjectLegalHold",
         ]
     )
     static let write = Self(
         sid: "TrioletWrite",
         actions: [
-            "PutObject", "DeleteObject", "PutObjectTagging", "DeleteObjectTagging",
-            "AbortMultipartUpload", "ListMultipartUploadParts",
+            "PutObject", "DeleteObject", "PutObjectTagging", "DeleteObjectTagging", "AbortMultipartUpload",
+            "ListMultipartUploadParts",
         ]
     )
     static let backup = Self(

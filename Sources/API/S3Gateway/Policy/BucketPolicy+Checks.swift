@@ -3,9 +3,8 @@ import S3Protocol
 extension BucketPolicy.Statement {
     /// Rejects statements that can never match, as S3 does.
     ///
-    /// Evaluated as it is, such a mistake stays unnoticed: a `Deny` that denies nothing.
-    /// Source: S3 User Guide, "Amazon S3 condition keys" ("Not all conditions make sense for all
-    /// actions").
+    /// Evaluated as it is, such a mistake stays unnoticed: a `Deny` that denies nothing. Source: S3 User Guide, "Amazon
+    /// S3 condition keys" ("Not all conditions make sense for all actions").
     func check() throws(S3Error) {
         try self.checkQuantifiers()
         let kinds = [PolicyAction.Resource.bucket, .object].filter(self.mayMatch)
@@ -19,8 +18,7 @@ extension BucketPolicy.Statement {
 
     func checkQuantifiers() throws(S3Error) {
         for condition in self.conditions where condition.key.isMultivalued {
-            guard condition.comparison.quantifier != .one || condition.comparison.kind == .null
-            else {
+            guard condition.comparison.quantifier != .one || condition.comparison.kind == .null else {
                 throw .malformedPolicy(
                     "\(condition.key.name) may have several values: add ForAllValues: or "
                         + "ForAnyValue: before the operator"
@@ -37,8 +35,7 @@ extension BucketPolicy.Statement {
         let actions = PolicyAction.matching(pattern.text)
         guard !actions.isEmpty else {
             throw .malformedPolicy(
-                "Policy has invalid action: \"\(pattern.text)\" matches no action of S3 on buckets "
-                    + "or objects"
+                "Policy has invalid action: \"\(pattern.text)\" matches no action of S3 on buckets " + "or objects"
             )
         }
         guard !self.actions.isNegated else { return }
@@ -63,8 +60,7 @@ extension BucketPolicy.Statement {
         self.resources.isNegated
             || self.resources.patterns.contains { pattern in
                 let isOfObjects = pattern.text.contains("/")
-                return resource == .object
-                    ? isOfObjects || pattern.text.contains("*") : !isOfObjects
+                return resource == .object ? isOfObjects || pattern.text.contains("*") : !isOfObjects
             }
     }
 }

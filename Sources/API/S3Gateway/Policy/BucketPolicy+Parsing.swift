@@ -33,9 +33,7 @@ extension BucketPolicy {
         self.statements = []
         for (index, elements) in document.statements.enumerated() {
             do throws(S3Error) {
-                self.statements.append(
-                    try Statement(elements, of: holder, hasVariables: document.hasVariables)
-                )
+                self.statements.append(try Statement(elements, of: holder, hasVariables: document.hasVariables))
             } catch {
                 throw .malformedPolicy("Statement \(index + 1): \(error.message)")
             }
@@ -65,8 +63,7 @@ private struct PolicyDocument {
         let value: JSONValue
         do throws(JSONReader.SyntaxError) { value = try JSONReader.value(of: bytes) } catch {
             throw .malformedPolicy(
-                "This policy contains invalid Json: at byte \(error.offset), where "
-                    + "\(error.expected) is expected"
+                "This policy contains invalid Json: at byte \(error.offset), where " + "\(error.expected) is expected"
             )
         }
         self.elements = try PolicyElements(value, "a policy").withoutEmptyFields
@@ -90,9 +87,7 @@ private struct PolicyDocument {
         for name in ["Id", "ID"] { _ = try self.elements.text(name) }
         let version = try self.elements.text("Version")
         guard (version ?? "").isEmpty || self.hasVariables || version == "2008-10-17" else {
-            throw .malformedPolicy(
-                "The policy must contain a valid version string (valid: 2012-10-17, 2008-10-17)"
-            )
+            throw .malformedPolicy("The policy must contain a valid version string (valid: 2012-10-17, 2008-10-17)")
         }
         guard !self.statements.isEmpty else {
             throw .malformedPolicy("Missing required field Statement")
@@ -106,8 +101,7 @@ private struct PolicyDocument {
 
 extension BucketPolicy.Statement {
     private static let elements = [
-        "Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource",
-        "NotResource", "Condition",
+        "Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition",
     ]
 
     /// Denies every request.
@@ -119,11 +113,7 @@ extension BucketPolicy.Statement {
         conditions: []
     )
 
-    fileprivate init(
-        _ elements: PolicyElements,
-        of holder: BucketPolicy.Holder,
-        hasVariables: Bool
-    ) throws(S3Error) {
+    fileprivate init(_ elements: PolicyElements, of holder: BucketPolicy.Holder, hasVariables: Bool) throws(S3Error) {
         try elements.check(valid: Self.elements)
         self.id = try elements.text("Sid") ?? ""
         switch try elements.text("Effect") {
@@ -138,8 +128,7 @@ extension BucketPolicy.Statement {
             self.principals = try elements.principals()
             guard !self.isAllowing || !self.principals.isNegated else {
                 throw .malformedPolicy(
-                    "NotPrincipal is valid with Effect Deny only. With Allow, list users in "
-                        + "Principal."
+                    "NotPrincipal is valid with Effect Deny only. With Allow, list users in " + "Principal."
                 )
             }
             self.actions = try elements.actions()
@@ -150,10 +139,7 @@ extension BucketPolicy.Statement {
             try elements.checkNoPrincipal()
             self.principals = .all
             self.actions = try elements.identityActions()
-            self.resources = try elements.identityResources(
-                for: self.actions,
-                hasVariables: hasVariables
-            )
+            self.resources = try elements.identityResources(for: self.actions, hasVariables: hasVariables)
             self.conditions = try elements.conditions(hasVariables: hasVariables)
             try self.checkQuantifiers()
             if isWidened { try self.widenAsMinIO(hasVariables: hasVariables) }

@@ -18,8 +18,7 @@ struct BucketPolicy: Hashable, Sendable {
         let principal: Principal?
         /// The action's name in policies: `s3:GetObject`.
         var action: String
-        /// Further actions that the request includes, such as `s3:PutObjectAcl`, and for which it
-        /// may be denied.
+        /// Further actions that the request includes, such as `s3:PutObjectAcl`, and for which it may be denied.
         var furtherActions: [String] = []
         /// The ARN of the bucket or object: `arn:aws:s3:::photos/cat.jpg`.
         let resource: String
@@ -59,8 +58,8 @@ struct BucketPolicy: Hashable, Sendable {
 
         /// Whether the element matches a value of the request.
         ///
-        /// A pattern with a variable that has no value in the request matches nothing. Whether its
-        /// negation matches is undefined in S3: here it does in a `Deny` statement only.
+        /// A pattern with a variable that has no value in the request matches nothing. Whether its negation matches is
+        /// undefined in S3: here it does in a `Deny` statement only.
         func contains(
             _ text: [Wildcard.Element],
             in context: PolicyContext,
@@ -95,11 +94,7 @@ struct BucketPolicy: Hashable, Sendable {
         _ budget: inout PolicyBudget
     ) -> Decision {
         if Self.denies(request, by: statements, budget: &budget) { return .denied }
-        let isAllowed = Self.matches(
-            request,
-            statements: statements.lazy.filter(\.isAllowing),
-            budget: &budget
-        )
+        let isAllowed = Self.matches(request, statements: statements.lazy.filter(\.isAllowing), budget: &budget)
         return budget.isExceeded ? .denied : isAllowed ? .allowed : .silent
     }
 
@@ -111,11 +106,7 @@ struct BucketPolicy: Hashable, Sendable {
         ([request.action] + request.furtherActions).contains { action in
             var request = request
             request.action = action
-            return Self.matches(
-                request,
-                statements: statements.lazy.filter { !$0.isAllowing },
-                budget: &budget
-            )
+            return Self.matches(request, statements: statements.lazy.filter { !$0.isAllowing }, budget: &budget)
         } || budget.isExceeded
     }
 
@@ -133,18 +124,8 @@ struct BucketPolicy: Hashable, Sendable {
                 let isDenying = !statement.isAllowing
                 return budget.spend(16 + 8 * statement.principals.names.count)
                     && statement.principals.contains(request.principal, isDenying: isDenying)
-                    && statement.actions.contains(
-                        action,
-                        in: context,
-                        isDenying: isDenying,
-                        budget: &budget
-                    )
-                    && statement.resources.contains(
-                        resource,
-                        in: context,
-                        isDenying: isDenying,
-                        budget: &budget
-                    )
+                    && statement.actions.contains(action, in: context, isDenying: isDenying, budget: &budget)
+                    && statement.resources.contains(resource, in: context, isDenying: isDenying, budget: &budget)
                     && statement.conditions.allSatisfy {
                         $0.holds(for: request, isDenying: isDenying, &budget)
                     }
@@ -169,8 +150,7 @@ struct BucketPolicy: Hashable, Sendable {
     /// Source: S3 User Guide, "The meaning of public".
     var isPublic: Bool {
         self.statements.contains { statement in
-            statement.isAllowing && statement.principals.isPublic
-                && !statement.conditions.contains(where: \.isNarrow)
+            statement.isAllowing && statement.principals.isPublic && !statement.conditions.contains(where: \.isNarrow)
         }
     }
 }

@@ -1,7 +1,7 @@
 /// Strict JSON parser that reports repeated names.
 ///
-/// If an object has a name twice, `JSONDecoder` silently keeps one of the values: of two `Effect`
-/// elements the wrong one could count. Source: RFC 8259.
+/// If an object has a name twice, `JSONDecoder` silently keeps one of the values: of two `Effect` elements the wrong
+/// one could count. Source: RFC 8259.
 struct JSONReader {
     /// Position of a syntax error, and what is valid there.
     struct SyntaxError: Error, Hashable {
@@ -94,8 +94,8 @@ struct JSONReader {
     private mutating func word() throws(SyntaxError) -> JSONValue {
         let rest = self.bytes[self.offset...]
         let word = rest.prefix { byte in
-            (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte)
-                || byte == 0x45 || byte == 0x2B || byte == 0x2D || byte == 0x2E
+            (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte) || byte == 0x45 || byte == 0x2B || byte == 0x2D
+                || byte == 0x2E
         }
         let text = String(decoding: word, as: UTF8.self)
         let value: JSONValue?
@@ -144,9 +144,7 @@ struct JSONReader {
             let byte = self.bytes[self.offset]
             switch byte {
             case UInt8(ascii: "\""):
-                guard let string = String(validating: text, as: UTF8.self) else {
-                    throw self.error("UTF-8")
-                }
+                guard let string = String(validating: text, as: UTF8.self) else { throw self.error("UTF-8") }
                 self.offset += 1
                 return string
             case UInt8(ascii: "\\"): text += String(try self.escape()).utf8
@@ -184,18 +182,16 @@ struct JSONReader {
         self.offset += 2
         let second = try self.unit()
         guard (0xDC00..<0xE000).contains(second),
-            let scalar = Unicode.Scalar(
-                0x1_0000 + ((UInt32(first) - 0xD800) << 10) + (UInt32(second) - 0xDC00)
-            )
+            let scalar = Unicode.Scalar(0x1_0000 + ((UInt32(first) - 0xD800) << 10) + (UInt32(second) - 0xDC00))
         else { throw self.error("a surrogate pair") }
         return scalar
     }
 
     private mutating func unit() throws(SyntaxError) -> UInt16 {
         let digits = String(decoding: self.bytes[self.offset...].prefix(4), as: UTF8.self)
-        guard digits.utf8.count == 4, digits.allSatisfy(\.isHexDigit),
-            let unit = UInt16(digits, radix: 16)
-        else { throw self.error("four hexadecimal digits") }
+        guard digits.utf8.count == 4, digits.allSatisfy(\.isHexDigit), let unit = UInt16(digits, radix: 16) else {
+            throw self.error("four hexadecimal digits")
+        }
         self.offset += 4
         return unit
     }

@@ -49,8 +49,7 @@ extension JSONValue: CustomStringConvertible {
         }
     }
 
-    /// The strings of an element that takes one or a list of them; nil for anything else, and for
-    /// an empty list.
+    /// The strings of an element that takes one or a list of them; nil for anything else, and for an empty list.
     package var texts: [String]? {
         switch self {
         case .text(let text): return [text]

@@ -1,8 +1,7 @@
 /// S3 actions on buckets and objects, as policies name them.
 ///
-/// Includes actions that this server does not implement: policies may have them, and they match no
-/// request. Source: Service Authorization Reference, "Actions, resources, and condition keys for
-/// Amazon S3".
+/// Includes actions that this server does not implement: policies may have them, and they match no request. Source:
+/// Service Authorization Reference, "Actions, resources, and condition keys for Amazon S3".
 struct PolicyAction: Hashable, Sendable {
     enum Resource: Hashable, Sendable {
         case bucket, object
@@ -21,10 +20,12 @@ struct PolicyAction: Hashable, Sendable {
     private static let texts = Self.all.map { Wildcard.characters("s3:\($0.name)") }
 
     private static let all: [PolicyAction] =
-        Self.ofBuckets.split(whereSeparator: \.isWhitespace)
-        .map { PolicyAction(name: $0.lowercased(), resource: .bucket) }
-        + Self.ofObjects.split(whereSeparator: \.isWhitespace)
-        .map { PolicyAction(name: $0.lowercased(), resource: .object) }
+        Self.ofBuckets.split(whereSeparator: \.isWhitespace).map {
+            PolicyAction(name: $0.lowercased(), resource: .bucket)
+        }
+        + Self.ofObjects.split(whereSeparator: \.isWhitespace).map {
+            PolicyAction(name: $0.lowercased(), resource: .object)
+        }
 
     private static let ofBuckets = """
         AllowVendedLogDeliveryForResource CreateBucket CreateBucketMetadataTableConfiguration

@@ -2,8 +2,8 @@ import S3Protocol
 
 /// The work that evaluating a policy may still do, in steps of about one compared character.
 ///
-/// A sender chooses both the policy of its bucket and the values of its request, and matching costs
-/// their lengths multiplied. A decision that runs out of steps denies the request.
+/// A sender chooses both the policy of its bucket and the values of its request, and matching costs their lengths
+/// multiplied. A decision that runs out of steps denies the request.
 /// Source: docs/reference/limits.md, "Work of one request".
 struct PolicyBudget: Sendable {
     /// Steps for one decision.

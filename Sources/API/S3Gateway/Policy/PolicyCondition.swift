@@ -4,8 +4,8 @@ import StoreModel
 
 /// One condition of a statement: an operator, a key and the values it is compared with.
 ///
-/// Source: IAM User Guide, "IAM JSON policy elements: Condition operators", "Single-valued vs.
-/// multivalued context keys" and "Conditions with multiple context keys or values".
+/// Source: IAM User Guide, "IAM JSON policy elements: Condition operators", "Single-valued vs. multivalued context
+/// keys" and "Conditions with multiple context keys or values".
 struct PolicyCondition: Hashable, Sendable {
     /// A value of the policy, in the type of its operator.
     enum Value: Hashable, Sendable {
@@ -22,19 +22,13 @@ struct PolicyCondition: Hashable, Sendable {
 
     /// Whether the condition holds for a request.
     ///
-    /// The result can be undefined: a variable without a value, or two tags whose keys differ only
-    /// in case. Then the condition holds in a `Deny` statement only.
+    /// The result can be undefined: a variable without a value, or two tags whose keys differ only in case. Then the
+    /// condition holds in a `Deny` statement only.
     /// A condition on a key whose value is not known yet holds in an `Allow` statement only.
-    func holds(
-        for request: BucketPolicy.DecisionRequest,
-        isDenying: Bool,
-        _ budget: inout PolicyBudget
-    ) -> Bool {
+    func holds(for request: BucketPolicy.DecisionRequest, isDenying: Bool, _ budget: inout PolicyBudget) -> Bool {
         guard budget.spend(256 + 4 * self.key.name.utf8.count) else { return false }
         if request.context.isPending(self.key) { return !isDenying }
-        let found =
-            self.key.applies(to: request.actionName)
-            ? request.context[self.key.name] : nil
+        let found = self.key.applies(to: request.actionName) ? request.context[self.key.name] : nil
         if self.comparison.kind == .null {
             return budget.spend(8 * self.values.count) && self.values.contains(.bool(found == nil))
         }
@@ -55,11 +49,9 @@ struct PolicyCondition: Hashable, Sendable {
             ? found.contains(where: holds) : found.allSatisfy(holds)
     }
 
-    /// For each value of the condition, whether the text matches it; nil if a variable of the value
-    /// has none in this request.
-    private func matches(_ text: String, context: PolicyContext, budget: inout PolicyBudget)
-        -> [Bool?]
-    {
+    /// For each value of the condition, whether the text matches it; nil if a variable of the value has none in this
+    /// request.
+    private func matches(_ text: String, context: PolicyContext, budget: inout PolicyBudget) -> [Bool?] {
         guard budget.spend(8 * (text.utf8.count + self.values.count)) else { return [] }
         switch self.comparison.kind {
         case .number(let order):
@@ -92,9 +84,9 @@ struct PolicyCondition: Hashable, Sendable {
             let ignoresCase = self.comparison.kind == .stringIgnoringCase
             let found = Wildcard.characters(ignoresCase ? text.lowercased() : text)
             return self.values.map { value in
-                guard case .pattern(let pattern) = value,
-                    let elements = pattern.elements(in: context, &budget)
-                else { return nil }
+                guard case .pattern(let pattern) = value, let elements = pattern.elements(in: context, &budget) else {
+                    return nil
+                }
                 if self.comparison.kind == .arn {
                     return Self.matchesARN(found, pattern: elements, budget: &budget)
                 }
@@ -119,21 +111,20 @@ struct PolicyCondition: Hashable, Sendable {
             }
     }
 
-    /// Keys that identify the sender or its network: a fixed value for one of them makes a
-    /// statement not public.
+    /// Keys that identify the sender or its network: a fixed value for one of them makes a statement not public.
     ///
-    /// `aws:username` is not among them: other accounts may have a user of that name. Neither is
-    /// the id of an encryption key, since every client can name every key here.
+    /// `aws:username` is not among them: other accounts may have a user of that name. Neither is the id of an
+    /// encryption key, since every client can name every key here.
     /// Source: S3 User Guide, "The meaning of public".
     private static let narrowKeys: Set<String> = [
-        "aws:principalaccount", "aws:principalarn", "aws:principalorgid", "aws:sourceaccount",
-        "aws:sourcearn", "aws:sourceip", "aws:sourcevpc", "aws:sourcevpce", "aws:userid",
+        "aws:principalaccount", "aws:principalarn", "aws:principalorgid", "aws:sourceaccount", "aws:sourcearn",
+        "aws:sourceip", "aws:sourcevpc", "aws:sourcevpce", "aws:userid",
     ]
 
     /// Whether the condition keeps a statement for all principals from being public.
     var isNarrow: Bool {
-        guard !self.comparison.isNegated, !self.comparison.ifExists,
-            self.comparison.quantifier != .all, Self.narrowKeys.contains(self.key.name)
+        guard !self.comparison.isNegated, !self.comparison.ifExists, self.comparison.quantifier != .all,
+            Self.narrowKeys.contains(self.key.name)
         else { return false }
         return self.values.allSatisfy { value in
             switch value {
@@ -148,38 +139,27 @@ struct PolicyCondition: Hashable, Sendable {
 
 extension PolicyCondition {
     /// - Throws: `MalformedPolicy` if S3 rejects it, or if its result could differ from that of S3.
-    init(
-        _ name: String,
-        _ key: String,
-        _ values: [String],
-        hasVariables: Bool
-    ) throws(S3Error) {
+    init(_ name: String, _ key: String, _ values: [String], hasVariables: Bool) throws(S3Error) {
         guard let comparison = PolicyOperator(name) else {
-            throw .malformedPolicy(
-                "Invalid Condition type : \(name) (valid: \(PolicyOperator.valid))"
-            )
+            throw .malformedPolicy("Invalid Condition type : \(name) (valid: \(PolicyOperator.valid))")
         }
         guard let known = PolicyConditionKey(key) else {
             throw .malformedPolicy(
-                "Policy has an invalid condition key: \"\(key)\" (valid: "
-                    + "\(PolicyConditionKey.valid(like: key)))"
+                "Policy has an invalid condition key: \"\(key)\" (valid: " + "\(PolicyConditionKey.valid(like: key)))"
             )
         }
         self.comparison = comparison
         self.key = known
         var parsed: [Value] = []
         for value in values {
-            parsed.append(
-                try Value(value, of: known, for: comparison.kind, name, hasVariables: hasVariables)
-            )
+            parsed.append(try Value(value, of: known, for: comparison.kind, name, hasVariables: hasVariables))
         }
         self.values = parsed
     }
 
     /// A decimal number.
     fileprivate static func number(_ text: String) -> Double? {
-        guard text.utf8.allSatisfy({ (0x2B...0x39).contains($0) && $0 != 0x2C && $0 != 0x2F })
-        else { return nil }
+        guard text.utf8.allSatisfy({ (0x2B...0x39).contains($0) && $0 != 0x2C && $0 != 0x2F }) else { return nil }
         return Double(text)
     }
 
@@ -224,11 +204,7 @@ extension PolicyCondition.Value {
             valid = "an address or a range, such as 192.0.2.0/24 or 2001:db8::/32"
             value = AddressRange(text).map(Self.address)
         }
-        guard let value else {
-            throw .malformedPolicy(
-                "invalid value \"\(text)\" for \(name) (valid: \(valid))"
-            )
-        }
+        guard let value else { throw .malformedPolicy("invalid value \"\(text)\" for \(name) (valid: \(valid))") }
         self = value
     }
 }

@@ -1,9 +1,9 @@
 /// A condition key whose value is defined for requests to this server.
 ///
-/// Some have values only in AWS and are absent here: no request comes from a VPC or a service.
-/// Policies with other keys are rejected.
-/// Source: IAM User Guide, "AWS global condition context keys"; Service Authorization Reference,
-/// "Actions, resources, and condition keys for Amazon S3".
+/// Some have values only in AWS and are absent here: no request comes from a VPC or a service. Policies with other keys
+/// are rejected.
+/// Source: IAM User Guide, "AWS global condition context keys"; Service Authorization Reference, "Actions, resources,
+/// and condition keys for Amazon S3".
 struct PolicyConditionKey: Hashable, Sendable {
     /// Prefix before the key of a tag that the object has.
     static let existingTag = "s3:existingobjecttag/"
@@ -29,9 +29,7 @@ struct PolicyConditionKey: Hashable, Sendable {
     init?(_ name: String) {
         let name = name.lowercased()
         let family = Self.family(of: name)
-        guard let actions = Self.actions[family], !family.hasSuffix("/") || name != family else {
-            return nil
-        }
+        guard let actions = Self.actions[family], !family.hasSuffix("/") || name != family else { return nil }
         self.name = name
         self.actions = actions
         self.dependsOnTags = family.hasPrefix("s3:") && family.contains("objecttag")
@@ -64,8 +62,7 @@ struct PolicyConditionKey: Hashable, Sendable {
     /// Names of all keys of the same service as `name`, for errors.
     static func valid(like name: String) -> String {
         let prefix = name.lowercased().hasPrefix("s3:") ? "s3:" : "aws:"
-        return Self.names.flatMap(\.keys).filter { $0.hasPrefix(prefix) }.sorted()
-            .joined(separator: ", ")
+        return Self.names.flatMap(\.keys).filter { $0.hasPrefix(prefix) }.sorted().joined(separator: ", ")
     }
 
     /// The name without the key of a tag.
@@ -86,26 +83,22 @@ struct PolicyConditionKey: Hashable, Sendable {
         (
             [
                 "aws:CurrentTime", "aws:EpochTime", "aws:PrincipalAccount", "aws:PrincipalArn",
-                "aws:PrincipalIsAWSService", "aws:PrincipalType", "aws:Referer",
-                "aws:SecureTransport", "aws:SourceIp", "aws:UserAgent", "aws:userid",
-                "aws:username", "aws:ViaAWSService", "s3:authType", "s3:signatureAge",
-                "s3:signatureversion", "s3:x-amz-content-sha256", "s3:TlsVersion",
-                "aws:RequestedRegion", "aws:ResourceAccount", "s3:ResourceAccount",
-                "aws:FederatedProvider", "aws:TokenIssueTime",
+                "aws:PrincipalIsAWSService", "aws:PrincipalType", "aws:Referer", "aws:SecureTransport", "aws:SourceIp",
+                "aws:UserAgent", "aws:userid", "aws:username", "aws:ViaAWSService", "s3:authType", "s3:signatureAge",
+                "s3:signatureversion", "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",
+                "aws:ResourceAccount", "s3:ResourceAccount", "aws:FederatedProvider", "aws:TokenIssueTime",
             ], []
         ),
         (
             // Never in a request here.
             [
-                "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent",
-                "aws:PrincipalOrgID", "aws:PrincipalTag/", "aws:SourceAccount", "aws:SourceArn",
-                "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce",
-                "aws:VpcSourceIp", "aws:AssumedRoot", "aws:CalledVia", "aws:CalledViaFirst",
-                "aws:CalledViaLast", "aws:Ec2InstanceSourcePrivateIPv4", "aws:Ec2InstanceSourceVpc",
-                "aws:PrincipalOrgPaths", "aws:PrincipalServiceName",
-                "aws:PrincipalServiceNamesList", "aws:ResourceOrgID", "aws:ResourceOrgPaths",
-                "aws:ResourceTag/", "aws:SourceIdentity", "aws:SourceOrgPaths", "aws:SourceOwner",
-                "aws:SourceVpcArn", "aws:VpceAccount", "aws:VpceOrgID", "aws:VpceOrgPaths",
+                "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent", "aws:PrincipalOrgID", "aws:PrincipalTag/",
+                "aws:SourceAccount", "aws:SourceArn", "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce",
+                "aws:VpcSourceIp", "aws:AssumedRoot", "aws:CalledVia", "aws:CalledViaFirst", "aws:CalledViaLast",
+                "aws:Ec2InstanceSourcePrivateIPv4", "aws:Ec2InstanceSourceVpc", "aws:PrincipalOrgPaths",
+                "aws:PrincipalServiceName", "aws:PrincipalServiceNamesList", "aws:ResourceOrgID",
+                "aws:ResourceOrgPaths", "aws:ResourceTag/", "aws:SourceIdentity", "aws:SourceOrgPaths",
+                "aws:SourceOwner", "aws:SourceVpcArn", "aws:VpceAccount", "aws:VpceOrgID", "aws:VpceOrgPaths",
                 "s3:AccessGrantsInstanceArn", "s3:AccessPointNetworkOrigin", "s3:BucketTag/",
                 "s3:DataAccessPointAccount", "s3:DataAccessPointArn",
             ], []
@@ -115,18 +108,17 @@ struct PolicyConditionKey: Hashable, Sendable {
         (
             ["s3:VersionId"],
             [
-                "DeleteObjectVersion", "DeleteObjectVersionTagging", "GetObjectVersion",
-                "GetObjectVersionAcl", "GetObjectVersionAttributes", "GetObjectVersionTagging",
-                "GetObjectVersionTorrent", "PutObjectVersionAcl", "PutObjectVersionTagging",
+                "DeleteObjectVersion", "DeleteObjectVersionTagging", "GetObjectVersion", "GetObjectVersionAcl",
+                "GetObjectVersionAttributes", "GetObjectVersionTagging", "GetObjectVersionTorrent",
+                "PutObjectVersionAcl", "PutObjectVersionTagging",
             ]
         ),
         (
             ["s3:ExistingObjectTag/"],
             [
-                "DeleteObjectTagging", "DeleteObjectVersionTagging", "GetObject", "GetObjectAcl",
-                "GetObjectAttributes", "GetObjectTagging", "GetObjectVersion",
-                "GetObjectVersionAcl", "GetObjectVersionAttributes", "GetObjectVersionTagging",
-                "PutObjectAcl", "PutObjectTagging", "PutObjectVersionAcl",
+                "DeleteObjectTagging", "DeleteObjectVersionTagging", "GetObject", "GetObjectAcl", "GetObjectAttributes",
+                "GetObjectTagging", "GetObjectVersion", "GetObjectVersionAcl", "GetObjectVersionAttributes",
+                "GetObjectVersionTagging", "PutObjectAcl", "PutObjectTagging", "PutObjectVersionAcl",
                 "PutObjectVersionTagging",
             ]
         ),
@@ -136,28 +128,22 @@ struct PolicyConditionKey: Hashable, Sendable {
         ),
         (
             [
-                "s3:x-amz-acl", "s3:x-amz-grant-full-control", "s3:x-amz-grant-read",
-                "s3:x-amz-grant-read-acp", "s3:x-amz-grant-write", "s3:x-amz-grant-write-acp",
-            ],
-            ["CreateBucket", "PutBucketAcl", "PutObject", "PutObjectAcl", "PutObjectVersionAcl"]
+                "s3:x-amz-acl", "s3:x-amz-grant-full-control", "s3:x-amz-grant-read", "s3:x-amz-grant-read-acp",
+                "s3:x-amz-grant-write", "s3:x-amz-grant-write-acp",
+            ], ["CreateBucket", "PutBucketAcl", "PutObject", "PutObjectAcl", "PutObjectVersionAcl"]
         ),
         (["s3:x-amz-storage-class"], ["PutObject", "PutObjectAcl", "PutObjectVersionAcl"]),
         (
             [
-                "s3:x-amz-copy-source", "s3:x-amz-metadata-directive",
-                "s3:x-amz-server-side-encryption",
-                "s3:x-amz-server-side-encryption-aws-kms-key-id",
-                "s3:x-amz-server-side-encryption-customer-algorithm",
+                "s3:x-amz-copy-source", "s3:x-amz-metadata-directive", "s3:x-amz-server-side-encryption",
+                "s3:x-amz-server-side-encryption-aws-kms-key-id", "s3:x-amz-server-side-encryption-customer-algorithm",
                 "s3:x-amz-website-redirect-location",
             ], ["PutObject"]
         ),
         (["s3:if-match"], ["DeleteObject", "PutObject"]),
         (["s3:if-none-match", "s3:ObjectCreationOperation"], ["PutObject"]),
         (
-            [
-                "s3:object-lock-mode", "s3:object-lock-remaining-retention-days",
-                "s3:object-lock-retain-until-date",
-            ],
+            ["s3:object-lock-mode", "s3:object-lock-remaining-retention-days", "s3:object-lock-retain-until-date"],
             ["PutObject", "PutObjectRetention"]
         ),
         (["s3:object-lock-legal-hold"], ["PutObject", "PutObjectLegalHold"]),

@@ -23,8 +23,7 @@ struct PolicyElements {
         elements.values = self.values.filter { name, value in
             guard value == .null || value == .list([]) else { return true }
             let opposite = name.hasPrefix("Not") ? String(name.dropFirst(3)) : "Not" + name
-            return self.values[opposite] == nil
-                && !(value == .null && ["Id", "ID", "Sid", "Condition"].contains(name))
+            return self.values[opposite] == nil && !(value == .null && ["Id", "ID", "Sid", "Condition"].contains(name))
         }
         return elements
     }
@@ -33,9 +32,7 @@ struct PolicyElements {
     func check(valid: [String]) throws(S3Error) {
         for (name, value) in self.values.sorted(by: { ExactText($0.key) < ExactText($1.key) }) {
             guard valid.contains(name) else {
-                throw .malformedPolicy(
-                    "Unknown field \(name) (valid: \(valid.joined(separator: ", ")))"
-                )
+                throw .malformedPolicy("Unknown field \(name) (valid: \(valid.joined(separator: ", ")))")
             }
             guard value != .repeated else {
                 throw .malformedPolicy("The field \(name) occurs more than once")
@@ -71,8 +68,7 @@ struct PolicyElements {
             let pattern = text.lowercased()
             guard pattern == "*" || pattern.hasPrefix("s3:") else {
                 throw .malformedPolicy(
-                    "Policy has invalid action: \"\(text)\" (valid: *, s3:*, s3:GetObject, "
-                        + "s3:List*)"
+                    "Policy has invalid action: \"\(text)\" (valid: *, s3:*, s3:GetObject, " + "s3:List*)"
                 )
             }
             return try PolicyPattern(pattern, hasVariables: false)
@@ -80,10 +76,7 @@ struct PolicyElements {
     }
 
     /// - Throws: `MalformedPolicy`, also for resources of other buckets.
-    func resources(
-        of bucket: String,
-        hasVariables: Bool
-    ) throws(S3Error) -> BucketPolicy.PatternSet {
+    func resources(of bucket: String, hasVariables: Bool) throws(S3Error) -> BucketPolicy.PatternSet {
         let own = "arn:aws:s3:::\(bucket)"
         return try self.patterns("Resource") { text throws(S3Error) in
             let name = String(text.prefix { $0 != "/" })
@@ -93,8 +86,7 @@ struct PolicyElements {
                         && Wildcard.matches(Wildcard.elements(name), Wildcard.characters(own))
             else {
                 throw .malformedPolicy(
-                    "Policy has invalid resource: \"\(text)\" (valid: \(own), \(own)/KEY, "
-                        + "\(own)/*, *)"
+                    "Policy has invalid resource: \"\(text)\" (valid: \(own), \(own)/KEY, " + "\(own)/*, *)"
                 )
             }
             return try PolicyPattern(text, hasVariables: hasVariables)
@@ -121,9 +113,7 @@ struct PolicyElements {
         for (name, keys) in try Self.members(value, name: "Condition") {
             let keys = try Self.members(keys, name: name)
             guard !keys.isEmpty, Set(keys.map { $0.name.lowercased() }).count == keys.count else {
-                throw .malformedPolicy(
-                    "\(name) must have at least one condition key, and each key only once"
-                )
+                throw .malformedPolicy("\(name) must have at least one condition key, and each key only once")
             }
             for (key, value) in keys {
                 guard let values = value.scalars else {
@@ -132,19 +122,15 @@ struct PolicyElements {
                             + "false, or a list of them that is not empty)"
                     )
                 }
-                conditions.append(
-                    try PolicyCondition(name, key, values, hasVariables: hasVariables)
-                )
+                conditions.append(try PolicyCondition(name, key, values, hasVariables: hasVariables))
             }
         }
         return conditions
     }
 
     /// The members of an object, sorted by name.
-    private static func members(
-        _ value: JSONValue,
-        name: String
-    ) throws(S3Error) -> [(name: String, value: JSONValue)] {
+    private static func members(_ value: JSONValue, name: String) throws(S3Error) -> [(name: String, value: JSONValue)]
+    {
         let elements = try PolicyElements(value, name)
         return elements.values.sorted { ExactText($0.key) < ExactText($1.key) }.map {
             ($0.key, $0.value)

@@ -49,13 +49,12 @@ struct PolicyOperator: Hashable, Sendable {
             rest = rest.dropFirst(prefix.count)
             return true
         }
-        self.quantifier =
-            drop(prefix: "ForAllValues:") ? .all : drop(prefix: "ForAnyValue:") ? .any : .one
+        self.quantifier = drop(prefix: "ForAllValues:") ? .all : drop(prefix: "ForAnyValue:") ? .any : .one
         self.ifExists = rest.hasSuffix("IfExists")
         if self.ifExists { rest = rest.dropLast("IfExists".count) }
-        guard let (kind, isNegated) = Self.names[String(rest)],
-            kind != .null || rest.count == name.count
-        else { return nil }
+        guard let (kind, isNegated) = Self.names[String(rest)], kind != .null || rest.count == name.count else {
+            return nil
+        }
         self.kind = kind
         self.isNegated = isNegated
     }
@@ -69,17 +68,14 @@ struct PolicyOperator: Hashable, Sendable {
     private static let names: [String: (kind: Kind, isNegated: Bool)] = [
         "StringEquals": (.string, false), "StringNotEquals": (.string, true),
         "StringEqualsIgnoreCase": (.stringIgnoringCase, false),
-        "StringNotEqualsIgnoreCase": (.stringIgnoringCase, true),
-        "StringLike": (.stringLike, false), "StringNotLike": (.stringLike, true),
-        "ArnEquals": (.arn, false), "ArnNotEquals": (.arn, true), "ArnLike": (.arn, false),
-        "ArnNotLike": (.arn, true), "NumericEquals": (.number(.equal), false),
+        "StringNotEqualsIgnoreCase": (.stringIgnoringCase, true), "StringLike": (.stringLike, false),
+        "StringNotLike": (.stringLike, true), "ArnEquals": (.arn, false), "ArnNotEquals": (.arn, true),
+        "ArnLike": (.arn, false), "ArnNotLike": (.arn, true), "NumericEquals": (.number(.equal), false),
         "NumericNotEquals": (.number(.equal), true), "NumericLessThan": (.number(.less), false),
-        "NumericLessThanEquals": (.number(.lessOrEqual), false),
-        "NumericGreaterThan": (.number(.greater), false),
-        "NumericGreaterThanEquals": (.number(.greaterOrEqual), false),
-        "DateEquals": (.date(.equal), false), "DateNotEquals": (.date(.equal), true),
-        "DateLessThan": (.date(.less), false), "DateLessThanEquals": (.date(.lessOrEqual), false),
-        "DateGreaterThan": (.date(.greater), false),
+        "NumericLessThanEquals": (.number(.lessOrEqual), false), "NumericGreaterThan": (.number(.greater), false),
+        "NumericGreaterThanEquals": (.number(.greaterOrEqual), false), "DateEquals": (.date(.equal), false),
+        "DateNotEquals": (.date(.equal), true), "DateLessThan": (.date(.less), false),
+        "DateLessThanEquals": (.date(.lessOrEqual), false), "DateGreaterThan": (.date(.greater), false),
         "DateGreaterThanEquals": (.date(.greaterOrEqual), false), "Bool": (.bool, false),
         "IpAddress": (.address, false), "NotIpAddress": (.address, true), "Null": (.null, false),
     ]

@@ -2,8 +2,8 @@ import S3Protocol
 
 /// A value in a policy, which is matched against a value of the request.
 ///
-/// It has wildcards if its element allows them, and in version 2012-10-17 variables such as
-/// `${aws:username}`. Source: IAM User Guide, "IAM policy elements: Variables and tags".
+/// It has wildcards if its element allows them, and in version 2012-10-17 variables such as `${aws:username}`. Source:
+/// IAM User Guide, "IAM policy elements: Variables and tags".
 struct PolicyPattern: Hashable, Sendable {
     private enum Part: Hashable, Sendable {
         case elements([Wildcard.Element])
@@ -19,10 +19,7 @@ struct PolicyPattern: Hashable, Sendable {
         self.text = text
         var rest = text[...]
         func elements(_ text: Substring) -> Part {
-            .elements(
-                hasWildcards
-                    ? Wildcard.elements(text) : Wildcard.characters(text)
-            )
+            .elements(hasWildcards ? Wildcard.elements(text) : Wildcard.characters(text))
         }
         while hasVariables, let start = rest.firstRange(of: "${") {
             guard let end = rest[start.upperBound...].firstIndex(of: "}") else {
@@ -35,8 +32,7 @@ struct PolicyPattern: Hashable, Sendable {
         self.parts.append(elements(rest))
     }
 
-    /// Parses `aws:username`, `aws:username, 'none'`, or one of `*`, `?` and `$`, which stand for
-    /// themselves.
+    /// Parses `aws:username`, `aws:username, 'none'`, or one of `*`, `?` and `$`, which stand for themselves.
     private static func variable(_ text: Substring) throws(S3Error) -> Part {
         if let scalar = text.unicodeScalars.first, ["*", "?", "$"].contains(text) {
             return .elements([.exactly(scalar)])
@@ -50,9 +46,9 @@ struct PolicyPattern: Hashable, Sendable {
             name = text[..<separator.lowerBound]
             fallback = String(text[separator.upperBound...].dropLast())
         }
-        guard name.lowercased().hasPrefix("aws:"),
-            let key = PolicyConditionKey(String(name))
-        else { throw Self.malformed("${\(text)}") }
+        guard name.lowercased().hasPrefix("aws:"), let key = PolicyConditionKey(String(name)) else {
+            throw Self.malformed("${\(text)}")
+        }
         return .variable(key.name, fallback: fallback)
     }
 
@@ -67,8 +63,8 @@ struct PolicyPattern: Hashable, Sendable {
     /// Whether the pattern has neither wildcards nor variables, as S3 defines a fixed value.
     var isFixed: Bool { !self.text.contains { "*?".contains($0) } && !self.text.contains("${") }
 
-    /// The pattern with its variables replaced; nil if one of them has no value in the request, or
-    /// if the budget is exceeded.
+    /// The pattern with its variables replaced; nil if one of them has no value in the request, or if the budget is
+    /// exceeded.
     func elements(in context: PolicyContext, _ budget: inout PolicyBudget) -> [Wildcard.Element]? {
         guard budget.spend(8) else { return nil }
         if self.parts.count == 1, case .elements(let all) = self.parts[0] { return all }

@@ -33,9 +33,7 @@ struct PolicyPrincipals: Hashable, Sendable {
     func contains(_ principal: BucketPolicy.Principal?, isDenying: Bool) -> Bool {
         if self.contains(principal) { return true }
         guard isDenying, let principal, let role = principal.narrowingRole else { return false }
-        return self.contains(
-            .init(canonicalID: "", name: "", account: principal.account, role: role)
-        )
+        return self.contains(.init(canonicalID: "", name: "", account: principal.account, role: role))
     }
 
     private func contains(_ principal: BucketPolicy.Principal?) -> Bool {
@@ -61,8 +59,7 @@ extension PolicyPrincipals.Name {
         case .account(let account): account == principal.account
         case .user(let name, let account):
             (account ?? principal.account) == principal.account
-                && (name.hasSameBytes(as: principal.name)
-                    || name.hasSameBytes(as: principal.canonicalID))
+                && (name.hasSameBytes(as: principal.name) || name.hasSameBytes(as: principal.canonicalID))
         case .canonicalUser(let id): id.hasSameBytes(as: principal.canonicalID)
         case .role(let name, let account, let session):
             principal.role?.hasSameBytes(as: name) == true
@@ -79,17 +76,14 @@ extension PolicyPrincipals.Name {
         } else if Self.isAccount(text) {
             self = .account(text)
         } else {
-            self.init(
-                arn: text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-            )
+            self.init(arn: text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false))
         }
     }
 
-    /// Parses `arn:aws:iam::123456789012:user/alice`, and the same with `root`, a role or a
-    /// session.
+    /// Parses `arn:aws:iam::123456789012:user/alice`, and the same with `root`, a role or a session.
     private init?(arn parts: [Substring]) {
-        guard parts.count == 6, parts[0] == "arn", parts[1] == "aws", parts[3].isEmpty,
-            !parts[5].contains("*"), !parts[5].contains("?")
+        guard parts.count == 6, parts[0] == "arn", parts[1] == "aws", parts[3].isEmpty, !parts[5].contains("*"),
+            !parts[5].contains("?")
         else { return nil }
         let resource = parts[5].split(separator: "/", maxSplits: 1)
         let hasAccount = Self.isAccount(parts[4])

@@ -30,11 +30,7 @@ enum Wildcard {
     /// Whether the pattern matches the whole text; false if the budget is exceeded.
     ///
     /// - Complexity: both lengths multiplied.
-    static func matches(
-        _ pattern: [Element],
-        _ text: [Element],
-        _ budget: inout PolicyBudget
-    ) -> Bool {
+    static func matches(_ pattern: [Element], _ text: [Element], _ budget: inout PolicyBudget) -> Bool {
         var index = 0
         var at = 0
         // Backtracking point: the last star, and the end of its current match.

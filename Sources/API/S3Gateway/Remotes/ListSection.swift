@@ -2,9 +2,9 @@ import StoreModel
 
 /// One request of a list that continues after a key; pure.
 ///
-/// MinIO omits keys, without an error, if a list starts inside a folder that has a neighbour such
-/// as `logs-old/` beside `logs/` (findings/minio-start-after.sh). So no marker gets a slash beyond
-/// its prefix: the list finishes the innermost folder, and then each one around it.
+/// MinIO omits keys, without an error, if a list starts inside a folder that has a neighbour such as `logs-old/` beside
+/// `logs/` (findings/minio-start-after.sh). So no marker gets a slash beyond its prefix: the list finishes the
+/// innermost folder, and then each one around it.
 ///
 ///     after a/b/1:   a/b/ after a/b/1,   the key a/b0,   a/ after a/b0,   the key a0,   after a0
 enum ListSection: Equatable {

@@ -30,8 +30,7 @@ extension RemoteBucket {
 
     package func entries(of request: ListRequest) async throws(RemoteError) -> RemoteListing {
         var listing = RemoteListing()
-        let isAfterGroup =
-            request.after != nil && request.after.flatMap(request.group) == request.after
+        let isAfterGroup = request.after != nil && request.after.flatMap(request.group) == request.after
         // No key has the byte 0xFF, so this marker follows all keys of the common prefix.
         let marker = request.after.map { isAfterGroup ? $0 + [0xFF] : $0 }
         for section in ListSection.sections(after: marker, prefix: request.prefix) {
@@ -39,14 +38,10 @@ extension RemoteBucket {
             if listing.isTruncated { break }
             switch section {
             case .key(let name):
-                guard let key = ObjectKey(name), let object = try await self.entry(of: key) else {
-                    continue
-                }
+                guard let key = ObjectKey(name), let object = try await self.entry(of: key) else { continue }
                 listing.append(name, object: object, for: request)
             case .keys(let prefix, let after):
-                guard after != prefix + [0xFF], prefix.isEmpty || ObjectKey(prefix) != nil else {
-                    continue
-                }
+                guard after != prefix + [0xFF], prefix.isEmpty || ObjectKey(prefix) != nil else { continue }
                 var query = RemoteQuery(includesVersions: false)
                 query.prefix = ObjectKey(prefix)
                 query.after = after.flatMap(ObjectKey.init(notAfter:))
@@ -63,9 +58,7 @@ extension RemoteBucket {
         for request: ListRequest
     ) async throws(RemoteError) {
         // Stores get other delimiters wrong, so their keys are grouped here.
-        try await self.visitPages(of: query, hasFolders: request.delimiter == Self.slash) {
-            page,
-            isTruncated in
+        try await self.visitPages(of: query, hasFolders: request.delimiter == Self.slash) { page, isTruncated in
             for (name, object) in page { listing.append(name, object: object, for: request) }
             listing.isTruncated = isTruncated
             return listing.entries.isEmpty
@@ -88,21 +81,16 @@ extension RemoteBucket {
             } catch {
                 guard error.problem == .notAtSource, token == nil else { throw error }
                 // MinIO refuses `a/.` as a prefix or a marker, although it may have `a/.b`.
-                let folder = ObjectKey(
-                    Array(prefix.reversed().drop { [$0] != Self.slash }.reversed())
-                )
+                let folder = ObjectKey(Array(prefix.reversed().drop { [$0] != Self.slash }.reversed()))
                 guard query.after != nil || query.prefix != folder else { return }
                 query = RemoteQuery(includesVersions: false)
                 query.prefix = folder
                 continue
             }
             let names = try page.orderedNames(for: query)
-            let isPast =
-                names.last.map { prefix.lexicographicallyPrecedes($0.name.prefix(prefix.count)) }
-                ?? false
+            let isPast = names.last.map { prefix.lexicographicallyPrecedes($0.name.prefix(prefix.count)) } ?? false
             token = isPast ? nil : page.token
-            guard visit(names.filter { $0.name.starts(with: prefix) }, token != nil), token != nil
-            else { return }
+            guard visit(names.filter { $0.name.starts(with: prefix) }, token != nil), token != nil else { return }
         }
         throw RemoteError(.sourceInvalid, "its list does not advance")
     }
@@ -138,10 +126,7 @@ extension ListDocument {
             self.folders.allSatisfy({ $0.last == UInt8(ascii: "/") && $0 != query.prefix?.bytes })
         else { throw RemoteError(.sourceInvalid, "its list has a name that is not valid here") }
         let objects: [Name] = self.entries.map {
-            (
-                $0.name,
-                RemoteObject(etag: $0.etag, size: $0.version.size, modified: $0.version.modified)
-            )
+            ($0.name, RemoteObject(etag: $0.etag, size: $0.version.size, modified: $0.version.modified))
         }
         return (objects + self.folders.map { ($0, nil) }).sorted {
             $0.name.lexicographicallyPrecedes($1.name)
@@ -152,8 +137,8 @@ extension ListDocument {
 extension ObjectKey {
     /// Whether a store or its proxy may take the key for a path, and return another key's object.
     ///
-    /// Policies and deletions here apply to exact names, so the source has to list such a key.
-    /// MinIO stores `a/` under the name `a__XLDIR__`.
+    /// Policies and deletions here apply to exact names, so the source has to list such a key. MinIO stores `a/` under
+    /// the name `a__XLDIR__`.
     fileprivate var mayBeNormalized: Bool {
         let parts = self.bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         return parts.contains { $0.allSatisfy { $0 == UInt8(ascii: ".") } }

@@ -4,16 +4,12 @@ import StoreModel
 
 /// The lists of runs: without a delimiter, and by the store's own tokens where those are safe.
 extension RemoteBucket {
-    package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError)
-        -> RemotePage
-    {
+    package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError) -> RemotePage {
         guard var position = try? cursor.map(ListCursor.init(decoding:)) ?? ListCursor() else {
             throw RemoteError(.sourceInvalid, "the position in its list is not valid")
         }
         let (keys, token) =
-            if position.isOfMinIO,
-                let key = position.token.flatMap({ Self.key(inTokenOfMinIO: $0, for: query) })
-            {
+            if position.isOfMinIO, let key = position.token.flatMap({ Self.key(inTokenOfMinIO: $0, for: query) }) {
                 try await self.keys(query, after: key, position: &position)
             } else { try await self.keys(query, token: position.token) }
         guard let token else { return RemotePage(keys: keys, next: nil) }
@@ -36,9 +32,11 @@ extension RemoteBucket {
     /// Continues a list of MinIO, whose token is a mere marker once the cached list has expired.
     ///
     /// The page has at most two times the query's limit, and no marker that MinIO gets wrong.
-    private func keys(_ query: RemoteQuery, after key: [UInt8], position: inout ListCursor)
-        async throws(RemoteError) -> ([RemoteKey], next: String?)
-    {
+    private func keys(
+        _ query: RemoteQuery,
+        after key: [UInt8],
+        position: inout ListCursor
+    ) async throws(RemoteError) -> ([RemoteKey], next: String?) {
         var found: [RemoteKey] = []
         for section in ListSection.sections(after: key, prefix: []) {
             var part = query
@@ -53,12 +51,8 @@ extension RemoteBucket {
                 part.prefix = ObjectKey(prefix)
                 part.after = after.flatMap { ObjectKey($0) }
                 // Inside one folder the token is safe, and spares MinIO reading that folder again.
-                let isSameList =
-                    after == key && prefix.count == position.prefixBytes && !query.includesVersions
-                let (keys, next) = try await self.keys(
-                    part,
-                    token: isSameList ? position.token : nil
-                )
+                let isSameList = after == key && prefix.count == position.prefixBytes && !query.includesVersions
+                let (keys, next) = try await self.keys(part, token: isSameList ? position.token : nil)
                 found += keys
                 guard let next else { break }
                 guard Self.key(inTokenOfMinIO: next, for: query) != nil else {
@@ -70,18 +64,12 @@ extension RemoteBucket {
             guard found.count >= query.limit, let last = found.last?.key else { continue }
             position.prefixBytes = .max
             let marker = last.bytes + Self.cacheTag
-            return (
-                found,
-                query.includesVersions
-                    ? String(decoding: marker, as: UTF8.self) : Base64.text(marker)
-            )
+            return (found, query.includesVersions ? String(decoding: marker, as: UTF8.self) : Base64.text(marker))
         }
         return (found, nil)
     }
 
-    private func keys(_ query: RemoteQuery, token: String?) async throws(RemoteError) -> (
-        [RemoteKey], next: String?
-    ) {
+    private func keys(_ query: RemoteQuery, token: String?) async throws(RemoteError) -> ([RemoteKey], next: String?) {
         if query.includesVersions {
             return try await self.versions(query, after: token ?? query.after?.description)
         }
@@ -90,9 +78,7 @@ extension RemoteBucket {
     }
 
     /// Sends one ListObjectsV2; `hasFolders` gives it the delimiter `/`.
-    func objectPage(of query: RemoteQuery, token: String?, hasFolders: Bool)
-        async throws(RemoteError) -> ListDocument
-    {
+    func objectPage(of query: RemoteQuery, token: String?, hasFolders: Bool) async throws(RemoteError) -> ListDocument {
         try await self.page(
             named: "ListBucketResult",
             of: query,
@@ -105,9 +91,10 @@ extension RemoteBucket {
     }
 
     /// Lists whole keys; the next page begins behind the last of them.
-    private func versions(_ query: RemoteQuery, after marker: String?) async throws(RemoteError)
-        -> ([RemoteKey], next: String?)
-    {
+    private func versions(
+        _ query: RemoteQuery,
+        after marker: String?
+    ) async throws(RemoteError) -> ([RemoteKey], next: String?) {
         var page = try await self.page(
             named: "ListVersionsResult",
             of: query,
@@ -144,18 +131,12 @@ extension RemoteBucket {
         if page.entries.isEmpty, !isOfMinIO {
             // OpenStack Swift 2.30 ends its list at any marker of a version.
             rest.prefix = ObjectKey(last)
-            page = try await self.page(
-                named: "ListVersionsResult",
-                of: rest,
-                parameters: [("versions", "")]
-            )
+            page = try await self.page(named: "ListVersionsResult", of: rest, parameters: [("versions", "")])
             entries += page.entries.filter { $0.name == last }
             if page.isTruncated, page.lastName == last { count = query.versionsMax }
         }
         var keys = Self.keys(of: entries)
-        if count >= query.versionsMax,
-            let index = keys.firstIndex(where: { $0.key.bytes == last })
-        {
+        if count >= query.versionsMax, let index = keys.firstIndex(where: { $0.key.bytes == last }) {
             keys[index].problem = .tooManyVersions
         }
         return (keys, String(decoding: last + (isOfMinIO ? Self.cacheTag : []), as: UTF8.self))
@@ -166,12 +147,10 @@ extension RemoteBucket {
         of query: RemoteQuery,
         parameters: [(String, String?)],
         hasFolders: Bool = false
-    )
-        async throws(RemoteError) -> ListDocument
-    {
+    ) async throws(RemoteError) -> ListDocument {
         let common = [
-            ("encoding-type", "url"), ("max-keys", "\(query.limit)"),
-            ("prefix", query.prefix?.description), ("delimiter", hasFolders ? "/" : nil),
+            ("encoding-type", "url"), ("max-keys", "\(query.limit)"), ("prefix", query.prefix?.description),
+            ("delimiter", hasFolders ? "/" : nil),
         ]
         let response = try await self.client.send(.get, "/\(self.name)", query: parameters + common)
         let page = try ListDocument(try await self.client.document(named: root, in: response))
@@ -194,9 +173,9 @@ extension RemoteBucket {
             if let key = ObjectKey(entry.name) {
                 return RemoteKey(key, versions: newestFirst.reversed())
             }
-            var shortened = ObjectKey(
-                String(decoding: entry.name.prefix(256), as: UTF8.self) + "..."
-            ).map { RemoteKey($0, versions: newestFirst) }
+            var shortened = ObjectKey(String(decoding: entry.name.prefix(256), as: UTF8.self) + "...").map {
+                RemoteKey($0, versions: newestFirst)
+            }
             shortened?.problem = entry.name.count > Limit.keyBytes ? .keyTooLong : .sourceInvalid
             return shortened
         }
@@ -227,8 +206,7 @@ struct ListDocument {
         self.document = document
         self.isTruncated = isTruncated
         self.isEncoded = document["EncodingType"] == "url"
-        for node in document.children
-        where ["Contents", "Version", "DeleteMarker"].contains(node.name) {
+        for node in document.children where ["Contents", "Version", "DeleteMarker"].contains(node.name) {
             self.entries.append(try self.entry(node))
         }
         for node in document.all("CommonPrefixes") {
@@ -246,8 +224,7 @@ struct ListDocument {
         while let left = first.first, let right = second.first {
             let isRightNext =
                 left.name == right.name
-                ? right.version.modified > left.version.modified
-                : right.name.lexicographicallyPrecedes(left.name)
+                ? right.version.modified > left.version.modified : right.name.lexicographicallyPrecedes(left.name)
             self.entries.append(isRightNext ? second.removeFirst() : first.removeFirst())
         }
         self.entries += first + second
@@ -281,11 +258,7 @@ struct ListDocument {
         let milliseconds = (Array(fraction) + "000".utf8).prefix(3).reduce(0) {
             $0 * 10 + UInt64($1 - 0x30)
         }
-        var version = RemoteVersion(
-            id: id,
-            size: size,
-            modified: HybridTime(time, milliseconds: milliseconds)
-        )
+        var version = RemoteVersion(id: id, size: size, modified: HybridTime(time, milliseconds: milliseconds))
         version.isMarker = isMarker
         return Entry(
             name: try self.name(node["Key"]),
@@ -297,8 +270,7 @@ struct ListDocument {
 
     private func name(_ text: String?) throws(RemoteError) -> [UInt8] {
         guard let text,
-            let name = self.isEncoded
-                ? PercentEncoding.decode(text.utf8, plusIsSpace: true) : Array(text.utf8)
+            let name = self.isEncoded ? PercentEncoding.decode(text.utf8, plusIsSpace: true) : Array(text.utf8)
         else { throw Self.invalid }
         return name
     }

@@ -16,8 +16,7 @@ package struct RemoteBucket: RemoteStore {
         self.client = client
     }
 
-    package func describe(_ key: ObjectKey, version: String?, copy: Version?)
-        async throws(RemoteError) -> RemoteObject?
+    package func describe(_ key: ObjectKey, version: String?, copy: Version?) async throws(RemoteError) -> RemoteObject?
     {
         let place = Place(bucket: self, key: key, version: version)
         var response = try await place.send(.head)
@@ -26,14 +25,10 @@ package struct RemoteBucket: RemoteStore {
         return try await self.object(in: response, at: place, copy: copy)
     }
 
-    package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (
-        any RemoteContent
-    )? {
+    package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)? {
         let place = Place(bucket: self, key: key, version: version)
         let response = try await place.send(.get)
-        guard let object = try await self.object(in: response, at: place, copy: nil) else {
-            return nil
-        }
+        guard let object = try await self.object(in: response, at: place, copy: nil) else { return nil }
         return RemoteDownload(
             of: object,
             at: place,
@@ -42,15 +37,11 @@ package struct RemoteBucket: RemoteStore {
         )
     }
 
-    package func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey)
-        -> any BodySource
-    {
+    package func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey) -> any BodySource {
         RemoteRange(range, of: object, at: Place(bucket: self, key: key, version: nil))
     }
 
-    package func partSizes(of object: RemoteObject, at key: ObjectKey) async throws(RemoteError)
-        -> [UInt64]
-    {
+    package func partSizes(of object: RemoteObject, at key: ObjectKey) async throws(RemoteError) -> [UInt64] {
         try await self.partSizes(of: object, at: Place(bucket: self, key: key, version: nil))
     }
 
@@ -74,14 +65,17 @@ package struct RemoteBucket: RemoteStore {
         }
     }
 
-    private func object(in response: RemoteResponse, at place: Place, copy: Version?)
-        async throws(RemoteError) -> RemoteObject?
-    {
+    private func object(
+        in response: RemoteResponse,
+        at place: Place,
+        copy: Version?
+    ) async throws(RemoteError) -> RemoteObject? {
         guard response.status == 200 else {
             let refusal = await self.client.refusal(in: response)
             if refusal.isForName { return nil }
-            guard refusal.status == 404, ["NoSuchKey", "NoSuchVersion"].contains(refusal.code)
-            else { throw refusal.error }
+            guard refusal.status == 404, ["NoSuchKey", "NoSuchVersion"].contains(refusal.code) else {
+                throw refusal.error
+            }
             return nil
         }
         var object = try RemoteObject(response.headers)
@@ -99,10 +93,7 @@ package struct RemoteBucket: RemoteStore {
                 throw await self.client.refusal(in: answer).error
             }
         }
-        guard
-            copy?.tags.isEmpty == false
-                || response.headers.first("x-amz-tagging-count") ?? "0" != "0"
-        else {
+        guard copy?.tags.isEmpty == false || response.headers.first("x-amz-tagging-count") ?? "0" != "0" else {
             return object
         }
         let document = try await self.client.content(
@@ -112,38 +103,28 @@ package struct RemoteBucket: RemoteStore {
         do throws(S3Error) {
             object.attributes.tags = try TagSet.read(document: document, of: .object)
         } catch {
-            throw RemoteError(
-                error.code == .malformedXML ? .sourceInvalid : .unsupportedMetadata,
-                error.message
-            )
+            throw RemoteError(error.code == .malformedXML ? .sourceInvalid : .unsupportedMetadata, error.message)
         }
         return object
     }
 
     /// - Returns: none if the store does not reveal sizes that add up to the object.
-    private func partSizes(of object: RemoteObject, at place: Place) async throws(RemoteError)
-        -> [UInt64]
-    {
+    private func partSizes(of object: RemoteObject, at place: Place) async throws(RemoteError) -> [UInt64] {
         guard let count = object.partCount, object.size > 0 else { return [] }
         func fit(_ sizes: [UInt64]) -> Bool {
-            sizes.count == count && sizes.allSatisfy { $0 <= Limit.partBytesMax }
-                && sizes.reduce(0, +) == object.size
+            sizes.count == count && sizes.allSatisfy { $0 <= Limit.partBytesMax } && sizes.reduce(0, +) == object.size
         }
-        let requested =
-            count == 1 ? [object.size] : try await self.requestSizes(ofParts: count, at: place)
+        let requested = count == 1 ? [object.size] : try await self.requestSizes(ofParts: count, at: place)
         if fit(requested) { return requested }
 
-        // The numbers of the parts may have gaps. MinIO's attributes then have their sizes, unless
-        // the object is compressed or encrypted.
+        // The numbers of the parts may have gaps. MinIO's attributes then have their sizes, unless the object is
+        // compressed or encrypted.
         let response = try await place.send(
             .get,
             query: [("attributes", "")],
             headers: [HeaderField("x-amz-object-attributes", "ObjectParts")]
         )
-        let attributes = try? await self.client.document(
-            named: "GetObjectAttributesResponse",
-            in: response
-        )
+        let attributes = try? await self.client.document(named: "GetObjectAttributesResponse", in: response)
         let listed = (attributes?.all("ObjectParts").first?.all("Part") ?? []).compactMap {
             UInt64($0["Size"] ?? "")
         }
@@ -151,23 +132,14 @@ package struct RemoteBucket: RemoteStore {
     }
 
     /// Sends a HEAD for each part, until the store refuses one.
-    private func requestSizes(ofParts count: Int, at place: Place) async throws(RemoteError)
-        -> [UInt64]
-    {
+    private func requestSizes(ofParts count: Int, at place: Place) async throws(RemoteError) -> [UInt64] {
         var sizes: [UInt64] = []
         while sizes.count < count {
             let numbers = sizes.count + 1...min(count, sizes.count + Self.parallelParts)
             let responses = await withTaskGroup(of: (Int, RemoteResponse?).self) { group in
                 for number in numbers {
                     group.addTask {
-                        (
-                            number,
-                            try? await place.send(
-                                .head,
-                                query: [("partNumber", "\(number)")],
-                                headers: []
-                            )
-                        )
+                        (number, try? await place.send(.head, query: [("partNumber", "\(number)")], headers: []))
                     }
                 }
                 return await group.reduce(into: [Int: RemoteResponse]()) { $0[$1.0] = $1.1 }
@@ -176,9 +148,9 @@ package struct RemoteBucket: RemoteStore {
                 guard let response = responses[number], !response.isTransientError else {
                     throw RemoteError(.sourceUnavailable, "it does not answer for part \(number)")
                 }
-                guard response.status < 300,
-                    let size = UInt64(response.headers.first("content-length") ?? "")
-                else { return [] }
+                guard response.status < 300, let size = UInt64(response.headers.first("content-length") ?? "") else {
+                    return []
+                }
                 sizes.append(size)
             }
         }
@@ -198,21 +170,15 @@ extension RemoteObject {
                 throw RemoteError(.unsupportedMetadata, "\(header.name) is too long, or no UTF-8")
             }
         }
-        guard let size = UInt64(headers.first("content-length") ?? ""),
-            size <= Limit.assembledBytes,
+        guard let size = UInt64(headers.first("content-length") ?? ""), size <= Limit.assembledBytes,
             let time = CalendarTime(httpDate: headers.first("last-modified") ?? "")
         else { throw RemoteError(.sourceInvalid, "the object has no valid length or time") }
-        self.init(
-            etag: Self.etag(in: headers.first("etag")),
-            size: size,
-            modified: HybridTime(time)
-        )
+        self.init(etag: Self.etag(in: headers.first("etag")), size: size, modified: HybridTime(time))
         self.versionID = headers.first("x-amz-version-id") ?? RemoteVersion.nullID
         guard RemoteVersion.isID(self.versionID) else {
             throw RemoteError(.sourceInvalid, "the version's id is not valid")
         }
-        self.attributes.storageClass =
-            headers.first("x-amz-storage-class").flatMap(StorageClass.init) ?? .standard
+        self.attributes.storageClass = headers.first("x-amz-storage-class").flatMap(StorageClass.init) ?? .standard
         // Of several checksums the first one counts.
         if let found = headers.lazy.filter({ $0.prefix == .amazon }).compactMap({
             try? ExpectedChecksum([$0])
@@ -226,10 +192,8 @@ extension RemoteObject {
         if let algorithm = headers.first(EncryptionHeaders.algorithm) {
             // An algorithm that this store lacks must not leave the object plain.
             self.encryption =
-                (try? EncryptionHeaders.request(
-                    algorithm: algorithm,
-                    keyID: headers.first(EncryptionHeaders.keyID)
-                )) ?? .named(KeyVersion.defaultName)
+                (try? EncryptionHeaders.request(algorithm: algorithm, keyID: headers.first(EncryptionHeaders.keyID)))
+                ?? .named(KeyVersion.defaultName)
         }
         guard headers.first("x-amz-missing-meta") ?? "0" == "0" else {
             throw RemoteError(.unsupportedMetadata, "the source cannot return all its metadata")
@@ -247,9 +211,9 @@ extension RemoteObject {
     /// The ETag without its quotes; nil if there is none that headers and conditions can carry.
     static func etag(in text: String?) -> String? {
         let bytes = (text ?? "").utf8.filter { $0 != UInt8(ascii: "\"") }
-        guard (1...Version.etagBytes).contains(bytes.count),
-            bytes.allSatisfy({ (0x2D...0x7A).contains($0) })
-        else { return nil }
+        guard (1...Version.etagBytes).contains(bytes.count), bytes.allSatisfy({ (0x2D...0x7A).contains($0) }) else {
+            return nil
+        }
         return String(decoding: bytes, as: UTF8.self)
     }
 }

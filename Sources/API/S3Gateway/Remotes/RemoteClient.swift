@@ -7,8 +7,8 @@ import StoreModel
 
 /// Signs the requests to another store, and reads its answers as hostile input.
 ///
-/// The bucket is in the path, and only replication writes. What stores really answer:
-/// docs/reference/import.md, "Sources".
+/// The bucket is in the path, and only replication writes. What stores really answer: docs/reference/import.md,
+/// "Sources".
 package final class RemoteClient: Sendable {
     /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
     static let documentBytesMax = 8 << 20
@@ -25,8 +25,7 @@ package final class RemoteClient: Sendable {
 
         /// Whether MinIO says that none of its keys can have the name or the prefix.
         var isForName: Bool {
-            self.status == 400
-                && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
+            self.status == 400 && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
         }
 
         /// Whether the request of an import has reached its own cluster in place of the source.
@@ -35,17 +34,13 @@ package final class RemoteClient: Sendable {
         var error: RemoteError {
             let message = self.fields?["Message"] ?? ""
             if self.code == "XMinioBackendDown" {
-                var outage = RemoteError(
-                    .sourceUnavailable,
-                    "\(self.status) \(self.code) \(message)"
-                )
+                var outage = RemoteError(.sourceUnavailable, "\(self.status) \(self.code) \(message)")
                 outage.isOfTier = true
                 return outage
             }
             // An error without a code comes from a proxy, whose store may be restarting.
             let isTransient =
-                self.isTransient
-                || self.status == 404 && self.code.isEmpty || self.code == "RequestTimeout"
+                self.isTransient || self.status == 404 && self.code.isEmpty || self.code == "RequestTimeout"
             if self.isForName { return RemoteError(.notAtSource, "400 \(self.code) \(message)") }
             let problem: JobProblem =
                 if isTransient { .sourceUnavailable } else if self.code == "InvalidObjectState" {
@@ -76,16 +71,14 @@ package final class RemoteClient: Sendable {
             region: remote.region
         )
         self.headers =
-            [HeaderField("host", url.authority)]
-            + (target.map { [HeaderField(Self.targetHeader, "\($0)")] } ?? [])
+            [HeaderField("host", url.authority)] + (target.map { [HeaderField(Self.targetHeader, "\($0)")] } ?? [])
         self.transport = transport
         self.time = time
     }
 
     /// Whether a name can stand for a bucket in a path; other stores have wider rules than S3.
     package static func isBucketName(_ name: String) -> Bool {
-        name.utf8.count <= Upstream.bucketBytes
-            && name.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9._-]*/) != nil
+        name.utf8.count <= Upstream.bucketBytes && name.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9._-]*/) != nil
     }
 
     /// Tries the key.
@@ -102,9 +95,9 @@ package final class RemoteClient: Sendable {
             return region
         }
         // A key may be limited to single buckets. Garage has this code for a wrong secret, too.
-        guard refusal.code == "AccessDenied",
-            refusal.fields?["Message"]?.hasPrefix("Forbidden") != true
-        else { throw refusal.error }
+        guard refusal.code == "AccessDenied", refusal.fields?["Message"]?.hasPrefix("Forbidden") != true else {
+            throw refusal.error
+        }
         return nil
     }
 
@@ -112,13 +105,9 @@ package final class RemoteClient: Sendable {
     ///
     /// - Throws: `RemoteError`.
     package func buckets() async throws -> [String] {
-        let document = try await self.document(
-            named: "ListAllMyBucketsResult",
-            in: try await self.send(.get, "/")
-        )
+        let document = try await self.document(named: "ListAllMyBucketsResult", in: try await self.send(.get, "/"))
         let names = document.all("Buckets").flatMap(\.children).map { $0["Name"] ?? "" }
-        guard names.allSatisfy(Self.isBucketName), (document["ContinuationToken"] ?? "").isEmpty
-        else {
+        guard names.allSatisfy(Self.isBucketName), (document["ContinuationToken"] ?? "").isEmpty else {
             throw RemoteError(.sourceInvalid, "its list of buckets is invalid or incomplete")
         }
         return names
@@ -136,9 +125,7 @@ package final class RemoteClient: Sendable {
         query: [(String, String?)] = [],
         headers: [HeaderField] = [],
         body: RemoteRequest.Body? = nil
-    )
-        async throws(RemoteError) -> RemoteResponse
-    {
+    ) async throws(RemoteError) -> RemoteResponse {
         let target = RequestTarget(
             path: Array(path.utf8),
             query: query.compactMap { name, value in value.map { .init(name: name, value: $0) } }
@@ -164,10 +151,7 @@ package final class RemoteClient: Sendable {
     }
 
     func refusal(in response: RemoteResponse) async -> Refusal {
-        let root = try? XMLNode(
-            parsing: await self.body(of: response, bytesMax: 64 << 10),
-            limits: .remote
-        )
+        let root = try? XMLNode(parsing: await self.body(of: response, bytesMax: 64 << 10), limits: .remote)
         return Refusal(
             status: response.status,
             isTransient: response.isTransientError,
@@ -176,29 +160,22 @@ package final class RemoteClient: Sendable {
     }
 
     /// The whole body of a successful response.
-    func content(of response: RemoteResponse, bytesMax: Int = documentBytesMax)
-        async throws(RemoteError) -> [UInt8]
-    {
+    func content(of response: RemoteResponse, bytesMax: Int = documentBytesMax) async throws(RemoteError) -> [UInt8] {
         guard response.status == 200 else { throw await self.refusal(in: response).error }
         return try await self.body(of: response, bytesMax: bytesMax)
     }
 
     /// Stores ignore parameters that they do not know, so the root element has to be checked.
-    func document(named name: String, in response: RemoteResponse) async throws(RemoteError)
-        -> XMLNode
-    {
+    func document(named name: String, in response: RemoteResponse) async throws(RemoteError) -> XMLNode {
         let bytes = try await self.content(of: response)
-        guard let root = try? XMLNode(parsing: bytes, limits: .remote),
-            root.name.lowercased() == name.lowercased()
+        guard let root = try? XMLNode(parsing: bytes, limits: .remote), root.name.lowercased() == name.lowercased()
         else {
             throw RemoteError(.sourceInvalid, "its answer is no \(name)")
         }
         return root
     }
 
-    func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError)
-        -> [UInt8]
-    {
+    func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError) -> [UInt8] {
         var bytes: [UInt8] = []
         var reader = ResponseReader(response, time: self.time)
         while let part = try await reader.next() {

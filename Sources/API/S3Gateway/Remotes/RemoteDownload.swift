@@ -33,16 +33,15 @@ actor RemoteRange: BodySource {
 
     func next() async throws -> ByteBuffer? {
         while true {
-            var reader =
-                if let reader = self.reader { reader } else { try await self.requestRest() }
+            var reader = if let reader = self.reader { reader } else { try await self.requestRest() }
             do throws(RemoteError) {
                 guard let buffer = try await reader.next() else { return nil }
                 self.reader = reader
                 self.offset += UInt64(buffer.readableBytes)
                 if buffer.readableBytes > 0 { return buffer }
             } catch {
-                guard self.object.etag != nil, self.offset >= self.continuesFrom,
-                    self.offset < self.end, !Task.isCancelled
+                guard self.object.etag != nil, self.offset >= self.continuesFrom, self.offset < self.end,
+                    !Task.isCancelled
                 else { throw error }
                 self.continuesFrom = self.offset + Self.progressBytesMin
                 self.reader = nil
@@ -55,9 +54,7 @@ actor RemoteRange: BodySource {
         let etag = self.object.etag ?? ""
         let response = try await self.place.send(
             .get,
-            headers: [
-                HeaderField("range", "bytes=\(range)"), HeaderField("if-match", "\"\(etag)\""),
-            ]
+            headers: [HeaderField("range", "bytes=\(range)"), HeaderField("if-match", "\"\(etag)\"")]
         )
         // Some stores ignore the condition or the range.
         let headers = response.headers
@@ -85,12 +82,7 @@ actor RemoteDownload: RemoteContent {
     private let body: RemoteRange
     private var digests: ContentDigests
 
-    init(
-        of object: RemoteObject,
-        at place: RemoteBucket.Place,
-        partSizes: [UInt64],
-        from response: RemoteResponse
-    ) {
+    init(of object: RemoteObject, at place: RemoteBucket.Place, partSizes: [UInt64], from response: RemoteResponse) {
         self.object = object
         self.partSizes = partSizes
         self.body = RemoteRange(0..<object.size, of: object, at: place, from: response)
@@ -141,8 +133,7 @@ private struct ContentDigests {
         var rest = buffer
         while rest.readableBytes > 0 {
             let room = (self.sizesLeft.first ?? .max) - self.partBytes
-            guard let slice = rest.readSlice(length: min(rest.readableBytes, Int(clamping: room)))
-            else { return }
+            guard let slice = rest.readSlice(length: min(rest.readableBytes, Int(clamping: room))) else { return }
             unsafe slice.withUnsafeReadableBytes { bytes in
                 for index in self.running.indices { unsafe self.running[index].update(bytes) }
                 if self.hasParts { unsafe self.md5.update(bytes) }

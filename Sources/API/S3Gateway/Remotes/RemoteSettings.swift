@@ -32,15 +32,10 @@ package struct RemoteSettings: Sendable {
             try XMLNode(parsing: body).isBlank
                 ? nil : ((try? BucketEncryption(document: body)) ?? BucketEncryption()).encoded
         }
-        let bucket = BucketSummary(
-            name: target,
-            created: HybridTime(microseconds: 0),
-            settings: BucketSettings()
-        )
+        let bucket = BucketSummary(name: target, created: HybridTime(microseconds: 0), settings: BucketSettings())
         for type in BucketDocumentType.all {
             var dropped: [String] = []
-            self.settings[type.kind] = try await self.read(type.subresource) {
-                body throws(S3Error) in
+            self.settings[type.kind] = try await self.read(type.subresource) { body throws(S3Error) in
                 switch type.kind {
                 case .policy:
                     try type.parse(Self.policy(body, renaming: source.name, to: target), [], bucket)
@@ -51,15 +46,9 @@ package struct RemoteSettings: Sendable {
             for text in dropped { self.note(text) }
         }
         for (subresource, root) in Self.unsupported {
-            let response = try await source.client.send(
-                .get,
-                "/\(source.name)",
-                query: [(subresource, "")]
-            )
+            let response = try await source.client.send(.get, "/\(source.name)", query: [(subresource, "")])
             if (try? await source.client.document(named: root, in: response))?.isBlank == false {
-                let reason =
-                    subresource == "notification"
-                    ? "subscribe to a webhook here" : "buckets here have none"
+                let reason = subresource == "notification" ? "subscribe to a webhook here" : "buckets here have none"
                 self.note("The setting \(subresource): \(reason).")
             }
         }
@@ -68,8 +57,7 @@ package struct RemoteSettings: Sendable {
     /// Notes what the remote's key may not read of an object: stores omit that without an error.
     package mutating func checkRights(on key: ObjectKey) async throws(RemoteError) {
         let place = RemoteBucket.Place(bucket: self.source, key: key, version: nil)
-        for subresource in ["tagging"]
-            + (self.settings.hasObjectLock ? ["retention", "legal-hold"] : [])
+        for subresource in ["tagging"] + (self.settings.hasObjectLock ? ["retention", "legal-hold"] : [])
         where try await place.send(.get, query: [(subresource, "")], headers: []).status == 403 {
             self.note("The \(subresource) of objects: the remote's key may not read it.")
         }
@@ -84,23 +72,19 @@ package struct RemoteSettings: Sendable {
         guard let root = try? XMLNode(parsing: body) else {
             throw RemoteError(.sourceInvalid, "its versioning cannot be read")
         }
-        self.settings.versioning =
-            ["Enabled": .enabled, "Suspended": .suspended][root["Status"]] ?? .never
+        self.settings.versioning = ["Enabled": .enabled, "Suspended": .suspended][root["Status"]] ?? .never
         if root["ExcludedPrefixes"] != nil || root["ExcludeFolders"] == "true" {
             self.note("The exclusions from versioning: here all keys get versions.")
         }
     }
 
     /// The stored form of a document; nil if the bucket has none, or after a loss is noted.
-    private mutating func read(_ subresource: String, parse: ([UInt8]) throws(S3Error) -> [UInt8]?)
-        async throws(RemoteError) -> [UInt8]?
-    {
+    private mutating func read(
+        _ subresource: String,
+        parse: ([UInt8]) throws(S3Error) -> [UInt8]?
+    ) async throws(RemoteError) -> [UInt8]? {
         let client = self.source.client
-        let response = try await client.send(
-            .get,
-            "/\(self.source.name)",
-            query: [(subresource, "")]
-        )
+        let response = try await client.send(.get, "/\(self.source.name)", query: [(subresource, "")])
         guard response.status == 200 else {
             let refusal = await client.refusal(in: response)
             if response.status == 404, refusal.code.isEmpty {
@@ -108,11 +92,8 @@ package struct RemoteSettings: Sendable {
                 _ = try await self.source.list(.probe, from: nil)
                 return nil
             }
-            guard refusal.error.problem != .sourceUnavailable, refusal.code != "NoSuchBucket",
-                !refusal.isFromTarget
-            else {
-                throw refusal.error
-            }
+            guard refusal.error.problem != .sourceUnavailable, refusal.code != "NoSuchBucket", !refusal.isFromTarget
+            else { throw refusal.error }
             if ![204, 404, 405, 501].contains(response.status) {
                 self.unreadable.append(subresource)
                 self.note("The setting \(subresource), if there is one: \(refusal.error)")
@@ -121,9 +102,9 @@ package struct RemoteSettings: Sendable {
         }
         let body = try await client.content(of: response)
         // A store that does not know the parameter lists the bucket.
-        guard !body.isEmpty,
-            (try? XMLNode(parsing: body, limits: .remote))?.name != "ListBucketResult"
-        else { return nil }
+        guard !body.isEmpty, (try? XMLNode(parsing: body, limits: .remote))?.name != "ListBucketResult" else {
+            return nil
+        }
         do throws(S3Error) {
             let stored = try parse(body)
             guard stored?.count ?? 0 <= Limit.bucketDocumentBytes else {
@@ -137,14 +118,11 @@ package struct RemoteSettings: Sendable {
     }
 
     /// The policy with the resources of the new bucket.
-    private static func policy(_ body: [UInt8], renaming old: String, to new: BucketName) -> [UInt8]
-    {
+    private static func policy(_ body: [UInt8], renaming old: String, to new: BucketName) -> [UInt8] {
         let arn = Array("arn:aws:s3:::\(old)".utf8)
         return JSONValue(object: body)?.normalized { text in
             let rest = text.utf8.dropFirst(arn.count)
-            guard text.utf8.starts(with: arn), rest.first.map("/*".utf8.contains) ?? true else {
-                return text
-            }
+            guard text.utf8.starts(with: arn), rest.first.map("/*".utf8.contains) ?? true else { return text }
             return new.arn + String(decoding: rest, as: UTF8.self)
         }.encoded ?? body
     }
@@ -152,8 +130,7 @@ package struct RemoteSettings: Sendable {
     /// The lifecycle rules that are valid here, each whole or not at all.
     ///
     /// Only transitions are left out of a rule: they say where an object is, not how long it lasts.
-    private static func rules(in body: [UInt8], dropped: inout [String]) throws(S3Error) -> [UInt8]?
-    {
+    private static func rules(in body: [UInt8], dropped: inout [String]) throws(S3Error) -> [UInt8]? {
         let rules = try XMLNode(parsing: body).all("Rule")
         guard rules.count <= Limit.lifecycleRules else { throw S3Error(.malformedXML) }
         var valid: [XMLNode] = []
@@ -182,11 +159,7 @@ package struct RemoteSettings: Sendable {
 extension RemoteBucket {
     /// Whether the store answers that the client's import has reached its own cluster.
     package func refusesOwnImport() async throws(RemoteError) -> Bool {
-        let response = try await self.client.send(
-            .get,
-            "/\(self.name)",
-            query: [("versioning", "")]
-        )
+        let response = try await self.client.send(.get, "/\(self.name)", query: [("versioning", "")])
         let refusal = await self.client.refusal(in: response)
         guard !refusal.isTransient else { throw refusal.error }
         return refusal.isFromTarget
@@ -212,9 +185,8 @@ extension JSONValue {
         case .object(let members): .object(members.mapValues { $0.normalized(replacing: replace) })
         case .list(let list):
             .list(
-                self.texts?.map(replace).sorted { ExactText($0) < ExactText($1) }.map(
-                    JSONValue.text
-                ) ?? list.map { $0.normalized(replacing: replace) }
+                self.texts?.map(replace).sorted { ExactText($0) < ExactText($1) }.map(JSONValue.text)
+                    ?? list.map { $0.normalized(replacing: replace) }
             )
         default: self
         }

@@ -33,11 +33,7 @@ package struct RemoteResponse: Sendable {
     /// Returns the next bytes of the body, and nil at its end; one call at a time.
     package let next: @Sendable () async throws -> ByteBuffer?
 
-    package init(
-        status: Int,
-        headers: [HeaderField],
-        next: @escaping @Sendable () async throws -> ByteBuffer?
-    ) {
+    package init(status: Int, headers: [HeaderField], next: @escaping @Sendable () async throws -> ByteBuffer?) {
         self.status = status
         self.headers = headers
         self.next = next
@@ -56,8 +52,7 @@ package protocol RemoteTransport: Sendable {
 /// Reaches other stores over S3.
 package struct S3Connector: RemoteConnector {
     /// Returns the transport to a URL; see `RemoteRecord.authorities`.
-    package typealias Dial =
-        @Sendable (ServerURL, _ authorities: String) throws -> any RemoteTransport
+    package typealias Dial = @Sendable (ServerURL, _ authorities: String) throws -> any RemoteTransport
 
     private let time: any TimeSource
     private let dial: Dial
@@ -68,9 +63,10 @@ package struct S3Connector: RemoteConnector {
     }
 
     /// Sends nothing yet.
-    package func client(of remote: RemoteRecord, importingInto target: ImportTarget? = nil)
-        throws(RemoteError) -> RemoteClient
-    {
+    package func client(
+        of remote: RemoteRecord,
+        importingInto target: ImportTarget? = nil
+    ) throws(RemoteError) -> RemoteClient {
         guard let url = ServerURL(remote.url, allowsPlain: true),
             let transport = try? self.dial(url, remote.authorities)
         else {
@@ -79,10 +75,11 @@ package struct S3Connector: RemoteConnector {
         return RemoteClient(remote, at: url, transport: transport, time: self.time, target: target)
     }
 
-    package func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
-        throws(RemoteError)
-        -> any RemoteStore
-    {
+    package func store(
+        _ bucket: String,
+        at remote: RemoteRecord,
+        for target: ImportTarget
+    ) throws(RemoteError) -> any RemoteStore {
         RemoteBucket(bucket, client: try self.client(of: remote, importingInto: target))
     }
 }

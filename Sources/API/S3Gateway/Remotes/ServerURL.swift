@@ -14,9 +14,8 @@ package struct ServerURL: Hashable, Sendable {
     /// Nil for a text with a user or a fragment; HTTP needs loopback, unless `allowsPlain`.
     package init?(_ text: String, allowsPlain: Bool = false) {
         guard text.utf8.count <= 2_048, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }),
-            let url = URLComponents(string: text, encodingInvalidCharacters: false),
-            url.user == nil, url.fragment == nil,
-            let host = url.encodedHost?.filter({ !"[]".contains($0) }), !host.isEmpty,
+            let url = URLComponents(string: text, encodingInvalidCharacters: false), url.user == nil,
+            url.fragment == nil, let host = url.encodedHost?.filter({ !"[]".contains($0) }), !host.isEmpty,
             !host.contains("%")
         else { return nil }
         self.text = text
@@ -38,7 +37,6 @@ package struct ServerURL: Hashable, Sendable {
     }
 
     package var isLoopback: Bool {
-        ["localhost", "::1"].contains(self.host)
-            || self.host.hasPrefix("127.") && AddressRange(self.host) != nil
+        ["localhost", "::1"].contains(self.host) || self.host.hasPrefix("127.") && AddressRange(self.host) != nil
     }
 }

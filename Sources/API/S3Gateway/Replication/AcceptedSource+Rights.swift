@@ -4,15 +4,14 @@ package import StoreModel
 
 /// What the user of an accepted source may do in the bucket, unless a policy denies it.
 ///
-/// It destroys no version, changes no setting, and writes, edits and deletes only replicas. The
-/// rights stand in no policy, so they end with the consent and with the bucket.
+/// It destroys no version, changes no setting, and writes, edits and deletes only replicas. The rights stand in no
+/// policy, so they end with the consent and with the bucket.
 extension AcceptedSource {
     static let actions = [
-        ReplicaHeader.action, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload",
-        "s3:PutObjectTagging", "s3:PutObjectVersionTagging", "s3:PutObjectRetention",
-        "s3:PutObjectLegalHold", "s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging",
-        "s3:GetObjectVersionTagging", "s3:GetObjectRetention", "s3:GetObjectLegalHold",
-        "s3:ListBucket", "s3:ListBucketVersions",
+        ReplicaHeader.action, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload", "s3:PutObjectTagging",
+        "s3:PutObjectVersionTagging", "s3:PutObjectRetention", "s3:PutObjectLegalHold", "s3:GetObject",
+        "s3:GetObjectVersion", "s3:GetObjectTagging", "s3:GetObjectVersionTagging", "s3:GetObjectRetention",
+        "s3:GetObjectLegalHold", "s3:ListBucket", "s3:ListBucketVersions",
     ]
 
     /// The policy of a key that is made for a source: it refuses all other actions.

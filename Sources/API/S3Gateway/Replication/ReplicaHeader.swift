@@ -6,8 +6,7 @@ import StoreModel
 
 /// The header between two Triolets, in Base64: `ReplicaAttributes` in a write, the mark in a read.
 ///
-/// An edit has the mark of the replica for which it is meant. A step of a round has its
-/// `RoundRequest`.
+/// An edit has the mark of the replica for which it is meant. A step of a round has its `RoundRequest`.
 enum ReplicaHeader {
     static let name = "x-triolet-replica"
     /// The `Epoch.ticket` of a write to a bucket with recovery points, as a decimal number.
@@ -28,21 +27,11 @@ extension GatewayRequest {
         guard let text = self.headers.first(ReplicaHeader.name), !self.isForm else { return nil }
         try self.authorizeReplica(at: self.object.key)
         guard let attributes = Base64.bytes(text).flatMap({ try? ReplicaAttributes(decoding: $0) }),
-            isDeletion
-                ? attributes.condition != .absent
-                : RemoteObject.etag(in: attributes.etag) == attributes.etag,
+            isDeletion ? attributes.condition != .absent : RemoteObject.etag(in: attributes.etag) == attributes.etag,
             attributes.checksums.allSatisfy({
                 $0.value.count == $0.algorithm.byteCount && $0.parts <= Limit.parts
-            }),
-            !self.target.contains("versionId"),
-            self.headers.first(EncryptionHeaders.customer + "key") == nil
-        else {
-            throw .invalidArgument(
-                "The replica's description is not valid.",
-                ReplicaHeader.name,
-                ""
-            )
-        }
+            }), !self.target.contains("versionId"), self.headers.first(EncryptionHeaders.customer + "key") == nil
+        else { throw .invalidArgument("The replica's description is not valid.", ReplicaHeader.name, "") }
         // A policy has judged the request by its own condition, so that has to hold as well.
         guard attributes.condition == .absent || self.headers.first("if-none-match") == nil else {
             throw .preconditionFailed("If-None-Match")
@@ -57,8 +46,7 @@ extension GatewayRequest {
 
     /// Tells the former source of a promoted bucket why it is refused (rule POINT-10).
     func checkIsNoFormerSource(of bucket: BucketSummary) throws(S3Error) {
-        guard let user = bucket.settings.pointTarget?.promotion?.user,
-            user == self.sender.user?.recordID,
+        guard let user = bucket.settings.pointTarget?.promotion?.user, user == self.sender.user?.recordID,
             self.target.contains(TargetProfile.subresource) || self.replicaTicket != 0
         else { return }
         throw S3Error(.accessDenied, PointTarget.promotedMessage + ", and takes no replicas.")
@@ -115,8 +103,7 @@ struct MetadataMark: BinaryRecord {
         guard let etag = object.etag,
             object.encryption == nil || object.encryption == .managed && object.partCount == nil
         else { return self.mark }
-        return StableHash.value(ofWords: Array(etag.lowercased().utf8)) == self.etagHash
-            ? self.mark : nil
+        return StableHash.value(ofWords: Array(etag.lowercased().utf8)) == self.etagHash ? self.mark : nil
     }
 
     init(from reader: inout ByteReader) throws(RecordError) {

@@ -48,8 +48,7 @@ final class ReplicaUpload: Sendable {
     func run() async throws {
         var headers = self.attributes
         if self.version.encryption != nil { headers += try await self.encryption() }
-        let isWholeCopy =
-            self.twin?.object?.etag == self.version.etag && self.version.size <= Limit.objectBytes
+        let isWholeCopy = self.twin?.object?.etag == self.version.etag && self.version.size <= Limit.objectBytes
         let parts = isWholeCopy ? [] : try await self.parts()
         guard parts.isEmpty else { return try await self.send(parts, headers: headers) }
         let whole = 0..<self.version.size
@@ -66,9 +65,7 @@ final class ReplicaUpload: Sendable {
         } else {
             let known = self.version.hasOpaqueETag ? nil : Hexadecimal.bytes(self.version.etag)
             let md5 = if let known { known } else { try await self.md5(of: whole) }
-            headers +=
-                [HeaderField("content-md5", Base64.text(md5))]
-                + self.mark(etag: Hexadecimal.text(md5))
+            headers += [HeaderField("content-md5", Base64.text(md5))] + self.mark(etag: Hexadecimal.text(md5))
             if let shown = self.wholeChecksum { headers.append(Self.header(of: shown)) }
         }
         try await self.target.replace(self.old, by: self.version) { conditions in
@@ -123,9 +120,7 @@ final class ReplicaUpload: Sendable {
     }
 
     private func source(_ twin: TargetObject) -> [HeaderField] {
-        let version =
-            self.target.versionID(of: twin).map { "?versionId=" + PercentEncoding.encode($0.utf8) }
-            ?? ""
+        let version = self.target.versionID(of: twin).map { "?versionId=" + PercentEncoding.encode($0.utf8) } ?? ""
         return [
             HeaderField(
                 "x-amz-copy-source",
@@ -195,8 +190,7 @@ final class ReplicaUpload: Sendable {
                 let start = parts.last?.range.upperBound ?? 0
                 // A Triolet computes a CRC64NVME unasked, and other stores know few algorithms.
                 let isSent =
-                    self.isTriolet && part.checksum?.algorithm == shown?.algorithm
-                    && shown?.algorithm != .crc64nvme
+                    self.isTriolet && part.checksum?.algorithm == shown?.algorithm && shown?.algorithm != .crc64nvme
                 parts.append(
                     Part(
                         number: Int(part.number.value),
@@ -208,9 +202,7 @@ final class ReplicaUpload: Sendable {
         }
         // An empty object has no manifest, and so no list of its one part.
         if size == 0, self.version.isMultipart { return [Part(number: 1, range: 0..<0)] }
-        if parts.last?.range.upperBound == size,
-            parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin })
-        {
+        if parts.last?.range.upperBound == size, parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin }) {
             return parts
         }
         guard size > Limit.objectBytes else { return [] }
@@ -226,10 +218,7 @@ final class ReplicaUpload: Sendable {
             parts[index].md5 = try await self.md5(of: parts[index].range)
         }
         var headers =
-            headers
-            + self.mark(
-                etag: "\(Hexadecimal.text(Digest.md5(of: parts.flatMap(\.md5))))-\(parts.count)"
-            )
+            headers + self.mark(etag: "\(Hexadecimal.text(Digest.md5(of: parts.flatMap(\.md5))))-\(parts.count)")
         if let algorithm = parts[0].checksum?.algorithm {
             headers.append(Self.header(requesting: algorithm))
             if let whole = self.wholeChecksum {
@@ -285,10 +274,9 @@ final class ReplicaUpload: Sendable {
                     "x-amz-copy-source-range",
                     "bytes=\(part.range.lowerBound)-\(part.range.upperBound - 1)"
                 )
-                let headers =
-                    self.source(twin) + (part.range.count == self.version.size ? [] : [range])
-                return try await self.target.write(.put, self.name, query: query, headers: headers)
-                    .document?["ETag"] ?? ""
+                let headers = self.source(twin) + (part.range.count == self.version.size ? [] : [range])
+                return try await self.target.write(.put, self.name, query: query, headers: headers).document?["ETag"]
+                    ?? ""
             }
             var headers = [HeaderField("content-md5", Base64.text(part.md5))]
             if let checksum = part.checksum { headers.append(Self.header(of: checksum)) }
@@ -300,8 +288,7 @@ final class ReplicaUpload: Sendable {
                 body: self.body(part.range)
             ).headers.first("etag") ?? ""
         } catch let error as RemoteError
-            where error.problem == .sourceUnavailable && attempt < Self.attemptsMax
-            && !Task.isCancelled
+            where error.problem == .sourceUnavailable && attempt < Self.attemptsMax && !Task.isCancelled
         {
             await self.target.client.time.sleep(for: .seconds((attempt - 1) * (attempt - 1)))
             return try await self.send(part, of: upload, attempt: attempt + 1)
@@ -310,12 +297,8 @@ final class ReplicaUpload: Sendable {
 
     private func createUpload(headers: [HeaderField]) async throws -> String {
         guard
-            let upload = try await self.target.write(
-                .post,
-                self.name,
-                query: [("uploads", "")],
-                headers: headers
-            ).document?["UploadId"], !upload.isEmpty
+            let upload = try await self.target.write(.post, self.name, query: [("uploads", "")], headers: headers)
+                .document?["UploadId"], !upload.isEmpty
         else {
             throw RemoteError(.sourceInvalid, "its answer has no UploadId")
         }

@@ -19,10 +19,7 @@ extension ReplicationSettings {
         guard document.name == Self.root, !elements.isEmpty else { throw S3Error(.malformedXML) }
         try document.check(hasOnly: ["Role", "Rule"])
         guard elements.count <= Self.rulesMax else {
-            throw S3Error(
-                .invalidArgument,
-                "A bucket has at most \(Self.rulesMax) replication rules."
-            )
+            throw S3Error(.invalidArgument, "A bucket has at most \(Self.rulesMax) replication rules.")
         }
         var rules: [ReplicationRule] = []
         for element in elements { rules.append(try self.rule(element, number: rules.count + 1)) }
@@ -42,22 +39,17 @@ extension ReplicationSettings {
     private func rule(_ element: XMLNode, number: Int) throws(S3Error) -> ReplicationRule {
         // The last two change nothing: existing objects and encrypted ones are always sent.
         try element.check(hasOnly: [
-            "ID", "Priority", "Status", "Prefix", "Filter", "Destination",
-            "DeleteMarkerReplication", "DeleteReplication", "ExistingObjectReplication",
-            "SourceSelectionCriteria",
+            "ID", "Priority", "Status", "Prefix", "Filter", "Destination", "DeleteMarkerReplication",
+            "DeleteReplication", "ExistingObjectReplication", "SourceSelectionCriteria",
         ])
-        guard let destination = element.all("Destination").first,
-            let priority = UInt32(element["Priority"] ?? "0")
+        guard let destination = element.all("Destination").first, let priority = UInt32(element["Priority"] ?? "0")
         else { throw S3Error(.malformedXML) }
         try destination.check(
             hasOnly: ["Bucket", "Account", "Metrics"]
                 + (destination["StorageClass"] == "STANDARD" ? ["StorageClass"] : [])
         )
         guard destination["Bucket"] == self.arn else {
-            throw S3Error(
-                .invalidArgument,
-                "An administrator has allowed only the destination \(self.arn)."
-            )
+            throw S3Error(.invalidArgument, "An administrator has allowed only the destination \(self.arn).")
         }
         if try element.all("DeleteReplication").first?.isEnabled() == true {
             throw .notImplemented("Replicating the deletion of versions")
@@ -65,22 +57,16 @@ extension ReplicationSettings {
         let filter = element.all("Filter").first.map { $0.all("And").first ?? $0 }
         try element.all("Filter").first?.check(hasOnly: ["Prefix", "And"])
         try filter?.check(hasOnly: ["Prefix"])
-        var rule = ReplicationRule(
-            id: element["ID"].flatMap { $0.isEmpty ? nil : $0 } ?? "rule-\(number)"
-        )
+        var rule = ReplicationRule(id: element["ID"].flatMap { $0.isEmpty ? nil : $0 } ?? "rule-\(number)")
         rule.priority = priority
         rule.prefix = Array((filter?["Prefix"] ?? element["Prefix"] ?? "").utf8)
         rule.isEnabled = try element.isEnabled()
-        rule.passesDeletions =
-            try element.all("DeleteMarkerReplication").first?.isEnabled() ?? false
+        rule.passesDeletions = try element.all("DeleteMarkerReplication").first?.isEnabled() ?? false
         guard rule.prefix.count <= Limit.keyBytes else {
             throw S3Error(.invalidArgument, "A prefix has at most \(Limit.keyBytes) bytes.")
         }
         guard self.allowsDeletions || !rule.passesDeletions else {
-            throw S3Error(
-                .accessDenied,
-                "An administrator has not allowed deletions at the target."
-            )
+            throw S3Error(.accessDenied, "An administrator has not allowed deletions at the target.")
         }
         return rule
     }

@@ -9,11 +9,9 @@ import StoreModel
 extension S3Operation {
     static let ofReplication: [S3Operation] = [
         .putBucketReplication, .deleteBucketReplication, .getReplicaTarget, .postReplicaTarget,
-        .reading(
-            "replication",
-            as: "ReplicationConfiguration",
-            missing: .replicationConfigurationNotFound
-        ) { _, bucket in
+        .reading("replication", as: "ReplicationConfiguration", missing: .replicationConfigurationNotFound) {
+            _,
+            bucket in
             bucket.settings.replication.flatMap { $0.rules.isEmpty ? nil : .xml($0.document) }
         },
     ]
@@ -51,12 +49,7 @@ extension S3Operation {
     ) { gateway, request, _ throws(S3Error) in
         let key = ObjectKey((request.target["prefix"] ?? "") + "-")
         let isAllowed = (try? request.authorizeReplica(at: key)) != nil
-        return .xml(
-            TargetProfile.document(
-                of: try await gateway.buckets.bucket(request),
-                isAllowed: isAllowed
-            )
-        )
+        return .xml(TargetProfile.document(of: try await gateway.buckets.bucket(request), isAllowed: isAllowed))
     }
 
     private static let postReplicaTarget = S3Operation(
@@ -79,9 +72,7 @@ extension S3Operation {
 
 extension BucketOperations {
     /// Replaces the rules by those of a document, or by none, and keeps all of the administrator.
-    fileprivate func setReplicationRules(in document: [UInt8]?, for request: GatewayRequest)
-        async throws(S3Error)
-    {
+    fileprivate func setReplicationRules(in document: [UInt8]?, for request: GatewayRequest) async throws(S3Error) {
         guard let old = try await self.bucket(request).settings.replication else {
             guard document != nil else { return }
             throw S3Error(
@@ -100,10 +91,7 @@ extension BucketOperations {
         let change = BucketSetting.replacement(.replication, of: old.encoded, by: new.encoded)
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.set(change, of: request.authorizedBucket)
-            guard
-                try await self.bucket(request.bucket, for: request).settings.replication?.rules
-                    == new.rules
-            else {
+            guard try await self.bucket(request.bucket, for: request).settings.replication?.rules == new.rules else {
                 throw ClusterError(.busy, "the replication has changed meanwhile")
             }
         }

@@ -21,8 +21,8 @@ extension S3Connector: ReplicaConnector {
 
 /// The target of a replication, written over S3.
 ///
-/// A Triolet gets the same requests as any other store, with one further header. Other stores keep
-/// the mark in user metadata. What stores really do: docs/reference/replication.md, "Targets".
+/// A Triolet gets the same requests as any other store, with one further header. Other stores keep the mark in user
+/// metadata. What stores really do: docs/reference/replication.md, "Targets".
 final class S3Target: ReplicaStore {
     let client: RemoteClient
     let profile: TargetProfile
@@ -39,14 +39,8 @@ final class S3Target: ReplicaStore {
     }
 
     func find(_ name: ReplicaName, version: String?) async throws -> TargetObject {
-        guard
-            self.profile.isTriolet
-                || !name.key.mayLeaveItsFolder && !name.path.contains("__XLDIR__")
-        else {
-            throw RemoteError(
-                .unsupportedKey,
-                "another store may take this key for the path of another object"
-            )
+        guard self.profile.isTriolet || !name.key.mayLeaveItsFolder && !name.path.contains("__XLDIR__") else {
+            throw RemoteError(.unsupportedKey, "another store may take this key for the path of another object")
         }
         let query = [("versionId", version)]
         let response = try await self.client.send(
@@ -67,21 +61,14 @@ final class S3Target: ReplicaStore {
             if refusal.isForName { throw RemoteError(.unsupportedKey, refusal.error.description) }
             guard ["NoSuchKey", "NoSuchVersion"].contains(refusal.code) else { throw refusal.error }
         }
-        return TargetObject(
-            name,
-            state: response.headers.first("x-amz-delete-marker") == "true" ? .deleted : .empty
-        )
+        return TargetObject(name, state: response.headers.first("x-amz-delete-marker") == "true" ? .deleted : .empty)
     }
 
     private func object(_ name: ReplicaName, in headers: [HeaderField]) -> TargetObject {
         // With the mark the metadata may be longer than that of an object here.
-        guard
-            let object = try? RemoteObject(
-                headers.filter { !$0.name.hasPrefix(MetadataHeaders.prefix) }
-            ),
+        guard let object = try? RemoteObject(headers.filter { !$0.name.hasPrefix(MetadataHeaders.prefix) }),
             let mark = self.profile.isTriolet
-                ? ReplicaHeader.mark(in: headers)
-                : MetadataMark(in: headers)?.mark(confirmedBy: object),
+                ? ReplicaHeader.mark(in: headers) : MetadataMark(in: headers)?.mark(confirmedBy: object),
             // Only its source writes a target with points, so a foreign mark is a stale replica.
             mark.source == name.source || name.ticket != 0
         else { return TargetObject(name, state: .unmarked) }
@@ -107,21 +94,15 @@ final class S3Target: ReplicaStore {
         replacing old: TargetObject
     ) async throws {
         // MinIO keeps no versions of such an object, and SeaweedFS not its content.
-        guard
-            self.profile.isTriolet || version.size == 0
-                || old.name.key.bytes.last != UInt8(ascii: "/")
-        else {
+        guard self.profile.isTriolet || version.size == 0 || old.name.key.bytes.last != UInt8(ascii: "/") else {
             throw RemoteError(.unsupportedKey, "other stores lose the content of a folder's key")
         }
-        try await ReplicaUpload(of: version, content: content, twin: twin, replacing: old, at: self)
-            .run()
+        try await ReplicaUpload(of: version, content: content, twin: twin, replacing: old, at: self).run()
     }
 
     func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws {
         guard let object = replica.object else { return }
-        func put(_ subresource: String, _ document: [UInt8], headers: [HeaderField] = [])
-            async throws
-        {
+        func put(_ subresource: String, _ document: [UInt8], headers: [HeaderField] = []) async throws {
             var headers = headers
             if self.profile.isTriolet, let mark = replica.mark {
                 headers.append(HeaderField(ReplicaHeader.name, Base64.text(mark.encoded)))
@@ -134,9 +115,8 @@ final class S3Target: ReplicaStore {
                 body: .document(document)
             )
         }
-        if replica.mayHaveTags || !version.tags.isEmpty,
-            let tags = try await self.tags(of: replica), Set(tags) != Set(version.tags),
-            tags.isEmpty || !keepsEdits
+        if replica.mayHaveTags || !version.tags.isEmpty, let tags = try await self.tags(of: replica),
+            Set(tags) != Set(version.tags), tags.isEmpty || !keepsEdits
         {
             try await put("tagging", TagSet.document(version.tags))
         }
@@ -148,17 +128,13 @@ final class S3Target: ReplicaStore {
         guard var retention = new.retention, retention != old.retention else { return }
         if let present = old.retention, present.until > self.client.time.calendarTime.seconds {
             // Nothing that happens here shortens a retention there.
-            guard retention.until >= present.until,
-                retention.mode == .compliance || present.mode == .governance
-            else { return }
+            guard retention.until >= present.until, retention.mode == .compliance || present.mode == .governance else {
+                return
+            }
             if retention.mode != present.mode {
                 let bypass = HeaderField("x-amz-bypass-governance-retention", "true")
                 do {
-                    return try await put(
-                        "retention",
-                        LockDocument.write(retention),
-                        headers: [bypass]
-                    )
+                    return try await put("retention", LockDocument.write(retention), headers: [bypass])
                 } catch let error as RemoteError where error.problem == .sourceDenied {
                     // Only a key that could destroy the version may change its mode.
                     retention = Retention(present.mode, until: retention.until)
@@ -180,8 +156,7 @@ final class S3Target: ReplicaStore {
             replica.name.path,
             query: [("tagging", ""), ("versionId", self.versionID(of: replica))]
         )
-        guard ![405, 501].contains(response.status), MetadataMark(in: response.headers) == nil
-        else { return nil }
+        guard ![405, 501].contains(response.status), MetadataMark(in: response.headers) == nil else { return nil }
         let document = try await self.client.content(of: response, bytesMax: 64 << 10)
         return try? TagSet.read(document: document, of: .object)
     }
@@ -202,9 +177,11 @@ final class S3Target: ReplicaStore {
         }
     }
 
-    func keys(of bucket: String, after position: ObjectKey?, limit: Int) async throws -> (
-        keys: [ObjectKey], isTruncated: Bool
-    ) {
+    func keys(
+        of bucket: String,
+        after position: ObjectKey?,
+        limit: Int
+    ) async throws -> (keys: [ObjectKey], isTruncated: Bool) {
         var query = RemoteQuery(includesVersions: false)
         query.after = position
         query.limit = limit
@@ -227,24 +204,14 @@ final class S3Target: ReplicaStore {
     }
 
     /// Runs a request with the headers that bind it to what the key had.
-    func replace(
-        _ old: TargetObject,
-        by version: Version,
-        request: ([HeaderField]) async throws -> Void
-    ) async throws {
+    func replace(_ old: TargetObject, by version: Version, request: ([HeaderField]) async throws -> Void) async throws {
         let condition =
             old.object == nil
             ? [HeaderField("if-none-match", "*")]
             : old.object?.etag.map { [HeaderField("if-match", "\"\($0)\"")] } ?? []
         if self.profile.isTriolet {
-            let attributes = ReplicaAttributes(
-                of: version,
-                source: old.name.source,
-                replacing: old.mark
-            )
-            return try await request(
-                condition + [HeaderField(ReplicaHeader.name, Base64.text(attributes.encoded))]
-            )
+            let attributes = ReplicaAttributes(of: version, source: old.name.source, replacing: old.mark)
+            return try await request(condition + [HeaderField(ReplicaHeader.name, Base64.text(attributes.encoded))])
         }
         if !self.refusesConditions.load(ordering: .relaxed) {
             do { return try await request(condition) } catch let error as RemoteError
@@ -278,13 +245,7 @@ final class S3Target: ReplicaStore {
     ) async throws -> (headers: [HeaderField], document: XMLNode?) {
         let ticket = name.ticket == 0 ? [] : [HeaderField(ReplicaHeader.ticket, "\(name.ticket)")]
         func send(_ body: RemoteRequest.Body?) async throws -> RemoteResponse {
-            try await self.client.send(
-                method,
-                name.path,
-                query: query,
-                headers: headers + ticket,
-                body: body
-            )
+            try await self.client.send(method, name.path, query: query, headers: headers + ticket, body: body)
         }
         let response: RemoteResponse
         if let throttle = self.throttle, case .content(let reader, let bytes) = body {
@@ -302,8 +263,7 @@ final class S3Target: ReplicaStore {
         // A copy and a completion can fail after their status.
         let needsDocument = method == .post || headers.first("x-amz-copy-source") != nil
         guard document?.name != "Error", document != nil || !needsDocument else {
-            throw RemoteClient.Refusal(status: response.status, isTransient: true, fields: document)
-                .errorOfWrite
+            throw RemoteClient.Refusal(status: response.status, isTransient: true, fields: document).errorOfWrite
         }
         return (response.headers, document)
     }
@@ -311,9 +271,7 @@ final class S3Target: ReplicaStore {
 
 extension RemoteClient.Refusal {
     fileprivate var errorOfWrite: RemoteError {
-        let isRace = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"].contains(
-            self.code
-        )
+        let isRace = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"].contains(self.code)
         return RemoteError(isRace ? .targetChanged : self.error.problem, self.error.description)
     }
 }

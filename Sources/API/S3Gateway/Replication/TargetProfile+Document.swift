@@ -36,10 +36,7 @@ extension TargetProfile {
         let document = try? XMLNode(parsing: bytes, limits: .remote)
         if let document, document.name == Self.root {
             guard document["Allowed"] == "true" else {
-                throw RemoteError(
-                    .sourceDenied,
-                    "it takes no replicas from this key"
-                )
+                throw RemoteError(.sourceDenied, "it takes no replicas from this key")
             }
             self.isTriolet = true
             self.identity = document["Identity"].flatMap { UInt64($0) } ?? 0
@@ -55,8 +52,7 @@ extension TargetProfile {
         guard bytes.prefix(256).firstRange(of: "<ListBucketResult".utf8) != nil else {
             throw RemoteError(.sourceInvalid, "its answer is no list of a bucket")
         }
-        func isEnabled(_ subresource: String, by element: String) async throws(RemoteError) -> Bool
-        {
+        func isEnabled(_ subresource: String, by element: String) async throws(RemoteError) -> Bool {
             let response = try await client.send(.get, path, query: [(subresource, "")])
             // A key that may not read the setting would silently lose versions or locks.
             guard !response.isTransientError, response.status != 403 else {

@@ -46,12 +46,9 @@ struct BodyDigests {
 
     /// Compares all digests with their expected values.
     ///
-    /// - Returns: the checksums that are not in the headers: the one in the trailer, and the
-    ///   computed ones.
+    /// - Returns: the checksums that are not in the headers: the one in the trailer, and the computed ones.
     func check(trailers: [HeaderField]) throws(S3Error) -> [Checksum] {
-        if let digest = self.sha256.map({ $0.finalize() }), let expected = self.expected,
-            digest != expected
-        {
+        if let digest = self.sha256.map({ $0.finalize() }), let expected = self.expected, digest != expected {
             throw S3Error(
                 .contentSHA256Mismatch,
                 nil,
@@ -61,20 +58,14 @@ struct BodyDigests {
                 ]
             )
         }
-        if let digest = self.md5.map({ $0.finalize() }), let expected = self.checks.contentMD5,
-            digest != expected
-        {
+        if let digest = self.md5.map({ $0.finalize() }), let expected = self.checks.contentMD5, digest != expected {
             throw S3Error(
                 .badDigest,
                 "The Content-MD5 you specified did not match what we received.",
-                [
-                    .init("ExpectedDigest", Base64.text(expected)),
-                    .init("CalculatedDigest", Base64.text(digest)),
-                ]
+                [.init("ExpectedDigest", Base64.text(expected)), .init("CalculatedDigest", Base64.text(digest))]
             )
         }
-        return [try self.checkPromised(trailers), self.computed?.checksum, self.crc64?.checksum]
-            .compactMap(\.self)
+        return [try self.checkPromised(trailers), self.computed?.checksum, self.crc64?.checksum].compactMap(\.self)
     }
 
     /// - Returns: the checksum if it is in the trailer.

@@ -6,8 +6,8 @@ import Synchronization
 
 /// The body of a request, verified against its signature, its length and its checksums.
 ///
-/// Verification completes before ``next()`` returns nil: a store that commits only then commits
-/// what the client sent. Not an actor: each call of one would be queued, and its return, too.
+/// Verification completes before ``next()`` returns nil: a store that commits only then commits what the client sent.
+/// Not an actor: each call of one would be queued, and its return, too.
 package final class CheckedBody: BodySource {
     private struct Progress {
         var chunks: ChunkedDecoder?
@@ -49,8 +49,8 @@ package final class CheckedBody: BodySource {
     /// Never contended: a body has one reader.
     private let progress: Mutex<Progress>
 
-    /// Throws `MissingContentLength` if the request does not declare the length of its body; with
-    /// `isOptional` the body is then empty.
+    /// Throws `MissingContentLength` if the request does not declare the length of its body; with `isOptional` the body
+    /// is then empty.
     init(
         _ raw: any BodySource,
         _ checks: BodyChecks,
@@ -151,9 +151,7 @@ package final class CheckedBody: BodySource {
         S3Error(
             .entityTooLarge,
             nil,
-            [
-                .init("ProposedSize", String(bytes)), .init("MaxSizeAllowed", String(bytesMax)),
-            ]
+            [.init("ProposedSize", String(bytes)), .init("MaxSizeAllowed", String(bytesMax))]
         )
     }
 

@@ -5,16 +5,9 @@ import S3Protocol
 extension GatewayRequest {
     /// The effective headers of a request.
     ///
-    /// Includes those in the query of a presigned request, for access control as for everything
-    /// else.
-    static func headers(
-        _ headers: [HeaderField],
-        target: RequestTarget,
-        from sender: Principal
-    ) -> [HeaderField] {
-        guard case .user(let verified, _) = sender, verified.isPresigned else {
-            return headers.effective
-        }
+    /// Includes those in the query of a presigned request, for access control as for everything else.
+    static func headers(_ headers: [HeaderField], target: RequestTarget, from sender: Principal) -> [HeaderField] {
+        guard case .user(let verified, _) = sender, verified.isPresigned else { return headers.effective }
         return QueryHeaders.merged(headers, with: target).effective
     }
 }
@@ -32,9 +25,8 @@ extension [HeaderField] {
 
     /// The headers without empty ones that count as absent.
     ///
-    /// They are removed before access control: a policy that requires a header must not find one
-    /// that the operation ignores. An empty condition, checksum or storage class stays, and is
-    /// rejected: the client may rely on it.
+    /// They are removed before access control: a policy that requires a header must not find one that the operation
+    /// ignores. An empty condition, checksum or storage class stays, and is rejected: the client may rely on it.
     var effective: [HeaderField] {
         self.contains(where: \.isEmptyDefault) ? self.filter { !$0.isEmptyDefault } : self
     }

@@ -8,9 +8,7 @@ import S3Protocol
 extension GatewayRequest {
     /// The id that the SDKs of AWS send in all tries of a request; nil if it may not be unique.
     var invocationID: ClientToken? {
-        guard var token = self.token(in: "amz-sdk-invocation-id", forbidsReuse: false) else {
-            return nil
-        }
+        guard var token = self.token(in: "amz-sdk-invocation-id", forbidsReuse: false) else { return nil }
         switch RequestIDSource(self.headers) {
         case .program: break
         case .uniqueSDK(let isFirstTry): token.isFirstTry = isFirstTry
@@ -21,28 +19,21 @@ extension GatewayRequest {
 
     /// The token of a RenameObject, which counts for every try, as in S3.
     var renameToken: ClientToken? {
-        guard let token = self.token(in: "x-amz-client-token", forbidsReuse: true) else {
-            return self.invocationID
-        }
+        guard let token = self.token(in: "x-amz-client-token", forbidsReuse: true) else { return self.invocationID }
         return RequestIDSource(self.headers) == .collidingSDK ? nil : token
     }
 
     private func token(in header: String, forbidsReuse: Bool) -> ClientToken? {
-        guard self.recognizesRetries, !self.isForm, let text = self.headers.first(header),
-            !text.isEmpty
-        else { return nil }
+        guard self.recognizesRetries, !self.isForm, let text = self.headers.first(header), !text.isEmpty else {
+            return nil
+        }
         // A client may renew its temporary key between two tries.
         let accessKey =
             if case .user(let verified, _) = self.sender, let user = self.sender.user {
                 user.session == nil ? verified.accessKey : "session of \(user.id)"
             } else { "" }
         let conditions = self.headers.filter(\.isCondition).map { "\($0.name):\($0.value)" }
-        return ClientToken(
-            text,
-            accessKey: accessKey,
-            conditions: conditions.sorted(),
-            forbidsReuse: forbidsReuse
-        )
+        return ClientToken(text, accessKey: accessKey, conditions: conditions.sorted(), forbidsReuse: forbidsReuse)
     }
 }
 

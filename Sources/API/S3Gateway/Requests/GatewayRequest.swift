@@ -68,20 +68,14 @@ final class GatewayRequest: Sendable {
         self.region = region
         self.receivedBody = receivedBody
         self.access = access
-        self.authorization =
-            authorization ?? (Authorizer.isUnrestricted(sender.user) ? .unrestricted : .none)
+        self.authorization = authorization ?? (Authorizer.isUnrestricted(sender.user) ? .unrestricted : .none)
         self.isForm = isForm
         self.recognizesRetries = recognizesRetries
     }
 
     /// Returns a copy of the request with the result of its authorization.
     func with(_ authorization: Authorization, access: BucketAccess?) -> GatewayRequest {
-        self.copy(
-            sender: self.sender,
-            renewed: self.renewed,
-            authorization: authorization,
-            access: access
-        )
+        self.copy(sender: self.sender, renewed: self.renewed, authorization: authorization, access: access)
     }
 
     /// Returns a copy without the authorization, for a new one at the present time.
@@ -147,9 +141,8 @@ final class GatewayRequest: Sendable {
 
     /// The body, verified against everything that the request declares of it.
     ///
-    /// A body longer than `bytesMax` is rejected, and one without a length unless it `isOptional`.
-    /// `checks` nil takes the checks from the headers. With `ignoresChecksums` the
-    /// `x-amz-checksum-…` headers describe something else.
+    /// A body longer than `bytesMax` is rejected, and one without a length unless it `isOptional`. `checks` nil takes
+    /// the checks from the headers. With `ignoresChecksums` the `x-amz-checksum-…` headers describe something else.
     func body(
         bytesMax: UInt64,
         checks: BodyChecks? = nil,
@@ -163,8 +156,7 @@ final class GatewayRequest: Sendable {
             }
         }
         let checks = if let checks { checks } else { try BodyChecks(headers) }
-        let raw: any BodySource =
-            if let received = self.receivedBody { received } else { self.exchange.body }
+        let raw: any BodySource = if let received = self.receivedBody { received } else { self.exchange.body }
         return try CheckedBody(
             raw,
             checks,
@@ -180,21 +172,14 @@ final class GatewayRequest: Sendable {
     /// Reads a small body completely; empty if the request has none.
     ///
     /// - Precondition: the handler has changed nothing yet, since a late body starts it again.
-    func wholeBody(
-        bytesMax: Int,
-        ignoresChecksums: Bool = false
-    ) async throws(S3Error) -> [UInt8] {
+    func wholeBody(bytesMax: Int, ignoresChecksums: Bool = false) async throws(S3Error) -> [UInt8] {
         try await self.rights.document(of: self) { () throws(S3Error) in
             try await self.readBody(bytesMax: bytesMax, ignoresChecksums: ignoresChecksums)
         }
     }
 
     private func readBody(bytesMax: Int, ignoresChecksums: Bool) async throws(S3Error) -> [UInt8] {
-        let body = try self.body(
-            bytesMax: UInt64(bytesMax),
-            ignoresChecksums: ignoresChecksums,
-            isOptional: true
-        )
+        let body = try self.body(bytesMax: UInt64(bytesMax), ignoresChecksums: ignoresChecksums, isOptional: true)
         var bytes: [UInt8] = []
         do {
             while let buffer = try await body.next() {
@@ -205,8 +190,7 @@ final class GatewayRequest: Sendable {
                 // An eavesdropper could have added a list of keys, or a policy.
                 throw S3Error(
                     .signatureDoesNotMatch,
-                    "The signature does not cover the body. With curl, send the body "
-                        + "with --data-binary."
+                    "The signature does not cover the body. With curl, send the body " + "with --data-binary."
                 )
             }
             return bytes
@@ -220,8 +204,7 @@ final class GatewayRequest: Sendable {
     /// Any sender can set `X-Forwarded-Proto`, so it counts here only, and never for policies.
     func url(of path: String) -> String {
         guard let host = self.headers.first("host") else { return path }
-        let forwarded = self.headers.first("x-forwarded-proto")?.prefix { $0 != "," && $0 != " " }
-            .lowercased()
+        let forwarded = self.headers.first("x-forwarded-proto")?.prefix { $0 != "," && $0 != " " }.lowercased()
         return "\(forwarded == "https" ? "https" : self.exchange.scheme)://\(host)\(path)"
     }
 

@@ -6,8 +6,8 @@ import S3Protocol
 
 /// A small body that is received completely before its request is authenticated.
 ///
-/// `curl --aws-sigv4` up to version 7.88 signs the SHA-256 of `--data-binary` without sending it,
-/// so the signature can be verified only with the body.
+/// `curl --aws-sigv4` up to version 7.88 signs the SHA-256 of `--data-binary` without sending it, so the signature can
+/// be verified only with the body.
 actor ReceivedBody: BodySource {
     /// Longest body, in bytes (4 MiB).
     static let bytesMax = 4 << 20
@@ -28,12 +28,8 @@ actor ReceivedBody: BodySource {
 
     /// Reads a body to its end.
     ///
-    /// The time is checked when bytes arrive. A client that sends none is disconnected after
-    /// `HTTPLimits.bodyWindow`.
-    static func read(
-        _ raw: any BodySource,
-        _ time: any TimeSource
-    ) async throws(S3Error) -> ReceivedBody {
+    /// The time is checked when bytes arrive. A client that sends none is disconnected after `HTTPLimits.bodyWindow`.
+    static func read(_ raw: any BodySource, _ time: any TimeSource) async throws(S3Error) -> ReceivedBody {
         let start = time.now
         var content = ByteBuffer()
         var digest = Digest(.sha256)

@@ -2,8 +2,8 @@ import S3Protocol
 
 /// The origin of a request's ids, which decides whether an equal id proves a retry.
 ///
-/// A retry that is not recognized is executed again, as in S3. A new write that is mistaken for a
-/// retry is lost. So in doubt an id does not count. Source: docs/reference/retries.md, "Clients".
+/// A retry that is not recognized is executed again, as in S3. A new write that is mistaken for a retry is lost. So in
+/// doubt an id does not count. Source: docs/reference/retries.md, "Clients".
 enum RequestIDSource: Hashable, Sendable {
     /// The program has set the id: the request lacks the header with which SDKs count their tries.
     case program
@@ -16,8 +16,7 @@ enum RequestIDSource: Hashable, Sendable {
     /// Beginnings of the products in `User-Agent`, in lower case.
     private static let colliding = ["aws-sdk-cpp/", "aws-sdk-rust/"]
     private static let unique = [
-        "botocore/", "aws-cli/", "aws-sdk-go-v2/", "aws-sdk-java/", "aws-sdk-js/",
-        "aws-sdk-dotnet-",
+        "botocore/", "aws-cli/", "aws-sdk-go-v2/", "aws-sdk-java/", "aws-sdk-js/", "aws-sdk-dotnet-",
     ]
 
     init(_ headers: [HeaderField]) {

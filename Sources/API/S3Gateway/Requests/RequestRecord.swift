@@ -28,8 +28,7 @@ final class RequestRecord: Sendable {
         var isCancelled = false
         /// Whether the duration shows if the node keeps up: see ``LoadShedder``.
         var isShort = false
-        /// When the operation could begin, apart from its content; nil if that needs the head
-        /// alone.
+        /// When the operation could begin, apart from its content; nil if that needs the head alone.
         var contentBegin: MonotonicInstant?
         /// When the body was read, and when the response began.
         var bodyEnd: MonotonicInstant?
@@ -48,8 +47,7 @@ final class RequestRecord: Sendable {
 
     func update(_ change: (inout Fields) -> Void) { self.fields.withLock { change(&$0) } }
 
-    /// Records that the fields of a form have arrived, or a body that is read before
-    /// authentication.
+    /// Records that the fields of a form have arrived, or a body that is read before authentication.
     func recordContentBegin() {
         let now = self.time.now
         self.update { $0.contentBegin = now }

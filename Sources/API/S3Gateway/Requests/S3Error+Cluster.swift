@@ -49,10 +49,7 @@ extension S3Error {
         }
         if let cause = error.cause as? OutboxFull { self = S3Error(code, cause.description) }
         if error.undecodable != nil {
-            self = S3Error(
-                code,
-                "Metadata cannot be read or written; see triolet status."
-            )
+            self = S3Error(code, "Metadata cannot be read or written; see triolet status.")
         }
         if self.status >= 500 { self.cause = "\(error)" }
         if let marker = error.marker { self.headers = Self.headers(error.code, marker: marker) }
@@ -60,16 +57,13 @@ extension S3Error {
 
     /// The errors whose details are meant for clients.
     private static let explained: [ClusterError.Code] = [
-        .quotaExceeded, .tooManyBuckets, .tooManyVersions, .bucketNotEmpty, .snapshotConflict,
-        .snapshotUnavailable, .rollbackInProgress, .replicaOnly,
+        .quotaExceeded, .tooManyBuckets, .tooManyVersions, .bucketNotEmpty, .snapshotConflict, .snapshotUnavailable,
+        .rollbackInProgress, .replicaOnly,
     ]
 
     /// Headers that identify the delete marker that an operation found.
     private static func headers(_ code: ClusterError.Code, marker: FoundMarker) -> [Element] {
-        var headers = [
-            Element("x-amz-delete-marker", "true"),
-            Element("x-amz-version-id", marker.name.description),
-        ]
+        var headers = [Element("x-amz-delete-marker", "true"), Element("x-amz-version-id", marker.name.description)]
         if code == .versionIsMarker {
             headers.append(Element("Last-Modified", marker.modified.calendarTime.httpDate))
             headers.append(Element("Allow", "DELETE"))
@@ -91,28 +85,18 @@ extension S3Error {
         case .sourceIsMarker:
             (
                 .invalidRequest,
-                "The source of a copy request may not specifically refer to a delete marker by "
-                    + "version id."
+                "The source of a copy request may not specifically refer to a delete marker by " + "version id."
             )
         case .preconditionFailed, .sourcePreconditionFailed: (.preconditionFailed, nil)
         case .entityTooLarge: (.entityTooLarge, nil)
         case .tooManyVersions:
-            (
-                .slowDown,
-                "Old versions of the key cannot be archived now: too few nodes are available."
-            )
+            (.slowDown, "Old versions of the key cannot be archived now: too few nodes are available.")
         case .bucketKeepsVersions:
-            (
-                .notImplemented,
-                "RenameObject is not implemented for buckets that have or had versioning enabled."
-            )
+            (.notImplemented, "RenameObject is not implemented for buckets that have or had versioning enabled.")
         case .locked: (.accessDenied, "Access Denied because object protected by object lock.")
         case .lockNotEnabled: (.invalidRequest, "Bucket is missing Object Lock Configuration")
         case .lockNeedsVersioning:
-            (
-                .invalidBucketState,
-                "Versioning must be 'Enabled' on a bucket with an Object Lock configuration."
-            )
+            (.invalidBucketState, "Versioning must be 'Enabled' on a bucket with an Object Lock configuration.")
         case .timeUnconfirmed:
             (
                 .serviceUnavailable,
@@ -120,16 +104,10 @@ extension S3Error {
                     + "changed. Please try again."
             )
         case .noClusterKeys:
-            (
-                .notImplemented,
-                "Encryption by the server needs keys: set encryption.key_file on all nodes."
-            )
+            (.notImplemented, "Encryption by the server needs keys: set encryption.key_file on all nodes.")
         case .unknownKey: (.invalidArgument, "The key id names no encryption key of this cluster.")
         case .keyUnavailable:
-            (
-                .serviceUnavailable,
-                "An encryption key is missing on some nodes; triolet status names them."
-            )
+            (.serviceUnavailable, "An encryption key is missing on some nodes; triolet status names them.")
         case .wrongCustomerKey:
             (.accessDenied, "The provided encryption key is not the one that the object has.")
         case .customerKeyBlocked:
@@ -148,10 +126,7 @@ extension S3Error {
                     + "jobs work after the finish of that import."
             )
         case .needsUpstream:
-            (
-                .serviceUnavailable,
-                "The bucket still moves in from another store, which has given no usable answer."
-            )
+            (.serviceUnavailable, "The bucket still moves in from another store, which has given no usable answer.")
         case .olderRelease:
             (.serviceUnavailable, "This works once all nodes have run release 0.3.0 or later.")
         case .tokenReused: (.idempotencyParameterMismatch, nil)
@@ -166,8 +141,7 @@ extension S3Error {
         case .keyChanged:
             (
                 .conditionalRequestConflict,
-                "The conditional request cannot succeed due to a conflicting operation against "
-                    + "this resource."
+                "The conditional request cannot succeed due to a conflicting operation against " + "this resource."
             )
         case .tooFragmented:
             (
@@ -186,15 +160,11 @@ extension S3Error {
         case .quotaExceeded: (.quotaExceeded, nil)
         case .tooManyBuckets: (.tooManyBuckets, nil)
         case .storageFull:
-            (
-                .slowDown,
-                "Too few nodes have free disk space; nothing was changed. Please try again later."
-            )
+            (.slowDown, "Too few nodes have free disk space; nothing was changed. Please try again later.")
         case .outcomeUnknown:
             (
                 .internalError,
-                "We encountered an internal error: the change may or may not have been made. "
-                    + "Please try again."
+                "We encountered an internal error: the change may or may not have been made. " + "Please try again."
             )
         case .dataUnavailable, .internalError: (.internalError, nil)
         }

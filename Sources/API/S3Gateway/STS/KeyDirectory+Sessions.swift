@@ -30,9 +30,7 @@ final class SessionCache: Sendable {
     }
 
     /// By token; the cost of an entry is the length of that.
-    fileprivate let entries = Mutex(
-        BoundedCache<ExactText, Entry>(countMax: 4_096, costMax: 1 << 20)
-    )
+    fileprivate let entries = Mutex(BoundedCache<ExactText, Entry>(countMax: 4_096, costMax: 1 << 20))
 }
 
 extension KeyDirectory {
@@ -68,38 +66,25 @@ extension KeyDirectory {
             accessKey: claims.accessKey,
             secret: SecretText(signer.secret(for: claims)),
             token: SecretText(SecurityToken(claims, signedBy: signer).text),
-            expiry: min(
-                CalendarTime(seconds: now.seconds + announced),
-                credential.status.expiry ?? claims.end
-            ),
+            expiry: min(CalendarTime(seconds: now.seconds + announced), credential.status.expiry ?? claims.end),
             user: credential.owner,
             narrowingRole: claims.narrowingRole
         )
     }
 
-    package func session(of accessKey: String, token text: String) async throws(ClusterError)
-        -> Credential?
-    {
+    package func session(of accessKey: String, token text: String) async throws(ClusterError) -> Credential? {
         let cached = self.sessions.entries.withLock { $0.value(for: ExactText(text)) }
-        guard
-            let claims = cached?.credential.owner.session?.claims
-                ?? SecurityToken(parsing: text)?.claims,
+        guard let claims = cached?.credential.owner.session?.claims ?? SecurityToken(parsing: text)?.claims,
             accessKey == cached?.accessKey ?? claims.accessKey
         else { return nil }
         let secrets = self.clusterSecrets()
-        let root: Credential? =
-            if case .key(let id, _) = claims.parent { self.rootCredential(for: id) } else { nil }
+        let root: Credential? = if case .key(let id, _) = claims.parent { self.rootCredential(for: id) } else { nil }
 
-        func session(from source: any AnyObject & Sendable, parent: @autoclosure () -> Credential?)
-            -> Credential?
-        {
-            if let cached, cached.source === source, cached.root === root, cached.secrets == secrets
-            {
+        func session(from source: any AnyObject & Sendable, parent: @autoclosure () -> Credential?) -> Credential? {
+            if let cached, cached.source === source, cached.root === root, cached.secrets == secrets {
                 return cached.credential
             }
-            guard let credential = parent()?.session(of: text, clusterSecrets: secrets) else {
-                return nil
-            }
+            guard let credential = parent()?.session(of: text, clusterSecrets: secrets) else { return nil }
             let entry = SessionCache.Entry(
                 accessKey: accessKey,
                 credential: credential,
@@ -132,21 +117,15 @@ extension Credential {
     fileprivate func session(of text: String, clusterSecrets: [SecretKey]) -> Credential? {
         let signers = [self.secret, self.previousSecret].compactMap(\.self).flatMap { secret in
             clusterSecrets.map {
-                SecurityToken.Signer(
-                    cluster: $0,
-                    parent: secret,
-                    generation: self.status.generation
-                )
+                SecurityToken.Signer(cluster: $0, parent: secret, generation: self.status.generation)
             }
         }
-        guard let token = SecurityToken(parsing: text),
-            let signer = signers.first(where: token.isSigned)
-        else { return nil }
+        guard let token = SecurityToken(parsing: text), let signer = signers.first(where: token.isSigned) else {
+            return nil
+        }
         var rules = self.owner.rules
         if let policy = token.claims.policy {
-            rules.boundaries.append(
-                IdentityPolicy(StoredPolicy(policy), origin: "the session's policy")
-            )
+            rules.boundaries.append(IdentityPolicy(StoredPolicy(policy), origin: "the session's policy"))
         }
         return Credential(
             secret: SecretKey(signer.secret(for: token.claims)),

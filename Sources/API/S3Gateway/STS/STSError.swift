@@ -24,11 +24,7 @@ package struct STSError: Error, Hashable, Sendable {
 
     /// The issuer does not answer, or not as it should; the SDKs of AWS retry this.
     static func issuer(_ problem: String) -> Self {
-        Self(
-            code: "IDPCommunicationError",
-            message: "The issuer cannot be used: \(problem).",
-            status: 503
-        )
+        Self(code: "IDPCommunicationError", message: "The issuer cannot be used: \(problem).", status: 503)
     }
 }
 

@@ -19,15 +19,11 @@ struct STSRequest: Sendable {
     private var values: [ExactText: String] = [:]
 
     /// Whether a request is for STS: it has the path `/`, and a form or the parameter `Action`.
-    static func isMeant(by method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
-        -> Bool
-    {
+    static func isMeant(by method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) -> Bool {
         guard target.path.count == 1, method == .POST || method == .GET else { return false }
         return target.contains("Action")
             || method == .POST && target.query.isEmpty
-                && headers.first("content-type")?.utf8.starts(
-                    with: "application/x-www-form-urlencoded".utf8
-                ) == true
+                && headers.first("content-type")?.utf8.starts(with: "application/x-www-form-urlencoded".utf8) == true
     }
 
     init(query: [RequestTarget.Item], form: [UInt8]) throws(STSError) {
@@ -65,9 +61,7 @@ struct STSRequest: Sendable {
 
     /// The name that the client gives its session; only the answer and the audit log have it.
     var sessionName: String {
-        XMLWriter.printable(
-            String(decoding: (self["RoleSessionName"] ?? "session").utf8.prefix(64), as: UTF8.self)
-        )
+        XMLWriter.printable(String(decoding: (self["RoleSessionName"] ?? "session").utf8.prefix(64), as: UTF8.self))
     }
 
     /// The duration that the client asks for; an hour by default.

@@ -70,13 +70,9 @@ extension SessionClaims: BinaryRecord {
             }
             self.parent = .web(identity)
         } else {
-            self.parent = .key(
-                try reader.readString(limit: Limit.accessKeyBytes),
-                role: try reader.readOptional(name)
-            )
+            self.parent = .key(try reader.readString(limit: Limit.accessKeyBytes), role: try reader.readOptional(name))
         }
-        self.policy =
-            try reader.readBool() ? try reader.readString(limit: Self.policyBytesMax) : nil
+        self.policy = try reader.readBool() ? try reader.readString(limit: Self.policyBytesMax) : nil
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -101,10 +97,10 @@ extension SessionClaims: BinaryRecord {
 
 /// The session token of a temporary key: claims, and a code (HMAC) that proves them.
 ///
-/// Problem: every node has to accept a key that another one has issued, and to stop when an
-/// administrator revokes its parent, but some clients fetch a key for each request. Idea: nothing
-/// is stored. Code and secret key follow from the claims, the cluster secret, and the present state
-/// of the parent. Once that state has changed, no node computes the same code again.
+/// Problem: every node has to accept a key that another one has issued, and to stop when an administrator revokes its
+/// parent, but some clients fetch a key for each request. Idea: nothing is stored. Code and secret key follow from the
+/// claims, the cluster secret, and the present state of the parent. Once that state has changed, no node computes the
+/// same code again.
 ///
 /// Source: docs/protocol/identities.md, "Tokens".
 struct SecurityToken: Sendable {
@@ -125,12 +121,8 @@ struct SecurityToken: Sendable {
             var state = ByteWriter()
             state.writeBytes(parent.bytes)
             state.writeList(generation) { $0.write($1) }
-            self.ofCodes = AuthenticationKey(
-                cluster.derivedKey(for: "triolet session token").code(for: state.bytes)
-            )
-            self.ofSecrets = AuthenticationKey(
-                cluster.derivedKey(for: "triolet session secret").code(for: state.bytes)
-            )
+            self.ofCodes = AuthenticationKey(cluster.derivedKey(for: "triolet session token").code(for: state.bytes))
+            self.ofSecrets = AuthenticationKey(cluster.derivedKey(for: "triolet session secret").code(for: state.bytes))
         }
 
         /// The secret key of a session: 40 hexadecimal digits.

@@ -44,15 +44,12 @@ package final class SecurityTokenService: Sendable {
         }
     }
 
-    func answer(_ request: GatewayRequest, id: String, in gateway: S3Service) async
-        -> GatewayResponse
-    {
+    func answer(_ request: GatewayRequest, id: String, in gateway: S3Service) async -> GatewayResponse {
         var event = AuditEvent("STS", from: request.exchange.client)
         let document: [UInt8]
         do throws(STSError) {
             let content = try await self.perform(request, in: gateway, event: &event)
-            document = XMLWriter.document(event.action + "Response", namespace: Self.namespace) {
-                writer in
+            document = XMLWriter.document(event.action + "Response", namespace: Self.namespace) { writer in
                 writer.element(event.action + "Result") { content(&$0) }
                 writer.element("ResponseMetadata") { $0.element("RequestId", id) }
             }
@@ -79,9 +76,11 @@ package final class SecurityTokenService: Sendable {
         )
     }
 
-    private func perform(_ request: GatewayRequest, in gateway: S3Service, event: inout AuditEvent)
-        async throws(STSError) -> Content
-    {
+    private func perform(
+        _ request: GatewayRequest,
+        in gateway: S3Service,
+        event: inout AuditEvent
+    ) async throws(STSError) -> Content {
         let form: [UInt8]
         do throws(S3Error) {
             form = try await gateway.unauthenticatedBody(of: request, bytesMax: STSRequest.bytesMax)
@@ -110,8 +109,7 @@ package final class SecurityTokenService: Sendable {
         guard user.session == nil else { throw .denied("A temporary key cannot call AssumeRole.") }
         var context = PolicyContext(of: user, at: request.received)
         context.set(request.exchange.client, isSecure: request.exchange.isSecure)
-        guard !user.rules.hasDenial(of: user.request("sts:AssumeRole", on: "*", context: context))
-        else {
+        guard !user.rules.hasDenial(of: user.request("sts:AssumeRole", on: "*", context: context)) else {
             throw .denied("A policy denies sts:AssumeRole.")
         }
         let key = try await self.assumeRole(call, as: signer)
@@ -124,9 +122,7 @@ package final class SecurityTokenService: Sendable {
     private func assumeRole(
         _ call: STSRequest,
         as signer: (accessKey: String, credential: Credential)
-    )
-        async throws(STSError) -> TemporaryKey
-    {
+    ) async throws(STSError) -> TemporaryKey {
         var parent = SessionClaims.Parent.key(signer.accessKey)
         var credential = signer.credential
         var seconds = try call.seconds()
@@ -141,12 +137,7 @@ package final class SecurityTokenService: Sendable {
             credential = narrowed
             seconds = role.shortened(seconds)
         }
-        return self.keys.issue(
-            to: parent,
-            as: credential,
-            seconds: seconds,
-            policy: try call.policy()
-        )
+        return self.keys.issue(to: parent, as: credential, seconds: seconds, policy: try call.policy())
     }
 
     /// The identities by a new read: a role that the cache lacks would not narrow the session.
@@ -156,8 +147,7 @@ package final class SecurityTokenService: Sendable {
         }
     }
 
-    private func assumeRole(withWebIdentity call: STSRequest, event: inout AuditEvent)
-        async throws(STSError) -> Content
+    private func assumeRole(withWebIdentity call: STSRequest, event: inout AuditEvent) async throws(STSError) -> Content
     {
         let token = try WebToken(parsing: call["WebIdentityToken"] ?? "")
         let accepted = try await self.accept(token, as: call.role, event: &event)
@@ -199,9 +189,7 @@ extension S3Service {
     /// Reads a short body of an unknown sender, which loses its connection if it stalls.
     ///
     /// It needs no declared length: `mc admin` sends an empty body in chunks.
-    func unauthenticatedBody(of request: GatewayRequest, bytesMax: Int) async throws(S3Error)
-        -> [UInt8]
-    {
+    func unauthenticatedBody(of request: GatewayRequest, bytesMax: Int) async throws(S3Error) -> [UInt8] {
         try await self.forms.pending(request.exchange) { () throws(S3Error) in
             var bytes: [UInt8] = []
             do {
@@ -219,21 +207,14 @@ extension S3Service {
         _ request: GatewayRequest,
         body: [UInt8],
         for service: CredentialScope.Service
-    )
-        async throws(S3Error) -> (accessKey: String, credential: Credential)
-    {
+    ) async throws(S3Error) -> (accessKey: String, credential: Credential) {
         let signable = SignableRequest(
             method: request.method.rawValue,
             target: request.target,
             headers: request.headers,
             sentTarget: request.exchange.head?.uri
         )
-        let signer = try await self.authenticator.authenticate(
-            signable,
-            body: body,
-            for: service,
-            at: request.received
-        )
+        let signer = try await self.authenticator.authenticate(signable, body: body, for: service, at: request.received)
         request.record.update { $0.accessKey = signer.accessKey }
         // The key may have expired during the body.
         if let refusal = signer.credential.revocation(at: request.now) { throw refusal }

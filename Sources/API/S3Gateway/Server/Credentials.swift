@@ -39,11 +39,7 @@ package final class S3User: Hashable, Sendable {
     }
 
     /// The same user under policies, which then also bind root.
-    init(
-        _ user: S3User,
-        rules: IdentityRules,
-        session: (claims: SessionClaims, token: SecretText)? = nil
-    ) {
+    init(_ user: S3User, rules: IdentityRules, session: (claims: SessionClaims, token: SecretText)? = nil) {
         self.id = user.id
         self.displayName = user.displayName
         self.account = user.account
@@ -57,8 +53,9 @@ package final class S3User: Hashable, Sendable {
     package static func == (left: S3User, right: S3User) -> Bool {
         // Each request with the root key compares its user with itself.
         if left === right { return true }
-        return (left.id, left.displayName, left.account, left.recordID)
-            == (right.id, right.displayName, right.account, right.recordID)
+        return (left.id, left.displayName, left.account, left.recordID) == (
+            right.id, right.displayName, right.account, right.recordID
+        )
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(self.id) }
@@ -82,12 +79,7 @@ package final class Credential: Sendable {
     package let previousSecret: SecretKey?
     package let status: Status
 
-    package init(
-        secret: SecretKey,
-        owner: S3User,
-        previousSecret: SecretKey? = nil,
-        status: Status = Status()
-    ) {
+    package init(secret: SecretKey, owner: S3User, previousSecret: SecretKey? = nil, status: Status = Status()) {
         self.status = status
         self.secret = secret
         self.owner = owner
@@ -132,9 +124,7 @@ extension Credentials {
     /// The credential of any key; a token beside a permanent key is ignored.
     ///
     /// The caller verifies a proof by its secret, and then checks ``Credential/refusal(at:)``.
-    package func credential(for accessKey: String, token: String?) async throws(ClusterError)
-        -> Credential?
-    {
+    package func credential(for accessKey: String, token: String?) async throws(ClusterError) -> Credential? {
         guard let token, SessionClaims.isTemporary(accessKey) else {
             return try await self.credential(for: accessKey)
         }
@@ -152,11 +142,7 @@ package struct FixedCredentials: Credentials {
     let directory: UserDirectory
 
     /// `credentials` by access key, the root user's among them; `emails` by canonical id.
-    package init(
-        root: S3User,
-        _ credentials: [String: Credential],
-        emails: [String: String] = [:]
-    ) {
+    package init(root: S3User, _ credentials: [String: Credential], emails: [String: String] = [:]) {
         self.credentials = credentials
         self.directory = UserDirectory(root: root, credentials.values.map(\.owner), emails: emails)
     }
@@ -165,9 +151,7 @@ package struct FixedCredentials: Credentials {
 
     func known(_ accessKey: String) -> Credential? { self.credentials[accessKey] }
 
-    package func credential(
-        for accessKey: String
-    ) async throws(ClusterError) -> Credential? { self.known(accessKey) }
+    package func credential(for accessKey: String) async throws(ClusterError) -> Credential? { self.known(accessKey) }
 
     package func users() async -> UserDirectory { self.directory }
 

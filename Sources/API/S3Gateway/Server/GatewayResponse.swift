@@ -14,9 +14,7 @@ enum GatewayResponse {
     static func xml(_ document: [UInt8], headers: ResponseHeaders = [:]) -> GatewayResponse {
         var headers = headers
         headers.add(name: "Content-Type", value: "application/xml")
-        return .whole(
-            HTTPResponse(.ok, headers: headers, body: .bytes(ByteBuffer(bytes: document)))
-        )
+        return .whole(HTTPResponse(.ok, headers: headers, body: .bytes(ByteBuffer(bytes: document))))
     }
 
     /// `length` bytes that are read while the response is sent.
@@ -29,9 +27,7 @@ enum GatewayResponse {
         .whole(HTTPResponse(status, headers: headers, body: .stream(length: length, body)))
     }
 
-    static func empty(_ status: HTTPResponseStatus, headers: ResponseHeaders = [:])
-        -> GatewayResponse
-    {
+    static func empty(_ status: HTTPResponseStatus, headers: ResponseHeaders = [:]) -> GatewayResponse {
         .whole(HTTPResponse(status, headers: headers))
     }
 }

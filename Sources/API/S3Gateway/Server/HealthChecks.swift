@@ -7,8 +7,8 @@ import Synchronization
 
 /// Health checks on the S3 port, for load balancers that know no other: status 200 or 503.
 ///
-/// Their paths are those of other stores, as in `/minio/health/live`, and are names of objects as
-/// well: a signed request is for the object.
+/// Their paths are those of other stores, as in `/minio/health/live`, and are names of objects as well: a signed
+/// request is for the object.
 ///
 /// Any client may send them, so that the cluster is checked at most once per ``ageMax``.
 package final class HealthChecks: Sendable {
@@ -49,10 +49,8 @@ package final class HealthChecks: Sendable {
 
     /// The response to a health check; nil for any other request.
     func response(to head: HTTPRequestHead) async -> HTTPResponse? {
-        guard head.method.isRead, head.uri.isASCII,
-            !head.headers.contains(name: "authorization"),
-            let kind = self.kinds[String(head.uri.prefix { $0 != "?" })],
-            !head.uri.contains("X-Amz-")
+        guard head.method.isRead, head.uri.isASCII, !head.headers.contains(name: "authorization"),
+            let kind = self.kinds[String(head.uri.prefix { $0 != "?" })], !head.uri.contains("X-Amz-")
         else { return nil }
         let isUp = kind == .live ? true : await self.readiness()
         if !self.isLogged.exchange(true, ordering: .relaxed) {

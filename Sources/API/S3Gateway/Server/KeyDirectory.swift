@@ -6,10 +6,9 @@ import Synchronization
 
 /// Access keys and users: those of the settings, and a cache of those created in the cluster.
 ///
-/// The cache is valid for ``ageMax`` from the beginning of the read that filled it, so that
-/// requests do not wait for the cluster: after that time a deleted key is rejected. An unknown key
-/// is looked up in the cluster at once, but at most once per ``searchPause``. Source:
-/// docs/protocol/identities.md.
+/// The cache is valid for ``ageMax`` from the beginning of the read that filled it, so that requests do not wait for
+/// the cluster: after that time a deleted key is rejected. An unknown key is looked up in the cluster at once, but at
+/// most once per ``searchPause``. Source: docs/protocol/identities.md.
 package final class KeyDirectory: Credentials {
     /// Maximum age of the cache.
     package static let ageMax = Duration.seconds(5)
@@ -48,8 +47,7 @@ package final class KeyDirectory: Credentials {
     private let readKeys: @Sendable () async throws(ClusterError) -> AccessKeysRecord
     let environment: Environment
     private let state = Mutex(State())
-    /// The root user's credential if it differs from that of ``fixed``, and the last use of its
-    /// previous secret.
+    /// The root user's credential if it differs from that of ``fixed``, and the last use of its previous secret.
     private let rotation = Mutex<(root: Credential?, used: MonotonicInstant?)>((nil, nil))
 
     /// The settings' keys and users, `fixed`, take precedence over the cluster's.
@@ -69,9 +67,7 @@ package final class KeyDirectory: Credentials {
 
     package var root: S3User { self.fixed.root }
 
-    package func credential(
-        for accessKey: String
-    ) async throws(ClusterError) -> Credential? {
+    package func credential(for accessKey: String) async throws(ClusterError) -> Credential? {
         if let root = self.rootCredential(for: accessKey) { return root }
         return try await self.find { $0.credentials[accessKey] }
     }
@@ -117,15 +113,9 @@ package final class KeyDirectory: Credentials {
     /// Replaces the root user's secret; a second one is its previous secret.
     package func setRootSecrets(_ secrets: [SecretKey]) {
         precondition((1...2).contains(secrets.count), "At most two secrets are valid.")
-        let root = Credential(
-            secret: secrets[0],
-            owner: self.root,
-            previousSecret: secrets.dropFirst().first
-        )
+        let root = Credential(secret: secrets[0], owner: self.root, previousSecret: secrets.dropFirst().first)
         self.rotation.withLock { rotation in
-            let isSame =
-                rotation.root?.secret == root.secret
-                && rotation.root?.previousSecret == root.previousSecret
+            let isSame = rotation.root?.secret == root.secret && rotation.root?.previousSecret == root.previousSecret
             rotation = (root, isSame ? rotation.used : nil)
         }
     }
@@ -141,9 +131,7 @@ package final class KeyDirectory: Credentials {
 
     /// Nil for any other key than the root key, which alone needs no read of the cluster.
     func rootCredential(for accessKey: String) -> Credential? {
-        guard let credential = self.fixed.known(accessKey), credential.owner == self.root else {
-            return nil
-        }
+        guard let credential = self.fixed.known(accessKey), credential.owner == self.root else { return nil }
         return self.rotation.withLock { $0.root } ?? credential
     }
 
@@ -171,8 +159,7 @@ package final class KeyDirectory: Credentials {
     /// The result of a read that did not begin before `least`; waits for one if necessary.
     ///
     /// Terminates: it waits at most once for a read that began too early.
-    private func snapshot(begunFrom least: MonotonicInstant) async throws(ClusterError) -> Snapshot
-    {
+    private func snapshot(begunFrom least: MonotonicInstant) async throws(ClusterError) -> Snapshot {
         while true {
             if let known = self.state.withLock({ $0.snapshot }), known.begun >= least {
                 return known

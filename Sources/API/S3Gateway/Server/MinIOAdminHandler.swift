@@ -20,10 +20,7 @@ package struct MinIOAdminRequest: Sendable {
 
     static func command(_ method: HTTPMethod, target: RequestTarget) -> String {
         method.rawValue + " "
-            + String(
-                decoding: target.path.dropFirst(Self.prefix.utf8.count).prefix(60),
-                as: UTF8.self
-            )
+            + String(decoding: target.path.dropFirst(Self.prefix.utf8.count).prefix(60), as: UTF8.self)
     }
 }
 
@@ -44,8 +41,7 @@ extension S3Operation {
 }
 
 extension S3Service {
-    fileprivate func administer(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse
-    {
+    fileprivate func administer(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let command = MinIOAdminRequest.command(request.method, target: request.target)
         guard let handler = self.minIOAdmin, handler.supports(command),
             request.target.path.starts(with: MinIOAdminRequest.prefix.utf8)
@@ -55,18 +51,12 @@ extension S3Service {
         var call = MinIOAdminRequest(
             command: command,
             target: request.target,
-            body: try await self.unauthenticatedBody(
-                of: request,
-                bytesMax: MinIOAdminRequest.bytesMax
-            ),
+            body: try await self.unauthenticatedBody(of: request, bytesMax: MinIOAdminRequest.bytesMax),
             client: request.exchange.client,
-            rootSecret: .failure(
-                S3Error(.accessDenied, "Only the root key itself may use mc admin.")
-            )
+            rootSecret: .failure(S3Error(.accessDenied, "Only the root key itself may use mc admin."))
         )
         do throws(S3Error) {
-            let credential = try await self.authenticate(request, body: call.body, for: .s3)
-                .credential
+            let credential = try await self.authenticate(request, body: call.body, for: .s3).credential
             call.user = credential.owner.displayName
             if Authorizer.isUnrestricted(credential.owner) {
                 call.rootSecret = .success(credential.secret)

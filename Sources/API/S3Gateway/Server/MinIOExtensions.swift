@@ -5,8 +5,8 @@ import StoreModel
 
 /// Requests that only MinIO answers: they get 501, with what to use instead.
 ///
-/// They are recognized before the signature, which `mc` computes in ways of its own for them.
-/// Source: docs/tutorials/from-minio.md.
+/// They are recognized before the signature, which `mc` computes in ways of its own for them. Source:
+/// docs/tutorials/from-minio.md.
 enum MinIOExtensions {
     /// Words in the paths of `mc admin`, and the commands for the same purpose.
     private static let commands: KeyValuePairs<String, String> = [
@@ -20,9 +20,7 @@ enum MinIOExtensions {
     ]
 
     /// Whether `mc admin` has sent a request; with a region it is one for the bucket `minio`.
-    static func isOfAdmin(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
-        -> Bool
-    {
+    static func isOfAdmin(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) -> Bool {
         target.path.starts(with: "/minio/admin/".utf8) && !method.isHead
             && headers.first("authorization")?.contains("//s3/aws4_request") == true
     }
@@ -33,15 +31,12 @@ enum MinIOExtensions {
         let own = Self.commands.first { name.contains($0.key) }?.value ?? "triolet help"
         return .ofMinIO(
             "admin API (\(XMLWriter.printable(name)))",
-            instead: "`\(own)` on a node"
-                + (isTurnedOn ? "" : "; s3.minio_admin turns some commands on")
+            instead: "`\(own)` on a node" + (isTurnedOn ? "" : "; s3.minio_admin turns some commands on")
         )
     }
 
     /// - Throws: `NotImplemented`.
-    static func check(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
-        throws(S3Error)
-    {
+    static func check(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) throws(S3Error) {
         if let version = target["versionId"] {
             try Self.checkReplication(method, of: version, headers: headers)
         }
@@ -50,8 +45,7 @@ enum MinIOExtensions {
             throw .ofMinIO("ListenBucketNotification", instead: "repeated lists")
         }
         // For a bucket it only adds the objects, and `BucketNotEmpty` says that they are there.
-        if method == .DELETE,
-            headers.first("x-minio-force-delete").map(ExactText.init) == ExactText("true"),
+        if method == .DELETE, headers.first("x-minio-force-delete").map(ExactText.init) == ExactText("true"),
             target.path.dropFirst().dropLast().contains(0x2F)
         {
             throw .ofMinIO("forced deletion", instead: "`triolet rm --recursive --versions`")

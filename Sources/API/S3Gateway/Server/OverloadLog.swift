@@ -33,10 +33,7 @@ final class OverloadLog: Sendable {
 
     /// Updates whether ``LoadShedder`` limits each user.
     func update(isSlow: Bool) {
-        guard self.isSlow.load(ordering: .relaxed) != isSlow, Self.set(self.isSlow, value: isSlow)
-        else {
-            return
-        }
+        guard self.isSlow.load(ordering: .relaxed) != isSlow, Self.set(self.isSlow, value: isSlow) else { return }
         if isSlow {
             self.logger.warning(
                 "overloaded: no request is answered in time, limiting the requests of each user",

@@ -2,10 +2,9 @@ import Synchronization
 
 /// Request slots: bounds the requests in progress, and shares them fairly between users.
 ///
-/// A dynamic threshold: a user has at most three times as many slots as are free. One user alone
-/// gets three quarters of all, two get three sevenths each, and the next one always finds some.
-/// Source: Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
-/// switches", 1998.
+/// A dynamic threshold: a user has at most three times as many slots as are free. One user alone gets three quarters of
+/// all, two get three sevenths each, and the next one always finds some. Source: Choudhury and Hahne, "Dynamic queue
+/// length thresholds for shared-memory packet switches", 1998.
 package final class RequestSlots: Sendable {
     private struct Slots {
         var free: Int

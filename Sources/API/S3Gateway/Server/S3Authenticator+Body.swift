@@ -5,8 +5,7 @@ import S3Protocol
 extension S3Authenticator {
     /// Authenticates a request before any byte of its body has been read.
     ///
-    /// Also returns the body if the signature could be verified only with it. Clients share the
-    /// slots of such bodies.
+    /// Also returns the body if the signature could be verified only with it. Clients share the slots of such bodies.
     func authenticate(
         _ request: SignableRequest,
         exchange: HTTPExchange,
@@ -16,10 +15,8 @@ extension S3Authenticator {
         do throws(S3Error) {
             return (try await self.authenticate(request, at: now), nil)
         } catch {
-            guard error.code == .signatureDoesNotMatch, Self.hasBody(request),
-                !Version2Claim.isUsed(by: request),
-                let claim = try SignatureClaim.find(in: request, region: self.region),
-                claim.mayCoverBody
+            guard error.code == .signatureDoesNotMatch, Self.hasBody(request), !Version2Claim.isUsed(by: request),
+                let claim = try SignatureClaim.find(in: request, region: self.region), claim.mayCoverBody
             else { throw error }
             let client = exchange.client.limitKey
             guard self.bodies.take(for: client) else { throw S3Error(.slowDown) }
@@ -30,8 +27,7 @@ extension S3Authenticator {
                 token: request.sessionToken,
                 scope: claim.scope,
                 at: now
-            ) {
-                key throws(S3Error) in
+            ) { key throws(S3Error) in
                 try claim.verify(request, with: key, at: now, body: received.hash)
             }
             return (sender, received)

@@ -16,15 +16,11 @@ final class S3Authenticator: Sendable {
     private let domains: [String]
 
     /// The parameters that a signature of version 2 has to cover: all that select what is done.
-    private static let signedParameters = S3Operation.subresources.union(S3Operation.overrides)
-        .union(["partNumber", "versionId", "select-type"])
+    private static let signedParameters = S3Operation.subresources.union(S3Operation.overrides).union([
+        "partNumber", "versionId", "select-type",
+    ])
 
-    init(
-        credentials: any Credentials,
-        region: String?,
-        acceptsVersion2: Bool = false,
-        domains: [String] = []
-    ) {
+    init(credentials: any Credentials, region: String?, acceptsVersion2: Bool = false, domains: [String] = []) {
         self.acceptsVersion2 = acceptsVersion2
         self.domains = domains
         self.credentials = credentials
@@ -34,10 +30,7 @@ final class S3Authenticator: Sendable {
     /// The sender of a request; anonymous without a signature.
     ///
     /// An unknown access key takes as much time as a known one with a wrong signature.
-    func authenticate(
-        _ request: SignableRequest,
-        at now: CalendarTime
-    ) async throws(S3Error) -> Principal {
+    func authenticate(_ request: SignableRequest, at now: CalendarTime) async throws(S3Error) -> Principal {
         let found: SignatureClaim?
         do throws(S3Error) {
             found = try SignatureClaim.find(in: request, region: self.region)
@@ -51,48 +44,36 @@ final class S3Authenticator: Sendable {
             }
             return .anonymous(try Self.payload(request.headers))
         }
-        return try await self.sender(
-            claim.accessKey,
-            token: request.sessionToken,
-            scope: claim.scope,
-            at: now
-        ) { key throws(S3Error) in
+        return try await self.sender(claim.accessKey, token: request.sessionToken, scope: claim.scope, at: now) {
+            key throws(S3Error) in
             try claim.verify(request, with: key, at: now)
         }
     }
 
-    private func authenticate(version2 request: SignableRequest, at now: CalendarTime)
-        async throws(S3Error) -> Principal
-    {
+    private func authenticate(
+        version2 request: SignableRequest,
+        at now: CalendarTime
+    ) async throws(S3Error) -> Principal {
         guard self.acceptsVersion2 else { throw Version2Claim.refusal }
-        let bucket = try RequestResource(
-            path: [0x2F],
-            host: request.headers.first("host"),
-            domains: self.domains
-        ).bucket
+        let bucket = try RequestResource(path: [0x2F], host: request.headers.first("host"), domains: self.domains)
+            .bucket
         let claim = try Version2Claim(request, hostBucket: bucket, signing: Self.signedParameters)
-        return try await self.sender(claim.accessKey, token: request.sessionToken, at: now) {
-            secret throws(S3Error) in
+        return try await self.sender(claim.accessKey, token: request.sessionToken, at: now) { secret throws(S3Error) in
             try claim.verify(with: secret, at: now)
         }
     }
 
     /// The user who has signed the policy of a form; anonymous without a signature.
-    func authenticate(form fields: [HeaderField], at now: CalendarTime) async throws(S3Error)
-        -> Principal
-    {
+    func authenticate(form fields: [HeaderField], at now: CalendarTime) async throws(S3Error) -> Principal {
         let token = fields.first(SecurityToken.header)
         if Version2Claim.isUsed(by: fields) {
             guard self.acceptsVersion2 else { throw Version2Claim.refusal }
             let claim = try Version2Claim(form: fields)
-            return try await self.sender(claim.accessKey, token: token, at: now) {
-                secret throws(S3Error) in
+            return try await self.sender(claim.accessKey, token: token, at: now) { secret throws(S3Error) in
                 try claim.verify(with: secret, at: now)
             }
         }
-        guard let claim = try FormClaim.find(in: fields, region: self.region) else {
-            return .anonymous(.unsigned)
-        }
+        guard let claim = try FormClaim.find(in: fields, region: self.region) else { return .anonymous(.unsigned) }
         return try await self.sender(claim.accessKey, token: token, scope: claim.scope, at: now) {
             key throws(S3Error) in
             try claim.verify(with: key)
@@ -117,12 +98,7 @@ final class S3Authenticator: Sendable {
         at now: CalendarTime,
         verify: (SecretKey) throws(S3Error) -> VerifiedSignature
     ) async throws(S3Error) -> Principal {
-        let (verified, credential) = try await self.signer(
-            accessKey,
-            token: token,
-            at: now,
-            verify: verify
-        )
+        let (verified, credential) = try await self.signer(accessKey, token: token, at: now, verify: verify)
         return .user(verified, credential)
     }
 
@@ -136,21 +112,12 @@ final class S3Authenticator: Sendable {
         body: [UInt8],
         for service: CredentialScope.Service,
         at now: CalendarTime
-    )
-        async throws(S3Error) -> (accessKey: String, credential: Credential)
-    {
-        guard let claim = try SignatureClaim.find(in: request, service: service), !claim.isPresigned
-        else {
-            throw S3Error(
-                .accessDenied,
-                "This request needs a signature of version 4 in its header."
-            )
+    ) async throws(S3Error) -> (accessKey: String, credential: Credential) {
+        guard let claim = try SignatureClaim.find(in: request, service: service), !claim.isPresigned else {
+            throw S3Error(.accessDenied, "This request needs a signature of version 4 in its header.")
         }
-        let (_, credential) = try await self.signer(
-            claim.accessKey,
-            token: request.sessionToken,
-            at: now
-        ) { secret throws(S3Error) in
+        let (_, credential) = try await self.signer(claim.accessKey, token: request.sessionToken, at: now) {
+            secret throws(S3Error) in
             try claim.verify(
                 request,
                 with: self.cache.key(for: secret, claim.scope),
@@ -184,8 +151,7 @@ final class S3Authenticator: Sendable {
         let verified: VerifiedSignature
         do throws(S3Error) { verified = try verify(credential.secret) } catch {
             // The error is that of the present secret.
-            guard let previous = credential.previousSecret, let earlier = try? verify(previous)
-            else { throw error }
+            guard let previous = credential.previousSecret, let earlier = try? verify(previous) else { throw error }
             self.credentials.recordUseOfPreviousSecret()
             credential = Credential(secret: previous, owner: credential.owner)
             verified = earlier

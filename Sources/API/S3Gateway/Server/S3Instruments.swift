@@ -32,10 +32,7 @@ final class S3Instruments: Sendable {
 
         init(_ kind: Kind) {
             let operation = [("op", S3Operation.name(of: kind.operation))]
-            self.requests = Counter(
-                label: "s3_requests_total",
-                dimensions: operation + [("code", "\(kind.status)")]
-            )
+            self.requests = Counter(label: "s3_requests_total", dimensions: operation + [("code", "\(kind.status)")])
             self.duration = Timer(label: "s3_request_duration_seconds", dimensions: operation)
             self.received = Counter(label: "s3_received_bytes_total", dimensions: operation)
             self.sent = Counter(label: "s3_sent_bytes_total", dimensions: operation)
@@ -96,11 +93,7 @@ final class S3Instruments: Sendable {
             Counter(label: "s3_refused_total", dimensions: [("error", code)]).increment()
         }
         if let operation = fields.operation, operation.route.variant == .copy {
-            self.countCopy(
-                operation == .copyObject ? "object" : "part",
-                fields: fields,
-                duration: duration
-            )
+            self.countCopy(operation == .copyObject ? "object" : "part", fields: fields, duration: duration)
         }
     }
 
@@ -113,11 +106,7 @@ final class S3Instruments: Sendable {
         }
     }
 
-    private func countCopy(
-        _ kind: String,
-        fields: RequestRecord.Fields,
-        duration: Duration
-    ) {
+    private func countCopy(_ kind: String, fields: RequestRecord.Fields, duration: Duration) {
         let isDone = fields.status == 200 && fields.error == nil
         let result = fields.isCancelled ? "cancelled" : isDone ? "ok" : "error"
         let copy = CopyKind(kind: kind, mode: fields.copyMode?.rawValue ?? "none", result: result)
@@ -134,10 +123,7 @@ final class S3Instruments: Sendable {
 
     private func countCopied(_ fields: RequestRecord.Fields) {
         let series = self.copied.withLock { known in
-            let series =
-                known ?? (
-                    pulled: CopiedSeries(how: "pulled"), referenced: CopiedSeries(how: "referenced")
-                )
+            let series = known ?? (pulled: CopiedSeries(how: "pulled"), referenced: CopiedSeries(how: "referenced"))
             known = series
             return series
         }

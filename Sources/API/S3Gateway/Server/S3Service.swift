@@ -77,22 +77,14 @@ package final class S3Service: HTTPResponder {
             encryptsAll: settings.encryptsAll
         )
         self.accessControl = accessControl
-        self.objects = ObjectOperations(
-            store: store,
-            settings: settings,
-            accessControl: accessControl
-        )
+        self.objects = ObjectOperations(store: store, settings: settings, accessControl: accessControl)
         self.buckets = BucketOperations(
             store: store,
             settings: settings,
             credentials: credentials,
             accessControl: accessControl
         )
-        self.copies = CopyOperations(
-            store: store,
-            settings: settings,
-            accessControl: accessControl
-        )
+        self.copies = CopyOperations(store: store, settings: settings, accessControl: accessControl)
         self.multipart = MultipartOperations(
             store: store,
             settings: settings,
@@ -113,11 +105,10 @@ package final class S3Service: HTTPResponder {
 
     private var now: CalendarTime { self.environment.time.calendarTime }
 
-    /// Entry point of every request: assigns the request id, and answers, counts and logs the
-    /// request.
+    /// Entry point of every request: assigns the request id, and answers, counts and logs the request.
     ///
-    /// All work for the request happens within this call, except background tasks.
-    /// ``RequestContext`` adds the request id to the log lines written during that work.
+    /// All work for the request happens within this call, except background tasks. ``RequestContext`` adds the request
+    /// id to the log lines written during that work.
     package func answer(_ exchange: HTTPExchange) async {
         await self.answer(exchange, checkSession: nil)
     }
@@ -141,38 +132,19 @@ package final class S3Service: HTTPResponder {
         await RequestContext.$current.withValue(identity.context) {
             do throws(S3Error) {
                 guard inFlight <= self.settings.requestsMax else { throw S3Error(.slowDown) }
-                let request = try await self.read(
-                    head,
-                    exchange: exchange,
-                    record: record,
-                    rights: rights
-                )
+                let request = try await self.read(head, exchange: exchange, record: record, rights: rights)
                 try await self.answer(request, identity: identity, from: started)
             } catch {
                 // The bucket is not known yet; a page may read that its link has expired.
-                let headers = self.buckets.defaultOrigins.responseHeaders(
-                    origin: head.headers.first(name: "origin")
-                )
-                await self.refuse(
-                    exchange,
-                    error: error,
-                    identity: identity,
-                    record: record,
-                    headers: headers ?? [:]
-                )
+                let headers = self.buckets.defaultOrigins.responseHeaders(origin: head.headers.first(name: "origin"))
+                await self.refuse(exchange, error: error, identity: identity, record: record, headers: headers ?? [:])
             }
         }
         let duration = self.environment.time.now.elapsed(since: started)
         record.update { fields in
             self.shedder.record(fields, from: started)
             self.instruments.count(fields, duration: duration)
-            self.log(
-                fields,
-                identity: identity,
-                client: exchange.client,
-                head: head,
-                duration: duration
-            )
+            self.log(fields, identity: identity, client: exchange.client, head: head, duration: duration)
         }
     }
 
@@ -189,24 +161,18 @@ package final class S3Service: HTTPResponder {
     ) async throws(S3Error) {
         let share = self.shedder.share(at: started)
         self.overload.update(isSlow: share < .max)
-        // All anonymous clients count as one user, since an attacker easily gets more addresses.
-        // Requests for keys count as another one, so that public downloads starve no renewal.
+        // All anonymous clients count as one user, since an attacker easily gets more addresses. Requests for keys
+        // count as another one, so that public downloads starve no renewal.
         let isForKeys =
             request.sender.user == nil
-            && S3Operation.ofOtherAPI(
-                request.method,
-                target: request.target,
-                headers: request.headers
-            ) != nil
+            && S3Operation.ofOtherAPI(request.method, target: request.target, headers: request.headers) != nil
         // Within each of the two, the addresses share the slots as users do.
         let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
         let addresses = isForKeys ? self.keyRequestSlots : self.anonymousSlots
         if let address, !addresses.take(for: address, atMost: share) { throw Self.noSlot }
         defer { address.map(addresses.release) }
         let user = request.sender.user?.id ?? (isForKeys ? "other APIs" : "")
-        guard self.slots.take(for: user, atMost: address == nil ? share : .max) else {
-            throw Self.noSlot
-        }
+        guard self.slots.take(for: user, atMost: address == nil ? share : .max) else { throw Self.noSlot }
         defer { self.slots.release(for: user) }
         do throws(S3Error) {
             try await self.perform(request, identity: identity)
@@ -226,20 +192,13 @@ package final class S3Service: HTTPResponder {
         }
     }
 
-    package func refusal(
-        of reason: HTTPConnectionError,
-        from client: ClientAddress
-    ) -> HTTPResponse? {
+    package func refusal(of reason: HTTPConnectionError, from client: ClientAddress) -> HTTPResponse? {
         let error: S3Error
         switch reason {
         case .malformed: error = S3Error(.badRequest, "The request is not well-formed HTTP.")
         case .headerTooLarge:
             let bytesMax = self.settings.limits.headerBytes
-            error = S3Error(
-                .requestHeaderSectionTooLarge,
-                nil,
-                [.init("MaxSizeAllowed", String(bytesMax))]
-            )
+            error = S3Error(.requestHeaderSectionTooLarge, nil, [.init("MaxSizeAllowed", String(bytesMax))])
         case .textTooLong(let excess): error = S3Error(excess, code: .requestHeaderSectionTooLarge)
         case .headerTooSlow: error = S3Error(.requestTimeout)
         case .closed, .idle, .bodyTooSlow, .responseNotRead, .stopping: return nil
@@ -267,27 +226,18 @@ package final class S3Service: HTTPResponder {
             throw S3Error(.badRequest, "A request must have exactly one Host header.")
         }
         guard !exchange.hasUnclearLength else {
-            throw S3Error(
-                .badRequest,
-                "A request must have either Content-Length or Transfer-Encoding: chunked, once."
-            )
+            throw S3Error(.badRequest, "A request must have either Content-Length or Transfer-Encoding: chunked, once.")
         }
         let target = try RequestTarget(parsing: head.uri)
         try MinIOExtensions.check(head.method, target: target, headers: headers)
         let received = self.now
-        let isOfOtherAPI =
-            S3Operation.ofOtherAPI(head.method, target: target, headers: headers) != nil
+        let isOfOtherAPI = S3Operation.ofOtherAPI(head.method, target: target, headers: headers) != nil
         // Browsers send OPTIONS without credentials.
         let (sender, receivedBody): (Principal, ReceivedBody?) =
             head.method.isOptions || isOfOtherAPI
             ? (.anonymous(.unsigned), nil)
             : try await self.authenticator.authenticate(
-                SignableRequest(
-                    method: head.method.rawValue,
-                    target: target,
-                    headers: headers,
-                    sentTarget: head.uri
-                ),
+                SignableRequest(method: head.method.rawValue, target: target, headers: headers, sentTarget: head.uri),
                 exchange: exchange,
                 time: self.environment.time,
                 at: received
@@ -299,11 +249,7 @@ package final class S3Service: HTTPResponder {
         let resource =
             isOfOtherAPI
             ? .service
-            : try RequestResource(
-                path: target.path,
-                host: headers.first("host"),
-                domains: self.settings.domains
-            )
+            : try RequestResource(path: target.path, host: headers.first("host"), domains: self.settings.domains)
         record.update {
             $0.bucket = resource.bucket?.text
             $0.key = resource.key?.description
@@ -324,10 +270,7 @@ package final class S3Service: HTTPResponder {
         )
     }
 
-    private func perform(
-        _ request: GatewayRequest,
-        identity: ResponseIdentity
-    ) async throws(S3Error) {
+    private func perform(_ request: GatewayRequest, identity: ResponseIdentity) async throws(S3Error) {
         var operation = try S3Operation.route(
             request.method,
             to: request.resource,
@@ -357,9 +300,7 @@ package final class S3Service: HTTPResponder {
             default: result = try await request.eventSender.acting(handle)
             }
         } catch {
-            guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else {
-                throw error
-            }
+            guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else { throw error }
             throw await self.objects.refusalOfMarker(request) ?? error
         }
         switch result {
@@ -402,11 +343,7 @@ package final class S3Service: HTTPResponder {
         request.record.update { if $0.error != nil { $0.cause = refusal.message } }
     }
 
-    private func send(
-        _ response: HTTPResponse,
-        on exchange: HTTPExchange,
-        record: RequestRecord
-    ) async {
+    private func send(_ response: HTTPResponse, on exchange: HTTPExchange, record: RequestRecord) async {
         let now = self.environment.time.now
         record.update {
             $0.status = Int(response.status.code)
@@ -445,17 +382,15 @@ package final class S3Service: HTTPResponder {
         if error.code != .notModified {
             response.headers.add(name: "Content-Type", value: "application/xml")
             response.body = .bytes(
-                ByteBuffer(
-                    bytes: error.document(requestID: identity.requestID, hostID: identity.hostID)
-                )
+                ByteBuffer(bytes: error.document(requestID: identity.requestID, hostID: identity.hostID))
             )
         }
         for header in error.headers {
             response.headers.add(name: header.name, value: header.value)
         }
         if error.isOverload {
-            // The retry delay is sent in seconds for all clients, and in milliseconds for the AWS
-            // SDKs, which since 2026 retry after 50 ms by default.
+            // The retry delay is sent in seconds for all clients, and in milliseconds for the AWS SDKs, which since
+            // 2026 retry after 50 ms by default.
             response.headers.add(name: "Retry-After", value: "1")
             response.headers.add(name: "x-amz-retry-after", value: "1000")
         }

@@ -5,8 +5,8 @@ import StoreModel
 package struct S3Settings: Sendable {
     /// The region that `GetBucketLocation` returns.
     ///
-    /// AWS clients presign with signature version 2 for some of AWS's own regions, which is
-    /// rejected by default, and with version 4 for regions that AWS does not have.
+    /// AWS clients presign with signature version 2 for some of AWS's own regions, which is rejected by default, and
+    /// with version 4 for regions that AWS does not have.
     package var region = "local"
     /// Whether signatures and new buckets may name other regions.
     package var acceptsAnyRegion = true
@@ -28,8 +28,8 @@ package struct S3Settings: Sendable {
     package var serverName = "Triolet"
     /// Delay after which the response to a copy or completion begins (``KeepAliveResponse``).
     ///
-    /// Longer than it takes to detect a missing majority, which has a status of its own, and
-    /// shorter than the 3 s that the C++ SDK of AWS waits for the first byte.
+    /// Longer than it takes to detect a missing majority, which has a status of its own, and shorter than the 3 s that
+    /// the C++ SDK of AWS waits for the first byte.
     package var keepAliveDelay: Duration = .milliseconds(2_500)
     /// Interval of the whitespace in such a response; at most 5 s.
     package var keepAliveInterval: Duration = .seconds(5)
@@ -38,9 +38,8 @@ package struct S3Settings: Sendable {
     package var proxies = TrustedProxies()
     /// Maximum number of requests in progress; further ones are refused with 503 SlowDown.
     ///
-    /// Fewer than connections, so that some are left to send that response. An incoming body uses
-    /// up to 4 MiB of memory, an outgoing one up to 3 MiB. Users share the requests by
-    /// ``RequestSlots``.
+    /// Fewer than connections, so that some are left to send that response. An incoming body uses up to 4 MiB of
+    /// memory, an outgoing one up to 3 MiB. Users share the requests by ``RequestSlots``.
     package var requestsMax = 512
 
     package init() {}

@@ -6,11 +6,8 @@ import StoreModel
 extension BucketOperations {
 
     /// Stores a document of the request's bucket; nil deletes it.
-    func setDocument(
-        _ kind: BucketDocument.Kind,
-        to bytes: [UInt8]?,
-        for request: GatewayRequest
-    ) async throws(S3Error) {
+    func setDocument(_ kind: BucketDocument.Kind, to bytes: [UInt8]?, for request: GatewayRequest) async throws(S3Error)
+    {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.set(.document(kind, bytes), of: request.authorizedBucket)
         }

@@ -6,8 +6,7 @@ import StoreModel
 
 /// CORS rules of a bucket: which requests browsers may send for pages of other sites.
 ///
-/// Source: S3 User Guide, "Using cross-origin resource sharing (CORS)"; Fetch Standard, section
-/// 3.2.
+/// Source: S3 User Guide, "Using cross-origin resource sharing (CORS)"; Fetch Standard, section 3.2.
 struct CORSRules: Hashable, Sendable {
     /// An origin or the name of a header, with one `*` at most.
     struct Pattern: Hashable, Sendable {
@@ -30,8 +29,7 @@ struct CORSRules: Hashable, Sendable {
         /// - Complexity: the length of the pattern.
         func matches(_ bytes: [UInt8]) -> Bool {
             guard let suffix = self.suffix else { return bytes == self.prefix }
-            return bytes.count >= self.prefix.count + suffix.count
-                && bytes.starts(with: self.prefix)
+            return bytes.count >= self.prefix.count + suffix.count && bytes.starts(with: self.prefix)
                 && bytes.suffix(suffix.count).elementsEqual(suffix)
         }
     }
@@ -55,8 +53,9 @@ struct CORSRules: Hashable, Sendable {
 
     init(parsing document: [UInt8]) throws(S3Error) {
         let root = try XMLNode(parsing: document)
-        guard root.name == "CORSConfiguration", (1...Self.rulesMax).contains(root.children.count)
-        else { throw S3Error(.malformedXML) }
+        guard root.name == "CORSConfiguration", (1...Self.rulesMax).contains(root.children.count) else {
+            throw S3Error(.malformedXML)
+        }
         for node in root.children { self.rules.append(try Self.rule(node)) }
     }
 
@@ -71,8 +70,7 @@ struct CORSRules: Hashable, Sendable {
                 guard Self.methods.contains(child.text) else {
                     throw S3Error(
                         .invalidRequest,
-                        "Found unsupported HTTP method in CORS config. Unsupported method is "
-                            + child.text
+                        "Found unsupported HTTP method in CORS config. Unsupported method is " + child.text
                     )
                 }
                 rule.methods.append(child.text)
@@ -80,9 +78,7 @@ struct CORSRules: Hashable, Sendable {
                 rule.headers.append(try Self.pattern(child.text, ignoringCase: true))
             case "ExposeHeader": rule.exposed.append(try Self.headerName(child.text))
             case "MaxAgeSeconds":
-                guard let seconds = Int(child.text), seconds >= 0 else {
-                    throw S3Error(.malformedXML)
-                }
+                guard let seconds = Int(child.text), seconds >= 0 else { throw S3Error(.malformedXML) }
                 rule.maxAgeSeconds = seconds
             default: throw S3Error(.malformedXML)
             }
@@ -93,9 +89,7 @@ struct CORSRules: Hashable, Sendable {
         return rule
     }
 
-    private static func pattern(_ text: String, ignoringCase: Bool = false) throws(S3Error)
-        -> Pattern
-    {
+    private static func pattern(_ text: String, ignoringCase: Bool = false) throws(S3Error) -> Pattern {
         guard text.utf8.count(where: { $0 == 0x2A }) <= 1 else {
             throw S3Error(
                 .invalidRequest,
@@ -108,9 +102,7 @@ struct CORSRules: Hashable, Sendable {
 
     /// A value that will be part of a header: no control characters.
     private static func headerValue(_ text: String) throws(S3Error) -> String {
-        guard !text.isEmpty, text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) }) else {
-            throw S3Error(.malformedXML)
-        }
+        guard !text.isEmpty, text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) }) else { throw S3Error(.malformedXML) }
         return text
     }
 
@@ -140,30 +132,22 @@ struct CORSRules: Hashable, Sendable {
         }
     }
 
-    /// The response headers that allow a browser to pass the response to the page; nil if no rule
-    /// matches.
+    /// The response headers that allow a browser to pass the response to the page; nil if no rule matches.
     ///
     /// `headers` are those that a preflight request names.
-    func responseHeaders(
-        origin: String,
-        method: String,
-        headers: [String] = []
-    ) -> ResponseHeaders? {
+    func responseHeaders(origin: String, method: String, headers: [String] = []) -> ResponseHeaders? {
         guard method.isASCII, headers.count <= Self.headersMax else { return nil }
         let site = Array(origin.utf8)
         let names = headers.map { Array($0.lowercased().utf8) }
         for rule in self.rules where rule.methods.contains(method) {
-            guard
-                let pattern = rule.origins.first(where: { $0.matches(site) }),
-                names.allSatisfy({ name in rule.headers.contains { $0.matches(name) }
-                })
+            guard let pattern = rule.origins.first(where: { $0.matches(site) }),
+                names.allSatisfy({ name in rule.headers.contains { $0.matches(name) } })
             else { continue }
             let isOpen = pattern.text == "*"
             var response: ResponseHeaders = [
                 "Access-Control-Allow-Origin": isOpen ? "*" : origin,
                 "Access-Control-Allow-Methods": rule.methods.joined(separator: ", "),
-                "Vary":
-                    "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
+                "Vary": "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
             ]
             if !isOpen { response.add(name: "Access-Control-Allow-Credentials", value: "true") }
             if !headers.isEmpty {
@@ -187,18 +171,13 @@ extension BucketOperations {
     /// Responds to the preflight request that a browser sends before a page's request.
     func preflight(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         guard let origin = request.headers.first("origin") else {
-            throw S3Error(
-                .badRequest,
-                "Insufficient information. Origin request header needed."
-            )
+            throw S3Error(.badRequest, "Insufficient information. Origin request header needed.")
         }
         let method = request.headers.first("access-control-request-method")
         let headers = Self.requestedHeaders(request)
         var rules: CORSRules? = nil
         var problem: String = "CORS is not enabled for this bucket."
-        do throws(S3Error) { rules = try await self.corsRules(request) } catch
-            where error.code == .noSuchBucket
-        {
+        do throws(S3Error) { rules = try await self.corsRules(request) } catch  where error.code == .noSuchBucket {
             problem = "Bucket not found"
         }
         guard let rules else {
@@ -209,29 +188,21 @@ extension BucketOperations {
                     [.init("Method", method ?? "OPTIONS"), .init("ResourceType", "BUCKET")]
                 )
             }
-            response.add(
-                name: "Access-Control-Allow-Methods",
-                value: "GET, HEAD, PUT, POST, DELETE"
-            )
+            response.add(name: "Access-Control-Allow-Methods", value: "GET, HEAD, PUT, POST, DELETE")
             if !headers.isEmpty {
-                response.add(
-                    name: "Access-Control-Allow-Headers",
-                    value: headers.joined(separator: ", ")
-                )
+                response.add(name: "Access-Control-Allow-Headers", value: headers.joined(separator: ", "))
             }
             return .empty(.noContent, headers: response)
         }
         guard let method else {
             throw S3Error(.badRequest, "Invalid Access-Control-Request-Method: null")
         }
-        guard let response = rules.responseHeaders(origin: origin, method: method, headers: headers)
-        else {
+        guard let response = rules.responseHeaders(origin: origin, method: method, headers: headers) else {
             throw S3Error(
                 .accessForbidden,
                 "CORSResponse: This CORS request is not allowed. This is usually because the "
                     + "evalution of Origin, request method / Access-Control-Request-Method or "
-                    + "Access-Control-Request-Headers are not whitelisted by the resource's CORS "
-                    + "spec.",
+                    + "Access-Control-Request-Headers are not whitelisted by the resource's CORS " + "spec.",
                 Self.elements(request, method: method)
             )
         }
@@ -239,10 +210,9 @@ extension BucketOperations {
     }
 
     private static func requestedHeaders(_ request: GatewayRequest) -> [String] {
-        (request.headers.first("access-control-request-headers") ?? "")
-            .split(separator: ",")
-            .map { String($0.filter { !$0.isWhitespace }) }
-            .filter { !$0.isEmpty }
+        (request.headers.first("access-control-request-headers") ?? "").split(separator: ",").map {
+            String($0.filter { !$0.isWhitespace })
+        }.filter { !$0.isEmpty }
     }
 
     private static func elements(_ request: GatewayRequest, method: String) -> [S3Error.Element] {
@@ -256,9 +226,7 @@ extension BucketOperations {
     ///
     /// If the rules cannot be read there are none either: the browser then withholds the response.
     func corsHeaders(_ request: GatewayRequest) async -> ResponseHeaders {
-        guard !request.method.isOptions, let origin = request.headers.first("origin") else {
-            return ResponseHeaders()
-        }
+        guard !request.method.isOptions, let origin = request.headers.first("origin") else { return ResponseHeaders() }
         var rules: CORSRules?
         do throws(S3Error) { rules = try await self.corsRules(request) } catch {
             guard error.code == .noSuchBucket else { return ResponseHeaders() }

@@ -19,10 +19,8 @@ struct DefaultOrigins: Sendable {
         return [
             "Access-Control-Allow-Origin": origin, "Access-Control-Allow-Credentials": "true",
             // With credentials browsers take `*` for a name.
-            "Access-Control-Expose-Headers":
-                "Accept-Ranges, Content-Disposition, Content-Encoding, "
-                + "Content-Range, Date, ETag, Location, Retry-After, x-amz-request-id, "
-                + "x-amz-version-id, *",
+            "Access-Control-Expose-Headers": "Accept-Ranges, Content-Disposition, Content-Encoding, "
+                + "Content-Range, Date, ETag, Location, Retry-After, x-amz-request-id, " + "x-amz-version-id, *",
             "Vary": "Origin, Access-Control-Request-Headers, Access-Control-Request-Method",
         ]
     }

@@ -4,8 +4,8 @@ import StoreModel
 
 /// XML format of lifecycle rules.
 ///
-/// Source: S3 API Reference, "PutBucketLifecycleConfiguration"; S3 User Guide, "Lifecycle
-/// configuration elements". Errors for invalid rules have the texts of S3.
+/// Source: S3 API Reference, "PutBucketLifecycleConfiguration"; S3 User Guide, "Lifecycle configuration elements".
+/// Errors for invalid rules have the texts of S3.
 enum LifecycleDocument {
     /// Longest document, in bytes (1 MiB); the stored form is shorter.
     static let bytesMax = 1 << 20
@@ -15,37 +15,27 @@ enum LifecycleDocument {
     private static let keptMax: UInt32 = 100
     private static let root = "LifecycleConfiguration"
     static let sizeHeader = "x-amz-transition-default-minimum-object-size"
-    private static let sizes = (
-        same: "all_storage_classes_128K", varying: "varies_by_storage_class"
-    )
+    private static let sizes = (same: "all_storage_classes_128K", varying: "varies_by_storage_class")
 
     /// Parses a document and its header.
-    static func read(
-        _ document: [UInt8],
-        _ headers: [HeaderField]
-    ) throws(S3Error) -> LifecycleRules {
+    static func read(_ document: [UInt8], _ headers: [HeaderField]) throws(S3Error) -> LifecycleRules {
         let root = try XMLNode(parsing: document)
         // MinIO's export has the time of the last change.
         let nodes = root.children.filter { $0.name != "ExpiryUpdatedAt" }
-        guard root.name == Self.root, (1...Limit.lifecycleRules).contains(nodes.count)
-        else { throw S3Error(.malformedXML) }
+        guard root.name == Self.root, (1...Limit.lifecycleRules).contains(nodes.count) else {
+            throw S3Error(.malformedXML)
+        }
         return try Self.read(rules: nodes, headers: headers)
     }
 
     /// Parses 1 to `Limit.lifecycleRules` elements.
-    static func read(rules nodes: [XMLNode], headers: [HeaderField]) throws(S3Error)
-        -> LifecycleRules
-    {
+    static func read(rules nodes: [XMLNode], headers: [HeaderField]) throws(S3Error) -> LifecycleRules {
         var parsed: [ParsedLifecycleRule] = []
         for node in nodes { parsed.append(try ParsedLifecycleRule(node)) }
         // Release 0.2.0 refuses to decode two ids that are equal as strings.
         var taken: Set<String> = []
         if let repeated = parsed.compactMap(\.id).first(where: { !taken.insert($0).inserted }) {
-            throw .invalidArgument(
-                "Rule ID must be unique. Found same ID for more than one rule",
-                "ID",
-                repeated
-            )
+            throw .invalidArgument("Rule ID must be unique. Found same ID for more than one rule", "ID", repeated)
         }
         var rules: [LifecycleRule] = []
         var hashes: [UInt64: StableHash] = [:]
@@ -58,25 +48,16 @@ enum LifecycleDocument {
         case nil, Self.sizes.same: return false
         case Self.sizes.varying: return true
         case .some(let text):
-            throw S3Error(
-                .invalidRequest,
-                "Invalid TransitionDefaultMinimumObjectSize found: \(text)"
-            )
+            throw S3Error(.invalidRequest, "Invalid TransitionDefaultMinimumObjectSize found: \(text)")
         }
     }
 
     static func headers(_ rules: LifecycleRules) -> ResponseHeaders {
-        [
-            Self.sizeHeader:
-                rules.variesByStorageClass ? Self.sizes.varying : Self.sizes.same
-        ]
+        [Self.sizeHeader: rules.variesByStorageClass ? Self.sizes.varying : Self.sizes.same]
     }
 
     /// A number of days, at least one.
-    fileprivate static func days(
-        _ node: XMLNode,
-        of action: String
-    ) throws(S3Error) -> UInt32 {
+    fileprivate static func days(_ node: XMLNode, of action: String) throws(S3Error) -> UInt32 {
         guard let number = Int64(node.text) else { throw S3Error(.malformedXML) }
         guard number > 0, number <= Int64(Self.daysMax) else {
             throw .invalidArgument(
@@ -92,8 +73,7 @@ enum LifecycleDocument {
         let number = try Self.days(node, of: "NoncurrentVersionExpiration")
         guard number <= Self.keptMax else {
             throw .invalidArgument(
-                "'NewerNoncurrentVersions' for NoncurrentVersionExpiration action must be at most "
-                    + "\(Self.keptMax)",
+                "'NewerNoncurrentVersions' for NoncurrentVersionExpiration action must be at most " + "\(Self.keptMax)",
                 node.name,
                 node.text
             )
@@ -103,9 +83,7 @@ enum LifecycleDocument {
 
     /// Parses a date, which has to be midnight in UTC.
     fileprivate static func date(_ node: XMLNode) throws(S3Error) -> HybridTime {
-        guard let date = CalendarTime(iso8601: node.text), date.seconds >= 0 else {
-            throw S3Error(.malformedXML)
-        }
+        guard let date = CalendarTime(iso8601: node.text), date.seconds >= 0 else { throw S3Error(.malformedXML) }
         guard date.seconds % 86_400 == 0 else {
             throw .invalidArgument("'Date' must be at midnight GMT", "Date", node.text)
         }
@@ -139,10 +117,7 @@ enum LifecycleDocument {
         if let noncurrent = rule.noncurrent {
             writer.element("NoncurrentVersionExpiration") { writer in
                 writer.element("NoncurrentDays", String(noncurrent.days))
-                writer.element(
-                    "NewerNoncurrentVersions",
-                    ifPresent: noncurrent.kept.map { String($0) }
-                )
+                writer.element("NewerNoncurrentVersions", ifPresent: noncurrent.kept.map { String($0) })
             }
         }
         if let days = rule.abortDays {
@@ -197,25 +172,21 @@ private struct ParsedLifecycleRule {
         }
         guard self.isEnabled != nil else { throw S3Error(.malformedXML) }
         guard self.expiration != nil || self.noncurrent != nil || self.abortDays != nil else {
-            throw S3Error(
-                .invalidRequest,
-                "At least one action needs to be specified in a rule"
-            )
+            throw S3Error(.invalidRequest, "At least one action needs to be specified in a rule")
         }
         try self.check(self.filter ?? LifecycleFilter())
     }
 
     private static let transitions: Set<String> = ["Transition", "NoncurrentVersionTransition"]
     private static let actions = Self.transitions.union([
-        "AbortIncompleteMultipartUpload", "AllVersionsExpiration", "DelMarkerExpiration",
-        "Expiration", "NoncurrentVersionExpiration",
+        "AbortIncompleteMultipartUpload", "AllVersionsExpiration", "DelMarkerExpiration", "Expiration",
+        "NoncurrentVersionExpiration",
     ])
 
     private mutating func read(_ node: XMLNode) throws(S3Error) {
         switch node.name {
         case "ID":
-            guard node.text.count <= LifecycleRule.idCharacters,
-                node.text.utf8.count <= 4 * LifecycleRule.idCharacters
+            guard node.text.count <= LifecycleRule.idCharacters, node.text.utf8.count <= 4 * LifecycleRule.idCharacters
             else {
                 throw .invalidArgument(
                     "ID length should not exceed allowed limit of \(LifecycleRule.idCharacters)",
@@ -234,9 +205,9 @@ private struct ParsedLifecycleRule {
         case "NoncurrentVersionExpiration":
             self.noncurrent = try LifecycleRule.Noncurrent(node)
         case "AbortIncompleteMultipartUpload":
-            guard node.children.count == 1, let days = node.children.first,
-                days.name == "DaysAfterInitiation"
-            else { throw S3Error(.malformedXML) }
+            guard node.children.count == 1, let days = node.children.first, days.name == "DaysAfterInitiation" else {
+                throw S3Error(.malformedXML)
+            }
             self.abortDays = try LifecycleDocument.days(days, of: node.name)
         case let name where Self.transitions.contains(name):
             throw .notImplemented("\(name) of lifecycle rules")
@@ -255,10 +226,7 @@ private struct ParsedLifecycleRule {
             )
         }
         if case .markers = self.expiration, !filter.tags.isEmpty {
-            throw S3Error(
-                .invalidRequest,
-                "ExpiredObjectDeleteMarker cannot be specified with Tags."
-            )
+            throw S3Error(.invalidRequest, "ExpiredObjectDeleteMarker cannot be specified with Tags.")
         }
     }
 
@@ -303,8 +271,7 @@ extension LifecycleFilter {
         // A blank term is dropped only beside another: alone it may be meant to limit the rule.
         var terms = node.children.filter { !$0.isBlank }
         if terms.isEmpty {
-            terms =
-                node["Prefix"] == nil ? node.children : node.children.filter { $0.name == "Prefix" }
+            terms = node["Prefix"] == nil ? node.children : node.children.filter { $0.name == "Prefix" }
         }
         guard let term = terms.first else {
             guard node.text.allSatisfy(\.isWhitespace) else { throw S3Error(.malformedXML) }
@@ -326,13 +293,13 @@ extension LifecycleFilter {
     private mutating func read(_ term: XMLNode) throws(S3Error) {
         switch term.name {
         case "Prefix":
-            guard self.prefix == nil, term.children.isEmpty, term.text.utf8.count <= Limit.keyBytes
-            else { throw S3Error(.malformedXML) }
+            guard self.prefix == nil, term.children.isEmpty, term.text.utf8.count <= Limit.keyBytes else {
+                throw S3Error(.malformedXML)
+            }
             self.prefix = term.text
         case "Tag":
             guard let key = term["Key"], let value = term["Value"], term.children.count == 2,
-                (1...Tag.keyCharacters).contains(key.count),
-                key.utf8.count <= 4 * Tag.keyCharacters,
+                (1...Tag.keyCharacters).contains(key.count), key.utf8.count <= 4 * Tag.keyCharacters,
                 value.count <= Tag.valueCharacters, value.utf8.count <= 4 * Tag.valueCharacters
             else { throw S3Error(.malformedXML) }
             self.tags.append(Tag(key: key, value: value))
@@ -402,10 +369,7 @@ extension LifecycleRule.Noncurrent {
         guard let days else {
             throw kept == nil
                 ? S3Error(.malformedXML)
-                : .ofMinIO(
-                    "NewerNoncurrentVersions alone",
-                    instead: "it with NoncurrentDays of 1 or more"
-                )
+                : .ofMinIO("NewerNoncurrentVersions alone", instead: "it with NoncurrentDays of 1 or more")
         }
         self.init(days: days, kept: kept)
     }
@@ -417,20 +381,14 @@ extension ResponseHeaders {
         guard let abort, let time = CalendarTime(shown: abort.time) else { return }
         self.add(name: "x-amz-abort-date", value: time.httpDate)
         let isPlain = abort.rule.utf8.allSatisfy { (0x20...0x7E).contains($0) }
-        self.add(
-            name: "x-amz-abort-rule-id",
-            value: isPlain ? abort.rule : PercentEncoding.encode(abort.rule.utf8)
-        )
+        self.add(name: "x-amz-abort-rule-id", value: isPlain ? abort.rule : PercentEncoding.encode(abort.rule.utf8))
     }
 
     /// Adds `x-amz-expiration`: when the object expires, and by which rule.
     mutating func addExpiry(_ expiry: LifecycleExpiry?) {
         guard let expiry, let time = CalendarTime(shown: expiry.time) else { return }
         let rule = PercentEncoding.encode(expiry.rule.utf8)
-        self.add(
-            name: "x-amz-expiration",
-            value: "expiry-date=\"\(time.httpDate)\", rule-id=\"\(rule)\""
-        )
+        self.add(name: "x-amz-expiration", value: "expiry-date=\"\(time.httpDate)\", rule-id=\"\(rule)\"")
     }
 }
 

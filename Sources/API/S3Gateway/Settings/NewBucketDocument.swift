@@ -17,9 +17,7 @@ struct NewBucketDocument: Hashable, Sendable {
         var region: String?
         var tags: [Tag] = []
         let root = try body.isEmpty ? nil : XMLNode(parsing: body)
-        guard root.map({ $0.name == "CreateBucketConfiguration" }) ?? true else {
-            throw S3Error(.malformedXML)
-        }
+        guard root.map({ $0.name == "CreateBucketConfiguration" }) ?? true else { throw S3Error(.malformedXML) }
         for node in root?.children ?? [] {
             switch node.name {
             case "LocationConstraint": region = node.text

@@ -5,8 +5,7 @@ import S3Protocol
 import StoreModel
 
 extension ObjectOperations {
-    /// Longest Tagging document, in bytes: 50 tags with keys and values of four bytes per
-    /// character.
+    /// Longest Tagging document, in bytes: 50 tags with keys and values of four bytes per character.
     static let taggingBytesMax = 128 << 10
 
     func objectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
@@ -24,10 +23,7 @@ extension ObjectOperations {
     }
 
     func deleteObjectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        return .empty(
-            .noContent,
-            headers: Self.headers(try await self.setTags([], request: request))
-        )
+        return .empty(.noContent, headers: Self.headers(try await self.setTags([], request: request)))
     }
 
     /// `MethodNotAllowed` if the newest version of the request's key is a delete marker.
@@ -48,10 +44,7 @@ extension ObjectOperations {
         return headers
     }
 
-    private func setTags(
-        _ tags: [Tag],
-        request: GatewayRequest
-    ) async throws(S3Error) -> ObjectSummary {
+    private func setTags(_ tags: [Tag], request: GatewayRequest) async throws(S3Error) -> ObjectSummary {
         var opened: VersionID?
         if !Authorizer.isUnrestricted(request.sender.user) {
             let object = try await self.openedObject(request, permission: .write).summary

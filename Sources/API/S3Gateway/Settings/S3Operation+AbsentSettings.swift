@@ -53,11 +53,7 @@ extension S3Operation {
             try await gateway.buckets.checkBucket(request)
             guard document.name == root else { throw S3Error(.malformedXML) }
             guard document.children.allSatisfy({ off[$0.name] == $0.text }) else {
-                throw Subresource.missing(
-                    .PUT,
-                    resource: request.resource,
-                    subresource: subresource
-                )
+                throw Subresource.missing(.PUT, resource: request.resource, subresource: subresource)
             }
             return .empty(.ok)
         }

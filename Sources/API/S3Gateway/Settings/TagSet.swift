@@ -3,8 +3,8 @@ import StoreModel
 
 /// Parses and writes sets of tags: XML documents and the header `x-amz-tagging`.
 ///
-/// Source: S3 API Reference, "PutObjectTagging", "PutBucketTagging"; S3 User Guide, "Categorizing
-/// your storage using tags".
+/// Source: S3 API Reference, "PutObjectTagging", "PutBucketTagging"; S3 User Guide, "Categorizing your storage using
+/// tags".
 enum TagSet {
     /// What the tags belong to.
     enum Subject: Hashable, Sendable {
@@ -23,8 +23,7 @@ enum TagSet {
         /// The error for keys that are reserved for AWS.
         fileprivate var reserved: String {
             self == .object
-                ? "Your TagKey cannot be prefixed with aws:"
-                : "System tags cannot be added/updated by requester"
+                ? "Your TagKey cannot be prefixed with aws:" : "System tags cannot be added/updated by requester"
         }
     }
 
@@ -62,8 +61,7 @@ enum TagSet {
         if root.name == "Tagging", root.children.isEmpty, root.text.allSatisfy(\.isWhitespace) {
             return []
         }
-        guard root.name == "Tagging", root.children.count == 1,
-            let set = root.children.first, set.name == "TagSet"
+        guard root.name == "Tagging", root.children.count == 1, let set = root.children.first, set.name == "TagSet"
         else { throw S3Error(.malformedXML) }
         return try Self.read(set, of: subject)
     }
@@ -97,9 +95,7 @@ enum TagSet {
             guard !tag.key.lowercased().hasPrefix("aws:") else {
                 throw invalidKey(subject.reserved)
             }
-            guard (1...Tag.keyCharacters).contains(tag.key.count), Self.isPlain(tag.key) else {
-                throw invalidKey()
-            }
+            guard (1...Tag.keyCharacters).contains(tag.key.count), Self.isPlain(tag.key) else { throw invalidKey() }
             guard tag.value.count <= Tag.valueCharacters, Self.isPlain(tag.value) else {
                 throw S3Error(
                     .invalidTag,
@@ -114,9 +110,8 @@ enum TagSet {
         // Limits characters that consist of many code points: at most four bytes each on average.
         text.utf8.count <= 4 * text.count
             && text.unicodeScalars.allSatisfy { scalar in
-                Self.symbols.contains(scalar) || scalar.properties.isAlphabetic
-                    || scalar.properties.numericType != nil || scalar.properties.isWhitespace
-                    || scalar.properties.generalCategory == .nonspacingMark
+                Self.symbols.contains(scalar) || scalar.properties.isAlphabetic || scalar.properties.numericType != nil
+                    || scalar.properties.isWhitespace || scalar.properties.generalCategory == .nonspacingMark
                     || scalar.properties.generalCategory == .spacingMark
             }
     }

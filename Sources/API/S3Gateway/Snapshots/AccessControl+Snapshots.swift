@@ -16,13 +16,9 @@ extension AccessControl {
     /// The access control for an object in a snapshot, or for its list if `name` is nil.
     ///
     /// A snapshot never changes, so the operation later finds the version that is read here.
-    func access(toSnapshotOf bucket: BucketAccess, reading name: ObjectName?)
-        async throws(S3Error) -> BucketAccess
-    {
+    func access(toSnapshotOf bucket: BucketAccess, reading name: ObjectName?) async throws(S3Error) -> BucketAccess {
         var facts = SnapshotFacts()
-        guard let name,
-            bucket.hasCondition(on: { $0.dependsOnTags || $0.name == PolicyConditionKey.versionID }
-            ),
+        guard let name, bucket.hasCondition(on: { $0.dependsOnTags || $0.name == PolicyConditionKey.versionID }),
             let old = try await self.existingObject(name, version: nil)
         else { return bucket.readingSnapshot(facts) }
 

@@ -68,28 +68,27 @@ extension GatewayRequest {
 extension SnapshotOperations {
     /// All that a snapshot answers.
     private static let reads: Set<S3Operation> = [
-        .getObject, .headObject, .getObjectAttributes, .getObjectTagging, .listObjects,
-        .listObjectsV2, .headBucket, .getBucketLocation, .preflight,
+        .getObject, .headObject, .getObjectAttributes, .getObjectTagging, .listObjects, .listObjectsV2, .headBucket,
+        .getBucketLocation, .preflight,
     ]
 
     /// The operation that the headers of snapshots select, and the request with its snapshot.
     ///
-    /// - Throws: `AccessDenied` for a write to a snapshot, which clients do not retry;
-    ///   `NotImplemented` for a header that the operation would ignore.
-    func route(_ request: GatewayRequest, as operation: S3Operation) async throws(S3Error) -> (
-        S3Operation, GatewayRequest
-    ) {
+    /// - Throws: `AccessDenied` for a write to a snapshot, which clients do not retry; `NotImplemented` for a header
+    ///   that the operation would ignore.
+    func route(
+        _ request: GatewayRequest,
+        as operation: S3Operation
+    ) async throws(S3Error) -> (S3Operation, GatewayRequest) {
         let names = Set(
-            (request.headers.map(\.name) + request.target.query.map { $0.name.lowercased() }).filter
-            { $0.hasPrefix(SnapshotHeaders.prefix) }
-        )
-        .subtracting([SnapshotHeaders.enable])
+            (request.headers.map(\.name) + request.target.query.map { $0.name.lowercased() }).filter {
+                $0.hasPrefix(SnapshotHeaders.prefix)
+            }
+        ).subtracting([SnapshotHeaders.enable])
         if !names.isEmpty, case .user(let verified, _) = request.sender, verified.isVersion2 {
             throw S3Error(.accessDenied, "The headers of snapshots need a signature of version 4.")
         }
-        if let name = request.resource.bucket,
-            let (bucket, snapshot) = try await self.snapshot(behind: name)
-        {
+        if let name = request.resource.bucket, let (bucket, snapshot) = try await self.snapshot(behind: name) {
             try Self.checkReads(operation, isPlain: names.isEmpty)
             return (operation, request.reading(snapshot, of: bucket))
         }
@@ -113,9 +112,7 @@ extension SnapshotOperations {
             }
             return (operation, request.reading(snapshot, of: request.bucket))
         default:
-            throw .notImplemented(
-                "\(operation.name) with \(names.sorted().joined(separator: " and "))"
-            )
+            throw .notImplemented("\(operation.name) with \(names.sorted().joined(separator: " and "))")
         }
     }
 
@@ -124,27 +121,19 @@ extension SnapshotOperations {
             throw .notImplemented("ListObjectVersions of a snapshot")
         }
         guard isPlain, Self.reads.contains(operation) else {
-            throw S3Error(
-                .accessDenied,
-                "This is a snapshot: only its objects can be read and listed."
-            )
+            throw S3Error(.accessDenied, "This is a snapshot: only its objects can be read and listed.")
         }
     }
 
     /// The bucket that the source of a copy names, and the generation of its snapshot if any.
-    func bucket(of source: CopySource) async throws(S3Error) -> (
-        name: BucketName, snapshot: UInt64?
-    ) {
+    func bucket(of source: CopySource) async throws(S3Error) -> (name: BucketName, snapshot: UInt64?) {
         let found = try await self.snapshot(behind: source.bucket)
         return (found?.bucket ?? source.bucket, found?.snapshot.generation)
     }
 
-    private func snapshot(behind name: BucketName) async throws(S3Error) -> (
-        bucket: BucketName, snapshot: Snapshot
-    )? {
+    private func snapshot(behind name: BucketName) async throws(S3Error) -> (bucket: BucketName, snapshot: Snapshot)? {
         guard name.asSnapshot != nil else { return nil }
-        return try await self.withS3Errors(ErrorSubject(bucket: name.text)) {
-            () throws(ClusterError) in
+        return try await self.withS3Errors(ErrorSubject(bucket: name.text)) { () throws(ClusterError) in
             try await self.snapshots?.snapshot(behind: name)
         }
     }

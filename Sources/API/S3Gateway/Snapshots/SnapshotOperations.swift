@@ -68,11 +68,7 @@ final class SnapshotOperations: StoreClient {
                 text
             )
         }
-        let (snapshots, _) = try await self.authorize(
-            .createSnapshot,
-            of: request.bucket,
-            for: request
-        )
+        let (snapshots, _) = try await self.authorize(.createSnapshot, of: request.bucket, for: request)
         var creation = SnapshotRequest(of: request.authorizedBucket, name: name)
         creation.token = request.invocationID
         let created = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
@@ -100,10 +96,7 @@ final class SnapshotOperations: StoreClient {
             writer.element("Buckets") { writer in
                 for snapshot in bucket.snapshots.reversed() {
                     writer.element("Bucket") { writer in
-                        writer.element(
-                            "Name",
-                            snapshot.version + (snapshot.name.map { "; name=\($0)" } ?? "")
-                        )
+                        writer.element("Name", snapshot.version + (snapshot.name.map { "; name=\($0)" } ?? ""))
                         writer.element("CreationDate", snapshot.created.calendarTime.iso8601)
                     }
                 }
@@ -113,11 +106,7 @@ final class SnapshotOperations: StoreClient {
     }
 
     func delete(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (snapshots, _) = try await self.authorize(
-            .deleteSnapshot,
-            of: request.bucket,
-            for: request
-        )
+        let (snapshots, _) = try await self.authorize(.deleteSnapshot, of: request.bucket, for: request)
         let label = request.snapshotParameter(SnapshotHeaders.version) ?? ""
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await snapshots.delete(label, of: request.authorizedBucket, asAdministrator: false)
@@ -149,27 +138,21 @@ final class SnapshotOperations: StoreClient {
             )
         }
         guard job.state == .done, job.progress.failed.keys == 0 else {
-            let reason =
-                (job.failure ?? job.progress.report.first?.problem)?.text.message
-                ?? "It was cancelled."
-            throw S3Error(
-                .invalidBucketState,
-                "The fork is incomplete: see the job \(job.id). \(reason)"
-            )
+            let reason = (job.failure ?? job.progress.report.first?.problem)?.text.message ?? "It was cancelled."
+            throw S3Error(.invalidBucketState, "The fork is incomplete: see the job \(job.id). \(reason)")
         }
         return .empty(.ok, headers: ["Location": "/\(request.bucket)"])
     }
 
     /// Throws `NotImplemented` if the request states a setting that the fork would not get.
-    private static func checkSettings(ofFork request: GatewayRequest, source: BucketSummary)
-        async throws(S3Error)
-    {
+    private static func checkSettings(ofFork request: GatewayRequest, source: BucketSummary) async throws(S3Error) {
         let body = try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
         guard try NewBucketDocument(parsing: body).tags.isEmpty else {
             throw .notImplemented("A fork with tags")
         }
-        guard request.headers.first("x-amz-bucket-object-lock-enabled")?.lowercased() != "true"
-        else { throw .notImplemented("A fork with object lock") }
+        guard request.headers.first("x-amz-bucket-object-lock-enabled")?.lowercased() != "true" else {
+            throw .notImplemented("A fork with object lock")
+        }
         guard [nil, .canned("private")].contains(try AccessHeaders.read(request.headers)) else {
             throw .notImplemented("A fork with an access list")
         }
@@ -179,25 +162,19 @@ final class SnapshotOperations: StoreClient {
         }
     }
 
-    /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens;
-    ///   `quotaExceeded` if other writes have taken its room before it could reserve that.
-    private func waitForEnd(of started: JobRecord, _ name: BucketName) async throws(ClusterError)
-        -> JobRecord
-    {
+    /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens; `quotaExceeded` if other writes
+    ///   have taken its room before it could reserve that.
+    private func waitForEnd(of started: JobRecord, _ name: BucketName) async throws(ClusterError) -> JobRecord {
         let began = self.time.now
         while self.time.now.elapsed(since: began) < Self.forkWaitMax, !Task.isCancelled {
-            if let job = try await self.jobs?.jobs().first(where: { $0.id == started.id }),
-                !job.state.isActive
-            {
+            if let job = try await self.jobs?.jobs().first(where: { $0.id == started.id }), !job.state.isActive {
                 if job.failure == .quotaExceeded {
                     // The answer follows the deletion of the fork's empty bucket.
                     guard (try? await self.store.bucket(name))?.created == job.created else {
                         throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
                     }
                 } else {
-                    guard job.state == .done, try await self.store.bucket(name).isFilling else {
-                        return job
-                    }
+                    guard job.state == .done, try await self.store.bucket(name).isFilling else { return job }
                 }
             }
             await self.time.sleep(for: .milliseconds(5) + self.time.now.elapsed(since: began) / 50)
@@ -210,20 +187,15 @@ final class SnapshotOperations: StoreClient {
         _ operation: S3Operation,
         of name: BucketName,
         for request: GatewayRequest
-    ) async throws(S3Error) -> (
-        any SnapshotStore, BucketSummary
-    ) {
+    ) async throws(S3Error) -> (any SnapshotStore, BucketSummary) {
         guard let snapshots = self.snapshots else { throw .notImplemented("A snapshot") }
-        let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) {
-            () throws(ClusterError) in try await self.bucket(name, for: request)
+        let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) { () throws(ClusterError) in
+            try await self.bucket(name, for: request)
         }
         let user = request.sender.user
         let access = await BucketAccess(bucket, for: user, credentials: self.credentials)
         // These operations ignore the parameters of a list, which must then satisfy no condition.
-        let context = try request.policyContext(version: nil).with("s3:prefix", nil).with(
-            "s3:delimiter",
-            nil
-        )
+        let context = try request.policyContext(version: nil).with("s3:prefix", nil).with("s3:delimiter", nil)
         try Authorizer.authorizeSnapshots(
             operation == .createFork ? .createSnapshot : operation,
             of: access,

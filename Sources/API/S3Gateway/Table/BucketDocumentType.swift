@@ -26,9 +26,7 @@ struct BucketDocumentType: Sendable {
     /// The error of a get if the bucket has no such document.
     let missing: S3Error.Code
     /// Validates the body of a put to a bucket, and returns the form to be stored.
-    let parse:
-        @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) ->
-            [UInt8]
+    let parse: @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) -> [UInt8]
     /// The response to a get, from the stored form; nil if the document is equivalent to none.
     var response: @Sendable ([UInt8]) -> GatewayResponse? = { .xml($0) }
     /// The response to a put, from the stored form.
@@ -36,8 +34,7 @@ struct BucketDocumentType: Sendable {
 
     /// The get, the put and the deletion of the document.
     var operations: [S3Operation] {
-        let get = S3Operation.reading(self.subresource, as: self.policyName, missing: self.missing)
-        { _, bucket in
+        let get = S3Operation.reading(self.subresource, as: self.policyName, missing: self.missing) { _, bucket in
             bucket.settings[self.kind].flatMap(self.response)
         }
         let put = S3Operation(
@@ -48,11 +45,7 @@ struct BucketDocumentType: Sendable {
             effect: .none
         ) { gateway, request, _ throws(S3Error) in
             let body = try await request.wholeBody(bytesMax: self.bytesMax)
-            let stored = try self.parse(
-                body,
-                request.headers,
-                try await gateway.buckets.bucket(request)
-            )
+            let stored = try self.parse(body, request.headers, try await gateway.buckets.bucket(request))
             guard stored.count <= Limit.bucketDocumentBytes else {
                 throw .tooLong(bytesMax: Limit.bucketDocumentBytes)
             }
@@ -94,17 +87,10 @@ extension BucketDocumentType {
         response: { stored in
             // The rules were validated when they were stored, so decoding does not fail.
             let rules = (try? LifecycleRules(decoding: stored)) ?? LifecycleRules([])
-            return .xml(
-                LifecycleDocument.document(rules),
-                headers: LifecycleDocument.headers(rules)
-            )
+            return .xml(LifecycleDocument.document(rules), headers: LifecycleDocument.headers(rules))
         },
         confirmation: { stored in
-            .empty(
-                .ok,
-                headers: (try? LifecycleRules(decoding: stored)).map(LifecycleDocument.headers)
-                    ?? [:]
-            )
+            .empty(.ok, headers: (try? LifecycleRules(decoding: stored)).map(LifecycleDocument.headers) ?? [:])
         }
     )
 
@@ -121,9 +107,7 @@ extension BucketDocumentType {
             return Array(ownership.rawValue.utf8)
         },
         response: {
-            .xml(
-                (ObjectOwnership(rawValue: String(decoding: $0, as: UTF8.self)) ?? .writer).document
-            )
+            .xml((ObjectOwnership(rawValue: String(decoding: $0, as: UTF8.self)) ?? .writer).document)
         }
     )
 

@@ -5,17 +5,14 @@ import S3Protocol
 extension S3Operation {
     /// All operations but ``preflight``, which answers on every path.
     static let all: [S3Operation] =
-        S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets + S3Operation.ofJobs
-        + S3Operation.ofLocks + BucketDocumentType.all.flatMap(\.operations)
+        S3Operation.ofObjects + S3Operation.ofUploads + S3Operation.ofBuckets + S3Operation.ofJobs + S3Operation.ofLocks
+        + BucketDocumentType.all.flatMap(\.operations)
 
     /// The operations without a subresource, by ``Route/slot``: most requests need no search.
     private static let bySlot: [S3Operation?] = (0..<Route.slots).map { slot in
         S3Operation.all.first { $0.route.slot == slot }
     }
-    private static let bySubresource = Dictionary(
-        grouping: S3Operation.all,
-        by: \.route.subresource
-    )
+    private static let bySubresource = Dictionary(grouping: S3Operation.all, by: \.route.subresource)
     /// The query parameters that select an operation, here or in S3.
     static let subresources = Subresource.all.union(S3Operation.all.compactMap(\.route.subresource))
 
@@ -29,17 +26,11 @@ extension S3Operation {
         headers: borrowing [HeaderField]
     ) throws(S3Error) -> S3Operation {
         if method.isOptions { return .preflight }
-        if case .service = resource,
-            let operation = Self.ofOtherAPI(method, target: target, headers: headers)
-        {
+        if case .service = resource, let operation = Self.ofOtherAPI(method, target: target, headers: headers) {
             return operation
         }
         let copySource = headers.first("x-amz-copy-source")
-        var route = Route(
-            resource: resource.kind,
-            method: method,
-            subresource: try Self.subresource(of: target)
-        )
+        var route = Route(resource: resource.kind, method: method, subresource: try Self.subresource(of: target))
         if route.subresource == nil, route.resource != .object {
             guard route.resource == .bucket || method == .GET else {
                 throw .methodNotAllowed(method.rawValue, "SERVICE")
@@ -73,21 +64,17 @@ extension S3Operation {
     }
 
     /// The operation of a request to STS or MinIO's admin API, whose handler authenticates it.
-    static func ofOtherAPI(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField])
-        -> S3Operation?
-    {
+    static func ofOtherAPI(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) -> S3Operation? {
         if STSRequest.isMeant(by: method, target: target, headers: headers) {
             return .securityToken
         }
-        return MinIOExtensions.isOfAdmin(method, target: target, headers: headers)
-            ? .minIOAdmin : nil
+        return MinIOExtensions.isOfAdmin(method, target: target, headers: headers) ? .minIOAdmin : nil
     }
 
     private static func find(_ route: Route) -> S3Operation? {
         if let slot = route.slot { return Self.bySlot[slot] }
         return Self.bySubresource[route.subresource]?.first {
-            $0.route.resource == route.resource && $0.route.variant == route.variant
-                && $0.route.method == route.method
+            $0.route.resource == route.resource && $0.route.variant == route.variant && $0.route.method == route.method
         }
     }
 

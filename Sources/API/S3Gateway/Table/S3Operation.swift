@@ -4,13 +4,11 @@ import StoreModel
 
 /// An S3 operation: its route, its permissions and its handler.
 ///
-/// Each operation is one value in ``all``, and is equal only to itself. All other operations are
-/// rejected by name: a client must never take the response of another operation for the one it
-/// requested. Recipe: CONTRIBUTING.md, "An S3 operation".
+/// Each operation is one value in ``all``, and is equal only to itself. All other operations are rejected by name: a
+/// client must never take the response of another operation for the one it requested. Recipe: CONTRIBUTING.md, "An S3
+/// operation".
 final class S3Operation: Hashable, Sendable {
-    typealias Handler =
-        @Sendable (S3Service, GatewayRequest, ResponseIdentity) async throws(S3Error) ->
-        GatewayResponse
+    typealias Handler = @Sendable (S3Service, GatewayRequest, ResponseIdentity) async throws(S3Error) -> GatewayResponse
 
     /// The requests that select an operation.
     struct Route: Sendable {
@@ -31,19 +29,11 @@ final class S3Operation: Hashable, Sendable {
         var subresource: String?
         var variant = Variant.plain
 
-        static func bucket(
-            _ method: HTTPMethod,
-            _ subresource: String? = nil,
-            as variant: Variant = .plain
-        ) -> Route {
+        static func bucket(_ method: HTTPMethod, _ subresource: String? = nil, as variant: Variant = .plain) -> Route {
             Route(resource: .bucket, method: method, subresource: subresource, variant: variant)
         }
 
-        static func object(
-            _ method: HTTPMethod,
-            _ subresource: String? = nil,
-            as variant: Variant = .plain
-        ) -> Route {
+        static func object(_ method: HTTPMethod, _ subresource: String? = nil, as variant: Variant = .plain) -> Route {
             Route(resource: .object, method: method, subresource: subresource, variant: variant)
         }
     }
@@ -78,8 +68,7 @@ final class S3Operation: Hashable, Sendable {
     struct Traits: OptionSet, Sendable {
         let rawValue: UInt8
 
-        /// The response is prompt unless the node is overloaded: the operation reads or writes one
-        /// object or part.
+        /// The response is prompt unless the node is overloaded: the operation reads or writes one object or part.
         static let short = Traits(rawValue: 1 << 0)
         /// Headers give the new object its ACL, its tags and its lock.
         static let setsAccessAndTags = Traits(rawValue: 1 << 3)
@@ -102,11 +91,11 @@ final class S3Operation: Hashable, Sendable {
     private let action: String
     private let versionAction: String?
 
-    /// `action` names the operation in policies; `versionAction` does so if the request names a
-    /// version, and allows the parameter `versionId`.
+    /// `action` names the operation in policies; `versionAction` does so if the request names a version, and allows the
+    /// parameter `versionId`.
     ///
-    /// Source: S3 User Guide, "Actions, resources, and condition keys" and "Mapping of ACL
-    /// permissions and access policy permissions".
+    /// Source: S3 User Guide, "Actions, resources, and condition keys" and "Mapping of ACL permissions and access
+    /// policy permissions".
     init(
         _ name: String,
         route: Route,
@@ -142,8 +131,8 @@ final class S3Operation: Hashable, Sendable {
 
     /// Further actions that the request includes, and for which a policy may deny it.
     ///
-    /// S3 also requires some of them to be allowed, which its own example policies do not. Source:
-    /// S3 API Reference, "PutObject" and "GetObjectAttributes": "Permissions".
+    /// S3 also requires some of them to be allowed, which its own example policies do not. Source: S3 API Reference,
+    /// "PutObject" and "GetObjectAttributes": "Permissions".
     func furtherActions(_ request: GatewayRequest, hasVersion: Bool) -> [String] {
         if self == .getObjectAttributes { return [Self.getObject.action(hasVersion: hasVersion)] }
         guard self.traits.contains(.setsAccessAndTags) else { return [] }

@@ -5,25 +5,18 @@ import S3Protocol
 enum Subresource {
     /// All subresources of S3.
     ///
-    /// Source: `uploadId`, and the paths of operations in botocore 1.45.6,
-    /// `data/s3/2006-03-01/service-2.json`.
+    /// Source: `uploadId`, and the paths of operations in botocore 1.45.6, `data/s3/2006-03-01/service-2.json`.
     static let all: Set<String> = [
-        "abac", "accelerate", "acl", "analytics", "annotation", "attributes", "cors",
-        "default-storage-class", "delete", "encryption", "intelligent-tiering",
-        "inventory", "legal-hold", "lifecycle", "location", "logging", "metadataAnnotationTable",
-        "metadataConfiguration", "metadataInventoryTable", "metadataJournalTable",
-        "metadataTable", "metrics", "notification", "object-lock", "ownershipControls", "part",
-        "policy", "policyStatus", "publicAccessBlock", "renameObject", "replication",
-        "requestPayment", "restore", "retention", "select", "session", "tagging", "torrent",
-        "uploadId", "uploads", "versioning", "versions", "website",
+        "abac", "accelerate", "acl", "analytics", "annotation", "attributes", "cors", "default-storage-class", "delete",
+        "encryption", "intelligent-tiering", "inventory", "legal-hold", "lifecycle", "location", "logging",
+        "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable", "metadataJournalTable",
+        "metadataTable", "metrics", "notification", "object-lock", "ownershipControls", "part", "policy",
+        "policyStatus", "publicAccessBlock", "renameObject", "replication", "requestPayment", "restore", "retention",
+        "select", "session", "tagging", "torrent", "uploadId", "uploads", "versioning", "versions", "website",
     ]
 
     /// The error for an operation that is not implemented, by the name that clients know.
-    static func missing(
-        _ method: HTTPMethod,
-        resource: RequestResource,
-        subresource: String?
-    ) -> S3Error {
+    static func missing(_ method: HTTPMethod, resource: RequestResource, subresource: String?) -> S3Error {
         if let name = Self.name(method, resource: resource, subresource: subresource) {
             return .notImplemented(name)
         }
@@ -36,11 +29,7 @@ enum Subresource {
         return .notImplemented("\(method.rawValue) of this resource")
     }
 
-    private static func name(
-        _ method: HTTPMethod,
-        resource: RequestResource,
-        subresource: String?
-    ) -> String? {
+    private static func name(_ method: HTTPMethod, resource: RequestResource, subresource: String?) -> String? {
         guard let subresource else { return nil }
         switch resource {
         case .service: return nil
@@ -74,17 +63,15 @@ enum Subresource {
     /// Bucket settings of S3 that this server lacks, or that cannot be changed.
     private static let bucketSettings: [String: String] = [
         "abac": "BucketAbac", "accelerate": "BucketAccelerateConfiguration",
-        "analytics": "BucketAnalyticsConfiguration",
-        "default-storage-class": "BucketDefaultStorageClass", "encryption": "BucketEncryption",
-        "intelligent-tiering": "BucketIntelligentTieringConfiguration",
+        "analytics": "BucketAnalyticsConfiguration", "default-storage-class": "BucketDefaultStorageClass",
+        "encryption": "BucketEncryption", "intelligent-tiering": "BucketIntelligentTieringConfiguration",
         "inventory": "BucketInventoryConfiguration", "logging": "BucketLogging",
         "metadataAnnotationTable": "BucketMetadataAnnotationTableConfiguration",
         "metadataConfiguration": "BucketMetadataConfiguration",
         "metadataInventoryTable": "BucketMetadataInventoryTableConfiguration",
         "metadataJournalTable": "BucketMetadataJournalTableConfiguration",
-        "metadataTable": "BucketMetadataTableConfiguration",
-        "metrics": "BucketMetricsConfiguration", "notification": "BucketNotificationConfiguration",
-        "object-lock": "ObjectLockConfiguration",
+        "metadataTable": "BucketMetadataTableConfiguration", "metrics": "BucketMetricsConfiguration",
+        "notification": "BucketNotificationConfiguration", "object-lock": "ObjectLockConfiguration",
         "requestPayment": "BucketRequestPayment", "website": "BucketWebsite",
     ]
 }

@@ -76,10 +76,7 @@ package struct BodyChecks: Hashable, Sendable {
             throw .notImplemented("The checksum \(Self.prefix)\(name)")
         }
         guard let bytes = Base64.bytes(value), bytes.count == algorithm.byteCount else {
-            throw S3Error(
-                .invalidRequest,
-                "Value for \(Self.prefix)\(name) header is invalid."
-            )
+            throw S3Error(.invalidRequest, "Value for \(Self.prefix)\(name) header is invalid.")
         }
         return Checksum(algorithm: algorithm, value: bytes)
     }
@@ -121,10 +118,7 @@ package struct BodyChecks: Hashable, Sendable {
             )
         }
         guard text.inLowerCase == promised.headerSuffix else {
-            throw S3Error(
-                .invalidRequest,
-                "Value for x-amz-sdk-checksum-algorithm header is invalid."
-            )
+            throw S3Error(.invalidRequest, "Value for x-amz-sdk-checksum-algorithm header is invalid.")
         }
     }
 
@@ -134,17 +128,14 @@ package struct BodyChecks: Hashable, Sendable {
         let names = Checksum.Algorithm.allCases.map(\.name).sorted().joined(separator: ", ")
         throw S3Error(
             .invalidRequest,
-            "Checksum algorithm provided is unsupported. Please try again with any of the valid "
-                + "types: [\(names)]"
+            "Checksum algorithm provided is unsupported. Please try again with any of the valid " + "types: [\(names)]"
         )
     }
 }
 
 extension Checksum.Algorithm {
     package init?(headerSuffix: String) {
-        guard let algorithm = Self.allCases.first(where: { $0.headerSuffix == headerSuffix }) else {
-            return nil
-        }
+        guard let algorithm = Self.allCases.first(where: { $0.headerSuffix == headerSuffix }) else { return nil }
         self = algorithm
     }
 

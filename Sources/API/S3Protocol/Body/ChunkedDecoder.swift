@@ -3,8 +3,8 @@ import StoreModel
 
 /// Decoder of `aws-chunked` bodies, which also verifies their signatures.
 ///
-/// Content is returned before its chunk's signature is verified: a store must commit nothing before
-/// ``finish()`` has returned.
+/// Content is returned before its chunk's signature is verified: a store must commit nothing before ``finish()`` has
+/// returned.
 ///
 ///     hex-size[;chunk-signature=…] CRLF content CRLF    as often as needed
 ///     0[;chunk-signature=…] CRLF                        the last chunk
@@ -12,11 +12,11 @@ import StoreModel
 ///     x-amz-trailer-signature:… CRLF                    if trailers are signed
 ///     CRLF
 ///
-/// Lenient like S3: accepts a missing last empty line or additional ones, spaces around `;` and
-/// `=`, and several trailers with one name, of which the last counts.
+/// Lenient like S3: accepts a missing last empty line or additional ones, spaces around `;` and `=`, and several
+/// trailers with one name, of which the last counts.
 ///
-/// Source: S3, "Signature calculations for the Authorization header: transferring payload in
-/// multiple chunks", and "including trailing headers"; OpenStack Swift, `test_input_errors.py`.
+/// Source: S3, "Signature calculations for the Authorization header: transferring payload in multiple chunks", and
+/// "including trailing headers"; OpenStack Swift, `test_input_errors.py`.
 package struct ChunkedDecoder: Sendable {
     /// Longest line, in bytes.
     static let lineBytes = 1_024
@@ -59,8 +59,7 @@ package struct ChunkedDecoder: Sendable {
     /// Bytes of empty lines after the end.
     private var bytesBehind = 0
 
-    /// `decodedBytes` is the value of `x-amz-decoded-content-length`, `trailers` that of
-    /// `x-amz-trailer`.
+    /// `decodedBytes` is the value of `x-amz-decoded-content-length`, `trailers` that of `x-amz-trailer`.
     package init(_ verified: VerifiedSignature, decodedBytes: UInt64, trailers: [String]) {
         self.decodedBytes = decodedBytes
         self.announced = trailers.map { $0.lowercased() }
@@ -152,18 +151,18 @@ package struct ChunkedDecoder: Sendable {
     private mutating func beginChunk() throws(S3Error) {
         let parts = self.line.split(separator: 0x3B, maxSplits: 1, omittingEmptySubsequences: false)
         let size = String(decoding: parts[0], as: UTF8.self).trimmed { $0 == " " }
-        guard
-            (1...16).contains(size.utf8.count), size.utf8.allSatisfy({ $0 != 0x2B && $0 != 0x2D }),
+        guard (1...16).contains(size.utf8.count), size.utf8.allSatisfy({ $0 != 0x2B && $0 != 0x2D }),
             let count = UInt64(size, radix: 16)
         else { throw Self.malformed("a chunk has no size") }
         if self.isSigned {
-            let sides = (parts.count == 2 ? parts[1] : [])
-                .split(separator: 0x3D, maxSplits: 1, omittingEmptySubsequences: false)
-                .map { String(decoding: $0, as: UTF8.self).trimmed { $0 == " " } }
-            guard
-                sides.count == 2, sides[0] == "chunk-signature",
-                let signature = Hexadecimal.bytes(sides[1])
-            else { throw Self.malformed("a chunk has no signature") }
+            let sides = (parts.count == 2 ? parts[1] : []).split(
+                separator: 0x3D,
+                maxSplits: 1,
+                omittingEmptySubsequences: false
+            ).map { String(decoding: $0, as: UTF8.self).trimmed { $0 == " " } }
+            guard sides.count == 2, sides[0] == "chunk-signature", let signature = Hexadecimal.bytes(sides[1]) else {
+                throw Self.malformed("a chunk has no signature")
+            }
             self.chunkSignature = signature
         }
         guard count <= self.decodedBytes - self.received else {
@@ -195,15 +194,13 @@ package struct ChunkedDecoder: Sendable {
             if !self.hasSignedTrailer || self.isTrailerVerified { self.state = .ended }
             return
         }
-        guard
-            let text = String(validating: self.line, as: UTF8.self),
-            let colon = text.firstIndex(of: ":")
-        else { throw S3Error(.malformedTrailer) }
+        guard let text = String(validating: self.line, as: UTF8.self), let colon = text.firstIndex(of: ":") else {
+            throw S3Error(.malformedTrailer)
+        }
         let value = text[text.index(after: colon)...]
         let field = HeaderField(String(text[..<colon]), value.drop { $0 == " " }.description)
         if self.hasSignedTrailer, field.name == "x-amz-trailer-signature" {
-            guard
-                !self.isTrailerVerified, let signature = Hexadecimal.bytes(field.value),
+            guard !self.isTrailerVerified, let signature = Hexadecimal.bytes(field.value),
                 self.chain?.accept(signature, trailer: self.signedLines) == true
             else { throw S3Error(.signatureDoesNotMatch) }
             self.isTrailerVerified = true

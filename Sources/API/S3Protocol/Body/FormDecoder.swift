@@ -2,9 +2,9 @@ import StoreModel
 
 /// Incremental decoder of `multipart/form-data` bodies.
 ///
-/// Fields are collected up to the one named `file`, whose content is returned as ranges of the
-/// input; everything after the file is ignored. No byte of the file is buffered: bytes at the end
-/// of a piece that may begin a delimiter equal the delimiter's.
+/// Fields are collected up to the one named `file`, whose content is returned as ranges of the input; everything after
+/// the file is ignored. No byte of the file is buffered: bytes at the end of a piece that may begin a delimiter equal
+/// the delimiter's.
 /// Source: RFC 7578; RFC 2046, section 5.1.1; S3 API Reference, "POST Object".
 package struct FormDecoder: Sendable {
     /// Maximum number of fields besides the file.
@@ -22,8 +22,7 @@ package struct FormDecoder: Sendable {
     package struct Step: Equatable, Sendable {
         /// Bytes that were consumed; may be 0 if some were ``held``.
         package var consumed: Int
-        /// Number of leading bytes of the ``FormDecoder/delimiter`` that are content, before
-        /// ``content``.
+        /// Number of leading bytes of the ``FormDecoder/delimiter`` that are content, before ``content``.
         package var held = 0
         /// Bytes of the piece that belong to the file.
         package var content: Range<Int> = 0..<0
@@ -60,8 +59,7 @@ package struct FormDecoder: Sendable {
 
     /// Parses the boundary in a `Content-Type`.
     package init(contentType: String) throws(S3Error) {
-        guard let parameters = FormParameters(contentType),
-            parameters.kind == "multipart/form-data",
+        guard let parameters = FormParameters(contentType), parameters.kind == "multipart/form-data",
             let boundary = parameters["boundary"], (1...70).contains(boundary.utf8.count),
             boundary.utf8.allSatisfy({ (0x20...0x7E).contains($0) }), boundary.last != " "
         else { throw S3Error(.malformedPOSTRequest) }
@@ -135,8 +133,8 @@ package struct FormDecoder: Sendable {
 
     /// Finds the content up to the delimiter, or up to a possible beginning of one.
     ///
-    /// A carriage return occurs in a delimiter only as its first byte: after a failed comparison
-    /// the next one begins at the difference.
+    /// A carriage return occurs in a delimiter only as its first byte: after a failed comparison the next one begins at
+    /// the difference.
     private mutating func scan(_ bytes: UnsafeRawBufferPointer) -> Step {
         if self.matched > 0 {
             let end = unsafe self.match(bytes, from: 0)
@@ -198,16 +196,16 @@ package struct FormDecoder: Sendable {
         else { throw S3Error(.malformedPOSTRequest) }
         let name = String(text[..<colon])
         guard name.isASCII, name.inLowerCase == "content-disposition" else { return }
-        guard self.disposition == nil,
-            let disposition = FormParameters(String(text[text.utf8.index(after: colon)...])),
+        guard self.disposition == nil, let disposition = FormParameters(String(text[text.utf8.index(after: colon)...])),
             disposition.kind == "form-data"
         else { throw S3Error(.malformedPOSTRequest) }
         self.disposition = disposition
     }
 
     private mutating func endHeader() throws(S3Error) {
-        guard let disposition = self.disposition, let name = disposition["name"], !name.isEmpty
-        else { throw S3Error(.malformedPOSTRequest) }
+        guard let disposition = self.disposition, let name = disposition["name"], !name.isEmpty else {
+            throw S3Error(.malformedPOSTRequest)
+        }
         try self.names.check { try $0.charge(name, named: "a name", upTo: TextBudget.fieldBytes) }
         if name.lowercased() == "file" {
             self.filename = disposition["filename"].map { path in
@@ -226,9 +224,9 @@ package struct FormDecoder: Sendable {
     }
 
     private mutating func endField() throws(S3Error) {
-        guard let name = self.disposition?["name"],
-            let value = String(validating: self.value, as: UTF8.self)
-        else { throw S3Error(.malformedPOSTRequest) }
+        guard let name = self.disposition?["name"], let value = String(validating: self.value, as: UTF8.self) else {
+            throw S3Error(.malformedPOSTRequest)
+        }
         let field = HeaderField(name, value)
         guard !self.fields.contains(where: { $0.name.hasSameBytes(as: field.name) }) else {
             throw .invalidArgument("A form must have each field only once.", name, value)
@@ -240,9 +238,7 @@ package struct FormDecoder: Sendable {
     }
 
     private func check(_ valueBytes: Int) throws(S3Error) {
-        guard valueBytes <= Self.valueBytes, self.bytes + valueBytes <= Self.fieldsBytes else {
-            throw Self.tooLarge
-        }
+        guard valueBytes <= Self.valueBytes, self.bytes + valueBytes <= Self.fieldsBytes else { throw Self.tooLarge }
     }
 
     private static var tooLarge: S3Error { S3Error(.maxPostPreDataLengthExceeded) }

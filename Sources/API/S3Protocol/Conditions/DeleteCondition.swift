@@ -1,8 +1,8 @@
 /// Conditions of a deletion: headers of DeleteObject, or elements of an entry of DeleteObjects.
 ///
 /// S3 compares sizes and times only in directory buckets, this server in all buckets.
-/// Source: S3 API Reference, "DeleteObject" and "ObjectIdentifier"; S3 User Guide, "How to perform
-/// conditional deletes".
+/// Source: S3 API Reference, "DeleteObject" and "ObjectIdentifier"; S3 User Guide, "How to perform conditional
+/// deletes".
 package struct DeleteCondition: Hashable, Sendable {
     /// The conditions that all writes can have.
     package private(set) var target = TargetCondition.none
@@ -33,11 +33,7 @@ package struct DeleteCondition: Hashable, Sendable {
         }
         if let text = headers.first(Self.sizeHeader) {
             guard let bytes = UInt64(text) else {
-                throw .invalidArgument(
-                    "Invalid size (valid: a number of bytes).",
-                    Self.sizeHeader,
-                    text
-                )
+                throw .invalidArgument("Invalid size (valid: a number of bytes).", Self.sizeHeader, text)
             }
             self.size = bytes
         }
@@ -78,8 +74,7 @@ package struct DeleteCondition: Hashable, Sendable {
         return self.modified == nil ? nil : Self.timeHeader
     }
 
-    /// Whether the object's ETag, size or time is compared: the sender then needs the right to read
-    /// it.
+    /// Whether the object's ETag, size or time is compared: the sender then needs the right to read it.
     package var comparesObject: Bool {
         self.target.comparesObject || self.size != nil || self.modified != nil
     }

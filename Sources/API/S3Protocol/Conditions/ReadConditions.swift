@@ -1,8 +1,7 @@
 /// Conditions of a GET or HEAD, or on the source of a copy.
 ///
-/// Evaluation order: If-Match, otherwise If-Unmodified-Since; then If-None-Match, otherwise
-/// If-Modified-Since. Times are compared in whole seconds; invalid times are ignored, and so is an
-/// If-Modified-Since in the future.
+/// Evaluation order: If-Match, otherwise If-Unmodified-Since; then If-None-Match, otherwise If-Modified-Since. Times
+/// are compared in whole seconds; invalid times are ignored, and so is an If-Modified-Since in the future.
 /// Source: RFC 9110, section 13.2.2; S3 API Reference, "GetObject" and "CopyObject".
 package struct ReadConditions: Hashable, Sendable {
     private let ifMatch: EntityTags?

@@ -1,7 +1,6 @@
 /// Condition of a write on the existing object.
 ///
-/// As in S3 only `If-None-Match: *` and `If-Match` with one tag; others are rejected as not
-/// implemented.
+/// As in S3 only `If-None-Match: *` and `If-Match` with one tag; others are rejected as not implemented.
 /// Source: S3 User Guide, "How to prevent object overwrites with conditional writes".
 package enum TargetCondition: Hashable, Sendable {
     case none
@@ -13,10 +12,7 @@ package enum TargetCondition: Hashable, Sendable {
         switch (headers.first("if-match"), headers.first("if-none-match")) {
         case (nil, nil): self = .none
         case (.some, .some):
-            throw Self.refused(
-                "If-Match,If-None-Match",
-                "Multiple conditional request headers present in the request"
-            )
+            throw Self.refused("If-Match,If-None-Match", "Multiple conditional request headers present in the request")
         case (nil, .some(let value)):
             guard case .any = EntityTags(parsing: value) else {
                 throw Self.refusedValue("If-None-Match")
@@ -43,10 +39,7 @@ package enum TargetCondition: Hashable, Sendable {
     package var comparesObject: Bool { if case .matches = self { true } else { false } }
 
     private static func refusedValue(_ header: String) -> S3Error {
-        Self.refused(
-            header,
-            "We don't accept the provided value of \(header) header for this API"
-        )
+        Self.refused(header, "We don't accept the provided value of \(header) header for this API")
     }
 
     private static func refused(_ header: String, _ message: String) -> S3Error {

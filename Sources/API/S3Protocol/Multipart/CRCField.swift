@@ -1,7 +1,7 @@
 /// CRC arithmetic: polynomials over GF(2) modulo the CRC's generator polynomial.
 ///
-/// In the reflected bit order of these CRCs: the highest bit of a word is the coefficient of x⁰.
-/// They start from all ones and are inverted at the end, so that the checksum of no bytes is 0 and
+/// In the reflected bit order of these CRCs: the highest bit of a word is the coefficient of x⁰. They start from all
+/// ones and are inverted at the end, so that the checksum of no bytes is 0 and
 /// `crc(A + B) = crc(A) · x^(8 · |B|) + crc(B)`.
 /// Source: zlib, `crc32_combine`; G. S. Brown's proof in its notes, generalised to any width.
 package struct CRCField<Word: FixedWidthInteger & UnsignedInteger & Sendable>: Sendable {

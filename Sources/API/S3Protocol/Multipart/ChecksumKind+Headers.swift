@@ -18,8 +18,7 @@ extension ChecksumKind {
             guard type == nil else {
                 throw S3Error(
                     .invalidRequest,
-                    "The x-amz-checksum-type header can only be used with the "
-                        + "x-amz-checksum-algorithm header."
+                    "The x-amz-checksum-type header can only be used with the " + "x-amz-checksum-algorithm header."
                 )
             }
             return nil
@@ -36,8 +35,7 @@ extension ChecksumKind {
     }
 
     private var isPossible: Bool {
-        self.isComposite
-            ? self.algorithm != .crc64nvme : ComposedChecksum.isLinear(self.algorithm)
+        self.isComposite ? self.algorithm != .crc64nvme : ComposedChecksum.isLinear(self.algorithm)
     }
 
     /// Throws unless a part with a checksum of `algorithm`, or with none, is valid in the upload.
@@ -48,18 +46,15 @@ extension ChecksumKind {
         throw S3Error(
             .invalidRequest,
             "Checksum Type mismatch occurred, expected checksum Type: "
-                + "\(self.algorithm.headerSuffix), actual checksum Type: "
-                + (algorithm?.headerSuffix ?? "null")
+                + "\(self.algorithm.headerSuffix), actual checksum Type: " + (algorithm?.headerSuffix ?? "null")
         )
     }
 
-    /// The object's checksum, combined from those of its parts; nil if one of them has the wrong
-    /// length.
+    /// The object's checksum, combined from those of its parts; nil if one of them has the wrong length.
     package func compose(_ parts: [ComposedChecksum.Part]) -> Checksum? {
         let algorithm = self.algorithm
         guard self.isComposite else {
-            return ComposedChecksum.fullObject(algorithm, of: parts)
-                .map { Checksum(algorithm: algorithm, value: $0) }
+            return ComposedChecksum.fullObject(algorithm, of: parts).map { Checksum(algorithm: algorithm, value: $0) }
         }
         return Checksum(
             algorithm: algorithm,

@@ -22,8 +22,7 @@ package enum ChecksumType: String, Hashable, Sendable {
 extension Checksum {
     package var type: ChecksumType { self.parts > 0 ? .composite : .fullObject }
 
-    /// The text in headers and elements: Base64, and for a composite checksum a dash and the number
-    /// of parts.
+    /// The text in headers and elements: Base64, and for a composite checksum a dash and the number of parts.
     package var text: String {
         Base64.text(self.value) + (self.parts > 0 ? "-\(self.parts)" : "")
     }

@@ -4,8 +4,7 @@ package import StoreModel
 ///
 /// Source: S3 API Reference, "CompleteMultipartUpload".
 package struct CompletedParts: Hashable, Sendable {
-    /// Largest body, in bytes (4 MiB): 10,000 parts of 400 bytes each, with one checksum and
-    /// generous spaces.
+    /// Largest body, in bytes (4 MiB): 10,000 parts of 400 bytes each, with one checksum and generous spaces.
     package static let bodyBytes = 4 << 20
 
     package struct Part: Hashable, Sendable {
@@ -40,9 +39,7 @@ package struct CompletedParts: Hashable, Sendable {
     }
 
     private static func part(_ node: XMLNode) throws(S3Error) -> Part {
-        guard let number = node["PartNumber"], let etag = node["ETag"] else {
-            throw S3Error(.malformedXML)
-        }
+        guard let number = node["PartNumber"], let etag = node["ETag"] else { throw S3Error(.malformedXML) }
         var checksums: [Checksum] = []
         for child in node.children where child.name.hasPrefix("Checksum") {
             let suffix = child.name.dropFirst("Checksum".utf8.count).lowercased()

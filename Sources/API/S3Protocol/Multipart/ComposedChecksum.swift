@@ -16,12 +16,8 @@ package enum ComposedChecksum {
         }
     }
 
-    /// The full-object checksum; nil if the algorithm does not allow it or a part's value has the
-    /// wrong length.
-    package static func fullObject(
-        _ algorithm: Checksum.Algorithm,
-        of parts: [Part]
-    ) -> [UInt8]? {
+    /// The full-object checksum; nil if the algorithm does not allow it or a part's value has the wrong length.
+    package static func fullObject(_ algorithm: Checksum.Algorithm, of parts: [Part]) -> [UInt8]? {
         guard parts.allSatisfy({ $0.value.count == algorithm.byteCount }) else { return nil }
         switch algorithm {
         case .crc32: return Self.combined(CRCField.crc32, parts)
@@ -32,8 +28,7 @@ package enum ComposedChecksum {
     }
 
     /// The composite checksum, without the dash and the number of parts that S3 appends.
-    package static func composite(_ algorithm: Checksum.Algorithm, of values: [[UInt8]]) -> [UInt8]
-    {
+    package static func composite(_ algorithm: Checksum.Algorithm, of values: [[UInt8]]) -> [UInt8] {
         let bytes = values.flatMap(\.self)
         return switch algorithm {
         case .crc32: CRCField.crc32.checksum(of: bytes).bigEndianBytes

@@ -14,11 +14,7 @@ package struct ExpectedChecksum: Hashable, Sendable {
         guard let header = found.first else { return nil }
         guard found.count == 1 else { throw BodyChecks.several }
         let name = String(header.name.dropFirst(BodyChecks.prefix.utf8.count))
-        let halves = header.value.split(
-            separator: "-",
-            maxSplits: 1,
-            omittingEmptySubsequences: false
-        )
+        let halves = header.value.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
         self.checksum = try BodyChecks.checksum(name, String(halves[0]))
         guard halves.count == 2 else {
             self.parts = nil

@@ -6,8 +6,7 @@ package enum ByteRange: Hashable, Sendable {
     case between(first: UInt64, last: UInt64)
     case last(UInt64)
 
-    /// Nil for several ranges, other units, and invalid values: S3 then returns the complete
-    /// object.
+    /// Nil for several ranges, other units, and invalid values: S3 then returns the complete object.
     package init?(parsing text: String) {
         guard text.hasPrefix("bytes=") else { return nil }
         let parts = text.dropFirst(6).split(separator: "-", omittingEmptySubsequences: false)
@@ -24,9 +23,7 @@ package enum ByteRange: Hashable, Sendable {
             guard let first = number(parts[0]) else { return nil }
             self = .from(first)
         case (false, false):
-            guard let first = number(parts[0]), let last = number(parts[1]), first <= last else {
-                return nil
-            }
+            guard let first = number(parts[0]), let last = number(parts[1]), first <= last else { return nil }
             self = .between(first: first, last: last)
         }
     }

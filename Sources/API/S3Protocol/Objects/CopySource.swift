@@ -2,8 +2,8 @@ package import StoreModel
 
 /// The source of a copy: the value of `x-amz-copy-source`.
 ///
-/// The only parser for all copies, so that exactly the object that was authorized is read. Never
-/// normalised: `//`, a leading and a trailing slash are parts of the key.
+/// The only parser for all copies, so that exactly the object that was authorized is read. Never normalised: `//`, a
+/// leading and a trailing slash are parts of the key.
 package struct CopySource: Hashable, Sendable {
     package let bucket: BucketName
     package let key: ObjectKey
@@ -21,13 +21,11 @@ package struct CopySource: Hashable, Sendable {
 
     /// Parses `bucket/key`, `/bucket/key` or `bucket%2Fkey`, with or without `?versionId=`.
     ///
-    /// The version is removed before decoding: clients encode the `?` of a key that ends with such
-    /// a text. Decoded once, with `+` as a space.
+    /// The version is removed before decoding: clients encode the `?` of a key that ends with such a text. Decoded
+    /// once, with `+` as a space.
     package init(parsing text: String) throws(S3Error) {
         guard !text.isEmpty else {
-            throw Self.invalid(
-                "Copy Source must mention the source bucket and key: sourcebucket/sourcekey."
-            )
+            throw Self.invalid("Copy Source must mention the source bucket and key: sourcebucket/sourcekey.")
         }
         guard !text.utf8.starts(with: "arn:".utf8) else {
             throw Self.invalid("Invalid copy source bucket name")
@@ -35,18 +33,15 @@ package struct CopySource: Hashable, Sendable {
         var rest = Array(text.utf8)[...]
         rest = rest.dropFirst(Self.separatorLength(rest))
         self.version = try Self.cutVersion(from: &rest)
-        guard let separator = rest.indices.first(where: { Self.separatorLength(rest[$0...]) > 0 })
-        else {
+        guard let separator = rest.indices.first(where: { Self.separatorLength(rest[$0...]) > 0 }) else {
             let isWellFormed = PercentEncoding.decode(rest) != nil
             throw Self.invalid("Invalid copy source \(isWellFormed ? "object key" : "encoding")")
         }
-        guard
-            let bucketBytes = PercentEncoding.decode(rest[..<separator], plusIsSpace: true),
+        guard let bucketBytes = PercentEncoding.decode(rest[..<separator], plusIsSpace: true),
             let keyBytes = PercentEncoding.decode(
                 rest[separator...].dropFirst(Self.separatorLength(rest[separator...])),
                 plusIsSpace: true
-            ),
-            let keyText = String(validating: keyBytes, as: UTF8.self)
+            ), let keyText = String(validating: keyBytes, as: UTF8.self)
         else { throw Self.invalid("Invalid copy source encoding") }
         guard let bucket = BucketName(String(decoding: bucketBytes, as: UTF8.self)) else {
             throw Self.invalid("Invalid copy source bucket name")
@@ -66,14 +61,10 @@ package struct CopySource: Hashable, Sendable {
     }
 
     /// Removes the version after the last `?versionId=`.
-    private static func cutVersion(
-        from text: inout ArraySlice<UInt8>
-    ) throws(S3Error) -> String? {
+    private static func cutVersion(from text: inout ArraySlice<UInt8>) throws(S3Error) -> String? {
         guard text.contains(0x3F) else { return nil }
         let mark = Array("?versionId=".utf8)
-        guard
-            let start = text.indices.last(where: { text[$0...].starts(with: mark) })
-        else { return nil }
+        guard let start = text.indices.last(where: { text[$0...].starts(with: mark) }) else { return nil }
         guard let bytes = PercentEncoding.decode(text[start...].dropFirst(mark.count)) else {
             throw Self.invalid("Invalid copy source encoding")
         }

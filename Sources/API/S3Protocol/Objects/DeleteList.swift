@@ -24,10 +24,7 @@ package struct DeleteList: Hashable, Sendable {
 
     package init(parsing body: [UInt8]) throws(S3Error) {
         // Keys are handled as bytes, and one that is somewhat too long gets an error of its own.
-        let limits = XMLNode.TextLimits(
-            text: 4 * Limit.keyBytes,
-            sum: Self.keysMax * Limit.keyBytes
-        )
+        let limits = XMLNode.TextLimits(text: 4 * Limit.keyBytes, sum: Self.keysMax * Limit.keyBytes)
         let root = try XMLNode(parsing: body, limits: limits)
         guard root.name == "Delete" else { throw S3Error(.malformedXML) }
         var entries: [Entry] = []
@@ -35,14 +32,7 @@ package struct DeleteList: Hashable, Sendable {
             guard let key = node["Key"], !key.isEmpty, let condition = DeleteCondition(node) else {
                 throw S3Error(.malformedXML)
             }
-            entries.append(
-                Entry(
-                    key: key,
-                    version: node["VersionId"],
-                    etag: node["ETag"],
-                    condition: condition
-                )
-            )
+            entries.append(Entry(key: key, version: node["VersionId"], etag: node["ETag"], condition: condition))
         }
         guard (1...Self.keysMax).contains(entries.count) else { throw S3Error(.malformedXML) }
         self.entries = entries

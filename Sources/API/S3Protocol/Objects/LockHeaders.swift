@@ -10,17 +10,11 @@ package enum LockHeaders {
     package static let hold = prefix + "legal-hold"
 
     /// - Throws: `InvalidArgument`, also for a date that is not after `now`.
-    package static func read(_ headers: [HeaderField], at now: CalendarTime) throws(S3Error)
-        -> ObjectLock
-    {
+    package static func read(_ headers: [HeaderField], at now: CalendarTime) throws(S3Error) -> ObjectLock {
         var lock = ObjectLock()
         if let text = headers.first(Self.hold) {
             guard let isOn = Self.legalHold(text) else {
-                throw .invalidArgument(
-                    "Legal Hold must be either of 'ON' or 'OFF'",
-                    Self.hold,
-                    text
-                )
+                throw .invalidArgument("Legal Hold must be either of 'ON' or 'OFF'", Self.hold, text)
             }
             lock.legalHold = isOn
         }
@@ -62,15 +56,9 @@ extension Retention {
     /// A retention as a request gives it; `name` is the header or element that has the date.
     ///
     /// - Throws: `InvalidArgument` unless the date is valid and after `now`.
-    package init(_ mode: Mode, until text: String, named name: String, at now: CalendarTime)
-        throws(S3Error)
-    {
+    package init(_ mode: Mode, until text: String, named name: String, at now: CalendarTime) throws(S3Error) {
         guard let date = CalendarTime(retainUntil: text) else {
-            throw .invalidArgument(
-                "The retain until date must be provided in ISO 8601 format",
-                name,
-                text
-            )
+            throw .invalidArgument("The retain until date must be provided in ISO 8601 format", name, text)
         }
         guard date > now, date.seconds > 0 else {
             throw .invalidArgument("The retain until date must be in the future!", name, text)
@@ -92,8 +80,8 @@ extension Retention.Mode {
 extension CalendarTime {
     /// Parses a time of RFC 3339, in UTC or with an offset.
     ///
-    /// The fraction is dropped: boto3 sends it in XML and not in headers, and the same date must
-    /// never count as a shorter retention.
+    /// The fraction is dropped: boto3 sends it in XML and not in headers, and the same date must never count as a
+    /// shorter retention.
     package init?(retainUntil text: String) {
         let bytes = Array(text.utf8)
         var utc = text

@@ -23,29 +23,21 @@ package enum MetadataHeaders {
         metadata.contentDisposition = try value("content-disposition")
         metadata.contentLanguage = try value("content-language", isList: true)
         metadata.expires = try value("expires")
-        metadata.contentEncoding = try value("content-encoding", isList: true).flatMap(
-            Self.withoutChunking
-        )
+        metadata.contentEncoding = try value("content-encoding", isList: true).flatMap(Self.withoutChunking)
         metadata.websiteRedirect = try Self.websiteRedirect(headers)
         metadata.user = try Self.user(headers)
         guard metadata.userBytes <= Limit.userMetadataBytes else {
             throw S3Error(
                 .metadataTooLarge,
                 nil,
-                [
-                    .init("Size", String(metadata.userBytes)),
-                    .init("MaxSizeAllowed", String(Limit.userMetadataBytes)),
-                ]
+                [.init("Size", String(metadata.userBytes)), .init("MaxSizeAllowed", String(Limit.userMetadataBytes))]
             )
         }
         return metadata
     }
 
     /// Passes each header of a response to `header`, without names that headers cannot have.
-    package static func write(
-        _ metadata: ObjectMetadata,
-        to header: (_ name: String, _ value: String) -> Void
-    ) {
+    package static func write(_ metadata: ObjectMetadata, to header: (_ name: String, _ value: String) -> Void) {
         func add(_ name: String, _ value: String?) {
             if let value { header(name, value) }
         }
@@ -61,14 +53,10 @@ package enum MetadataHeaders {
         }
     }
 
-    private static func user(
-        _ headers: [HeaderField]
-    ) throws(S3Error) -> [ObjectMetadata.NamedValue] {
+    private static func user(_ headers: [HeaderField]) throws(S3Error) -> [ObjectMetadata.NamedValue] {
         var values: [String: String] = [:]
         for header in headers where header.name.hasPrefix(Self.prefix) {
-            let value = EncodedWord.decode(
-                try Self.checked(header.name, header.value, max: Int.max)
-            )
+            let value = EncodedWord.decode(try Self.checked(header.name, header.value, max: Int.max))
             let name = String(header.name.dropFirst(Self.prefix.utf8.count))
             guard Self.isToken(name) else {
                 throw .invalidArgument(
@@ -80,14 +68,12 @@ package enum MetadataHeaders {
             }
             values[name] = values[name].map { "\($0),\(value)" } ?? value
         }
-        return values.sorted { $0.key < $1.key }
-            .map { ObjectMetadata.NamedValue(name: $0.key, value: $0.value) }
+        return values.sorted { $0.key < $1.key }.map { ObjectMetadata.NamedValue(name: $0.key, value: $0.value) }
     }
 
     /// Whether a header can have this name.
     ///
-    /// Form fields may have names that are invalid in HTTP; NIO terminates the process when given
-    /// one.
+    /// Form fields may have names that are invalid in HTTP; NIO terminates the process when given one.
     /// Source: RFC 9110, section 5.6.2.
     private static func isToken(_ name: String) -> Bool {
         !name.isEmpty
@@ -102,14 +88,8 @@ package enum MetadataHeaders {
     private static let symbols = Array("!#$%&'*+-.^_`|~".utf8)
 
     /// Throws unless the value has no control characters and at most `max` bytes.
-    package static func checked(
-        _ name: String,
-        _ value: String,
-        max: Int
-    ) throws(S3Error) -> String {
-        guard value.utf8.count <= max,
-            value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 9 })
-        else {
+    package static func checked(_ name: String, _ value: String, max: Int) throws(S3Error) -> String {
+        guard value.utf8.count <= max, value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F || $0 == 9 }) else {
             throw .invalidArgument(
                 "Invalid header value (valid: at most \(max) bytes without control characters).",
                 name,
@@ -141,8 +121,7 @@ package enum MetadataHeaders {
     package static func websiteRedirect(_ headers: [HeaderField]) throws(S3Error) -> String? {
         let name = "x-amz-website-redirect-location"
         guard let value = headers.first(name) else { return nil }
-        guard ["/", "http://", "https://"].contains(where: { value.utf8.starts(with: $0.utf8) })
-        else {
+        guard ["/", "http://", "https://"].contains(where: { value.utf8.starts(with: $0.utf8) }) else {
             throw S3Error(.invalidRedirectLocation)
         }
         return try Self.checked(name, value, max: ObjectMetadata.headerBytes)

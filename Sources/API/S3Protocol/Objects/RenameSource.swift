@@ -20,22 +20,16 @@ package struct RenameSource: Hashable, Sendable {
     /// - Throws: `InvalidRequest` and `InvalidArgument` for invalid names and for other buckets.
     package init(parsing text: String?, in bucket: BucketName) throws(S3Error) {
         guard let text, !text.isEmpty else {
-            throw S3Error(
-                .invalidRequest,
-                "Missing required header for this request: \(Self.header)"
-            )
+            throw S3Error(.invalidRequest, "Missing required header for this request: \(Self.header)")
         }
-        guard let bytes = PercentEncoding.decode(Array(text.utf8)[...]),
-            UTF8.isText(bytes)
-        else { throw Self.invalid("Invalid rename source encoding", text) }
+        guard let bytes = PercentEncoding.decode(Array(text.utf8)[...]), UTF8.isText(bytes) else {
+            throw Self.invalid("Invalid rename source encoding", text)
+        }
         let isAbsolute = bytes.first == UInt8(ascii: "/")
         let path = bytes.dropFirst(isAbsolute ? 1 : 0)
         let isInBucket = path.starts(with: "\(bucket.text)/".utf8)
         guard isInBucket || !isAbsolute else {
-            throw S3Error(
-                .invalidRequest,
-                "The source and the destination of a rename must be in the same bucket."
-            )
+            throw S3Error(.invalidRequest, "The source and the destination of a rename must be in the same bucket.")
         }
         let name = Array(isAbsolute ? path.dropFirst(bucket.text.utf8.count + 1) : path)
         guard let key = ObjectKey(name) else {

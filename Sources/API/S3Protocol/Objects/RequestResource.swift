@@ -9,14 +9,10 @@ package enum RequestResource: Hashable, Sendable {
 
     /// Parses path-style and virtual-hosted-style requests.
     ///
-    /// A host with a prefix before one of `domains` names the bucket (`photos.s3.example.com`,
-    /// `photos.localhost`); with any other host, a domain itself included, the path does. If
-    /// several domains match, the longest counts. `domains` are in lower case, without port.
-    package init(
-        path: [UInt8],
-        host: String?,
-        domains: [String] = []
-    ) throws(S3Error) {
+    /// A host with a prefix before one of `domains` names the bucket (`photos.s3.example.com`, `photos.localhost`);
+    /// with any other host, a domain itself included, the path does. If several domains match, the longest counts.
+    /// `domains` are in lower case, without port.
+    package init(path: [UInt8], host: String?, domains: [String] = []) throws(S3Error) {
         if let bucket = Self.bucket(in: host, domains) {
             self = try Self.resource(Self.name(bucket), key: path.dropFirst())
             return
@@ -51,20 +47,14 @@ package enum RequestResource: Hashable, Sendable {
             throw S3Error(
                 .keyTooLong,
                 nil,
-                [
-                    .init("Size", String(bytes.count)),
-                    .init("MaxSizeAllowed", String(Limit.keyBytes)),
-                ]
+                [.init("Size", String(bytes.count)), .init("MaxSizeAllowed", String(Limit.keyBytes))]
             )
         }
         guard let key = ObjectKey(Array(bytes)) else { throw S3Error(.invalidURI) }
         return key
     }
 
-    private static func resource(
-        _ bucket: BucketName,
-        key: ArraySlice<UInt8>
-    ) throws(S3Error) -> RequestResource {
+    private static func resource(_ bucket: BucketName, key: ArraySlice<UInt8>) throws(S3Error) -> RequestResource {
         key.isEmpty ? .bucket(bucket) : .object(bucket, try Self.key(key))
     }
 

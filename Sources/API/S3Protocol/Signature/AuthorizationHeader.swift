@@ -14,16 +14,15 @@ struct AuthorizationHeader {
 
     init(_ text: TextSlice) throws(Problem) {
         var rest = text
-        guard rest.removeField(before: " ")?.equals("AWS4-HMAC-SHA256") == true, !rest.isEmpty
-        else { throw .otherAlgorithm }
+        guard rest.removeField(before: " ")?.equals("AWS4-HMAC-SHA256") == true, !rest.isEmpty else {
+            throw .otherAlgorithm
+        }
         var credential: TextSlice?
         var headers: TextSlice?
         var signature: TextSlice?
         while let part = rest.removeField(before: ",") {
             var value = part.trimmed
-            guard let name = value.removeField(before: "="), !value.isEmpty else {
-                throw .incomplete
-            }
+            guard let name = value.removeField(before: "="), !value.isEmpty else { throw .incomplete }
             if name.equals("Credential"), credential == nil {
                 credential = value.trimmed
             } else if name.equals("SignedHeaders"), headers == nil {
@@ -55,9 +54,7 @@ struct CredentialField {
         let date = rest.removePrefix(before: "/")
         let region = rest.removePrefix(before: "/")
         let service = rest.removePrefix(before: "/")
-        guard
-            !accessKey.isEmpty, date.count == 8,
-            !date.contains(where: { !(0x30...0x39).contains($0) }),
+        guard !accessKey.isEmpty, date.count == 8, !date.contains(where: { !(0x30...0x39).contains($0) }),
             rest.equals("aws4_request")
         else { return nil }
         self.accessKey = accessKey.string

@@ -10,12 +10,7 @@ package final class SignableRequest: Sendable {
     /// Path and query of the request line, not decoded; nil if unknown.
     package let sentTarget: String?
 
-    package init(
-        method: String,
-        target: RequestTarget,
-        headers: [HeaderField],
-        sentTarget: String? = nil
-    ) {
+    package init(method: String, target: RequestTarget, headers: [HeaderField], sentTarget: String? = nil) {
         self.method = method
         self.target = target
         self.headers = headers
@@ -27,12 +22,10 @@ package final class SignableRequest: Sendable {
         let target = self.target
         let isNew = target.contains("X-Amz-Algorithm") || target.contains("X-Amz-Signature")
         let isOld = target.contains("Signature") && target.contains("AWSAccessKeyId")
-        guard self.headers.count(named: "authorization") + (isNew ? 1 : 0) + (isOld ? 1 : 0) > 1
-        else { return }
+        guard self.headers.count(named: "authorization") + (isNew ? 1 : 0) + (isOld ? 1 : 0) > 1 else { return }
         throw .invalidArgument(
             "Only one auth mechanism allowed; only the X-Amz-Algorithm query parameter, "
-                + "Signature query string parameter or the Authorization header should be "
-                + "specified",
+                + "Signature query string parameter or the Authorization header should be " + "specified",
             "Authorization",
             self.headers.first("authorization") ?? ""
         )

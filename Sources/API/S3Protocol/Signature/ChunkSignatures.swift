@@ -2,8 +2,8 @@ import StoreModel
 
 /// Signature chain of an `aws-chunked` body: each signature covers the previous one.
 ///
-/// Source: S3, "Signature calculations for the Authorization header: transferring payload in
-/// multiple chunks", and "including trailing headers".
+/// Source: S3, "Signature calculations for the Authorization header: transferring payload in multiple chunks", and
+/// "including trailing headers".
 package struct ChunkSignatures: Sendable {
     private let key: SigningKey
     private let time: String
@@ -24,8 +24,7 @@ package struct ChunkSignatures: Sendable {
         self.accept(
             signature,
             of: "AWS4-HMAC-SHA256-PAYLOAD\n\(self.time)\n\(self.key.scope)\n"
-                + "\(Hexadecimal.text(self.previous))\n\(Self.emptyHash)\n"
-                + Hexadecimal.text(hash)
+                + "\(Hexadecimal.text(self.previous))\n\(Self.emptyHash)\n" + Hexadecimal.text(hash)
         )
     }
 

@@ -2,8 +2,7 @@ import StoreModel
 
 /// The signature fields of a POST form, not yet verified.
 ///
-/// Source: S3 API Reference, "Authenticating Requests: Browser-Based Uploads Using POST (AWS
-/// Signature Version 4)".
+/// Source: S3 API Reference, "Authenticating Requests: Browser-Based Uploads Using POST (AWS Signature Version 4)".
 package struct FormClaim: Sendable {
     /// In Base64: the text that is signed.
     package let policy: String
@@ -15,10 +14,7 @@ package struct FormClaim: Sendable {
     /// Parses the fields of a form; nil if it has none of a signature.
     ///
     /// `region` is the only valid one; nil accepts any.
-    package static func find(
-        in fields: [HeaderField],
-        region: String? = nil
-    ) throws(S3Error) -> FormClaim? {
+    package static func find(in fields: [HeaderField], region: String? = nil) throws(S3Error) -> FormClaim? {
         let names = ["x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature"]
         guard names.contains(where: { fields.first($0) != nil }) else {
             // A policy without a signature limits nothing, although its sender may think so.
@@ -32,11 +28,7 @@ package struct FormClaim: Sendable {
         self.policy = try Self.value("policy", fields)
         let algorithm = try Self.value("X-Amz-Algorithm", fields)
         guard algorithm == "AWS4-HMAC-SHA256" else {
-            throw .invalidArgument(
-                "X-Amz-Algorithm only supports \"AWS4-HMAC-SHA256\"",
-                "X-Amz-Algorithm",
-                algorithm
-            )
+            throw .invalidArgument("X-Amz-Algorithm only supports \"AWS4-HMAC-SHA256\"", "X-Amz-Algorithm", algorithm)
         }
         self.claim = try SignatureClaim(
             formCredential: try Self.value("X-Amz-Credential", fields),
@@ -53,10 +45,7 @@ package struct FormClaim: Sendable {
         }
     }
 
-    private static func value(
-        _ name: String,
-        _ fields: [HeaderField]
-    ) throws(S3Error) -> String {
+    private static func value(_ name: String, _ fields: [HeaderField]) throws(S3Error) -> String {
         guard let value = fields.first(name.lowercased()) else { throw .missingField(name) }
         return value
     }
@@ -69,11 +58,7 @@ package struct FormClaim: Sendable {
     package func verify(with key: SigningKey) throws(S3Error) -> VerifiedSignature {
         precondition(key.scope == self.scope, "A signing key serves one scope.")
         do {
-            return try VerifiedSignature(
-                claim: self.claim,
-                textToSign: Array(self.policy.utf8),
-                key: key
-            )
+            return try VerifiedSignature(claim: self.claim, textToSign: Array(self.policy.utf8), key: key)
         } catch {
             throw S3Error(
                 .signatureDoesNotMatch,

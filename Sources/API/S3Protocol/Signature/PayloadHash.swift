@@ -27,8 +27,7 @@ package enum PayloadHash: Hashable, Sendable {
         case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD": self = .signedChunks(trailer: false)
         case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER": self = .signedChunks(trailer: true)
         case "STREAMING-UNSIGNED-PAYLOAD-TRAILER": self = .unsignedChunks
-        case "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD",
-            "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD-TRAILER":
+        case "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD", "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD-TRAILER":
             throw .notImplemented("The payload hash \(text)")
         default:
             guard let digest = Hexadecimal.bytes(text), digest.count == 32 else {

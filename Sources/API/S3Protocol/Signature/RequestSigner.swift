@@ -36,13 +36,11 @@ package struct RequestSigner: Sendable {
             signedHeaders: names,
             payload: payload
         )
-        let signature = SigningKey(self.secret, scope)
-            .sign(canonical.textToSign(time: time.basic, scope: scope))
+        let signature = SigningKey(self.secret, scope).sign(canonical.textToSign(time: time.basic, scope: scope))
         headers.append(
             HeaderField(
                 "authorization",
-                "AWS4-HMAC-SHA256 Credential=\(self.accessKey)/\(scope), "
-                    + "SignedHeaders=\(names.text), "
+                "AWS4-HMAC-SHA256 Credential=\(self.accessKey)/\(scope), " + "SignedHeaders=\(names.text), "
                     + "Signature=\(Hexadecimal.text(signature))"
             )
         )
@@ -59,8 +57,7 @@ package struct RequestSigner: Sendable {
 
     /// Creates a presigned target: its holder may use it with `method` until it expires.
     ///
-    /// `headers` must be sent with the request, including `host`; `expires` is 1 to 604,800 seconds
-    /// (a week).
+    /// `headers` must be sent with the request, including `host`; `expires` is 1 to 604,800 seconds (a week).
     package func presigned(
         method: String,
         target: RequestTarget,
@@ -70,9 +67,7 @@ package struct RequestSigner: Sendable {
     ) -> RequestTarget {
         let scope = self.scope(at: time)
         let names = SignedHeaders(headers.map(\.name))
-        var query =
-            target.query
-            + self.tokenFields.map { .init(name: "X-Amz-Security-Token", value: $0.value) }
+        var query = target.query + self.tokenFields.map { .init(name: "X-Amz-Security-Token", value: $0.value) }
         for (name, value) in [
             ("X-Amz-Algorithm", "AWS4-HMAC-SHA256"),
             ("X-Amz-Credential", "\(self.accessKey)/\(scope)"),
@@ -83,22 +78,12 @@ package struct RequestSigner: Sendable {
             query.append(RequestTarget.Item(name: name, value: value))
         }
         let canonical = CanonicalRequest(
-            SignableRequest(
-                method: method,
-                target: RequestTarget(path: target.path, query: query),
-                headers: headers
-            ),
+            SignableRequest(method: method, target: RequestTarget(path: target.path, query: query), headers: headers),
             signedHeaders: names,
             payload: .unsigned
         )
-        let signature = SigningKey(self.secret, scope)
-            .sign(canonical.textToSign(time: time.basic, scope: scope))
-        query.append(
-            RequestTarget.Item(
-                name: "X-Amz-Signature",
-                value: Hexadecimal.text(signature)
-            )
-        )
+        let signature = SigningKey(self.secret, scope).sign(canonical.textToSign(time: time.basic, scope: scope))
+        query.append(RequestTarget.Item(name: "X-Amz-Signature", value: Hexadecimal.text(signature)))
         return RequestTarget(path: target.path, query: query)
     }
 

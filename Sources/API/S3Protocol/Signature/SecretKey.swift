@@ -3,9 +3,7 @@ package import Cryptography
 /// Secret access key.
 ///
 /// All printed forms are redacted.
-package struct SecretKey: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible,
-    CustomReflectable
-{
+package struct SecretKey: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     package let bytes: [UInt8]
 
     package init(_ text: String) { self.bytes = Array(text.utf8) }

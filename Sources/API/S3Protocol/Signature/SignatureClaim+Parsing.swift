@@ -14,14 +14,11 @@ extension SignatureClaim {
         }
         guard let pair = CredentialField(header.credential) else {
             throw Self.malformed(
-                "the Credential is mal-formed; expecting "
-                    + "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\"."
+                "the Credential is mal-formed; expecting " + "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\"."
             )
         }
         guard pair.service == service.rawValue else {
-            throw Self.malformed(
-                "incorrect service \"\(pair.service)\". This endpoint belongs to \"\(service)\"."
-            )
+            throw Self.malformed("incorrect service \"\(pair.service)\". This endpoint belongs to \"\(service)\".")
         }
         guard let digest = header.signature.hexadecimalBytes, digest.count == 32 else {
             throw Self.malformed("the Signature is no SHA-256 in hexadecimal digits.")
@@ -58,8 +55,7 @@ extension SignatureClaim {
         guard target["X-Amz-Algorithm"] == "AWS4-HMAC-SHA256" else {
             throw Self.wrong("X-Amz-Algorithm only supports \"AWS4-HMAC-SHA256\"")
         }
-        guard
-            let pair = CredentialField.parse(target["X-Amz-Credential"] ?? ""),
+        guard let pair = CredentialField.parse(target["X-Amz-Credential"] ?? ""),
             pair.service == CredentialScope.Service.s3.rawValue
         else {
             throw Self.wrong(
@@ -69,9 +65,7 @@ extension SignatureClaim {
         }
         let time = target["X-Amz-Date"] ?? ""
         guard let signedAt = CalendarTime(basic: time) else {
-            throw Self.wrong(
-                "X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\""
-            )
+            throw Self.wrong("X-Amz-Date must be in the ISO8601 Long Format \"yyyyMMdd'T'HHmmss'Z'\"")
         }
         guard time.hasPrefix(pair.scope.date) else {
             throw Self.wrong("Invalid credential date \"\(pair.scope.date)\".")
@@ -86,9 +80,9 @@ extension SignatureClaim {
                     + "X-Amz-Expires must be less than 604800 seconds"
             )
         }
-        guard
-            let digest = Hexadecimal.bytes(target["X-Amz-Signature"] ?? ""), digest.count == 32
-        else { throw Self.wrong("X-Amz-Signature is no SHA-256 in hexadecimal digits.") }
+        guard let digest = Hexadecimal.bytes(target["X-Amz-Signature"] ?? ""), digest.count == 32 else {
+            throw Self.wrong("X-Amz-Signature is no SHA-256 in hexadecimal digits.")
+        }
         let names = (target["X-Amz-SignedHeaders"] ?? "").withBytes { SignedHeaders(parsing: $0) }
         let payload = try Self.presignedPayload(request, names)
         self.init(
@@ -103,8 +97,7 @@ extension SignatureClaim {
 
     /// Parses the signature fields of a form.
     convenience init(formCredential: String, time: String, signature: String) throws(S3Error) {
-        guard let pair = CredentialField.parse(formCredential),
-            pair.service == CredentialScope.Service.s3.rawValue
+        guard let pair = CredentialField.parse(formCredential), pair.service == CredentialScope.Service.s3.rawValue
         else {
             throw .invalidArgument(
                 "Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; "
@@ -122,11 +115,7 @@ extension SignatureClaim {
             )
         }
         guard let digest = Hexadecimal.bytes(signature), digest.count == 32 else {
-            throw .invalidArgument(
-                "X-Amz-Signature is no SHA-256 in hexadecimal digits.",
-                "X-Amz-Signature",
-                signature
-            )
+            throw .invalidArgument("X-Amz-Signature is no SHA-256 in hexadecimal digits.", "X-Amz-Signature", signature)
         }
         self.init(
             pair,
@@ -138,8 +127,7 @@ extension SignatureClaim {
     }
 
     private static let parameters = [
-        "X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Signature", "X-Amz-Date",
-        "X-Amz-SignedHeaders", "X-Amz-Expires",
+        "X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Signature", "X-Amz-Date", "X-Amz-SignedHeaders", "X-Amz-Expires",
     ]
 
     /// The payload hash that a presigned request declares, and the one that its signature covers.
@@ -170,35 +158,21 @@ extension SignatureClaim {
     }
 
     /// The time of a request signed in its header, as text and parsed.
-    private static func time(
-        of request: SignableRequest
-    ) throws(S3Error) -> (String, CalendarTime) {
+    private static func time(of request: SignableRequest) throws(S3Error) -> (String, CalendarTime) {
         if let text = request.headers.first("x-amz-date") {
             guard let time = CalendarTime(basic: text) else {
-                throw S3Error(
-                    .accessDenied,
-                    "AWS authentication requires a valid Date or x-amz-date header"
-                )
+                throw S3Error(.accessDenied, "AWS authentication requires a valid Date or x-amz-date header")
             }
             return (text, time)
         }
-        guard
-            let text = request.headers.first("date"),
+        guard let text = request.headers.first("date"),
             let time = CalendarTime(httpDate: text) ?? CalendarTime(basic: text)
-        else {
-            throw S3Error(
-                .accessDenied,
-                "AWS authentication requires a valid Date or x-amz-date header"
-            )
-        }
+        else { throw S3Error(.accessDenied, "AWS authentication requires a valid Date or x-amz-date header") }
         return (time.basic, time)
     }
 
     private static func malformed(_ why: String) -> S3Error {
-        S3Error(
-            .authorizationHeaderMalformed,
-            "The authorization header is malformed; \(why)"
-        )
+        S3Error(.authorizationHeaderMalformed, "The authorization header is malformed; \(why)")
     }
 
     private static func wrong(_ why: String) -> S3Error {

@@ -13,8 +13,7 @@ package final class SignatureClaim: Sendable {
     ///
     /// Each name is searched for among the headers, also for clients that are not authenticated.
     static let signedHeadersMax = 256
-    /// Maximum bytes of these names, which are searched for each header: all that S3 allows a
-    /// request.
+    /// Maximum bytes of these names, which are searched for each header: all that S3 allows a request.
     static let signedHeadersBytesMax = 8 << 10
 
     private let credential: CredentialField
@@ -54,16 +53,15 @@ package final class SignatureClaim: Sendable {
 
     /// Parses the signature of a request.
     ///
-    /// Returns nil for a request without a signature. `region` is the only valid one; nil accepts
-    /// any. `service` is that of a signature in the header; a presigned request is one for S3.
+    /// Returns nil for a request without a signature. `region` is the only valid one; nil accepts any. `service` is
+    /// that of a signature in the header; a presigned request is one for S3.
     package static func find(
         in request: SignableRequest,
         region: String? = nil,
         service: CredentialScope.Service = .s3
     ) throws(S3Error) -> SignatureClaim? {
         let authorization = request.headers.first("authorization")
-        let inQuery =
-            request.target.contains("X-Amz-Algorithm") || request.target.contains("X-Amz-Signature")
+        let inQuery = request.target.contains("X-Amz-Algorithm") || request.target.contains("X-Amz-Signature")
         try request.checkSingleSignature()
         let claim: SignatureClaim
         if let authorization {
@@ -84,12 +82,10 @@ package final class SignatureClaim: Sendable {
 
     static let unsupported = S3Error(
         .invalidRequest,
-        "The authorization mechanism you have provided is not supported. "
-            + "Please use AWS4-HMAC-SHA256."
+        "The authorization mechanism you have provided is not supported. " + "Please use AWS4-HMAC-SHA256."
     )
 
-    /// Whether the signature may cover a hash of the body although the request has no
-    /// `x-amz-content-sha256`.
+    /// Whether the signature may cover a hash of the body although the request has no `x-amz-content-sha256`.
     ///
     /// If ``verify(_:with:at:body:)`` fails without that hash, try again with it.
     package var mayCoverBody: Bool { self.signedPayload == nil }
@@ -107,24 +103,15 @@ package final class SignatureClaim: Sendable {
     ) throws(S3Error) -> VerifiedSignature {
         precondition(key.scope == self.scope, "A signing key serves one scope.")
         let payload = body ?? self.signedPayload ?? .empty
-        let canonical = CanonicalRequest(
-            request,
-            signedHeaders: self.signedHeaders,
-            payload: payload
-        )
-        guard
-            let verified = self.verified(canonical, key, body)
-                ?? self.verifiedOtherwise(request, payload, key, body)
+        let canonical = CanonicalRequest(request, signedHeaders: self.signedHeaders, payload: payload)
+        guard let verified = self.verified(canonical, key, body) ?? self.verifiedOtherwise(request, payload, key, body)
         else {
             throw S3Error(
                 .signatureDoesNotMatch,
                 nil,
                 [
                     .init("AWSAccessKeyId", self.accessKey),
-                    .init(
-                        "StringToSign",
-                        String(decoding: self.textToSign(canonical), as: UTF8.self)
-                    ),
+                    .init("StringToSign", String(decoding: self.textToSign(canonical), as: UTF8.self)),
                     .init("SignatureProvided", Hexadecimal.text(self.signature)),
                     .init("CanonicalRequest", canonical.text),
                 ]
@@ -139,23 +126,15 @@ package final class SignatureClaim: Sendable {
     }
 
     /// Nil if the signature does not match.
-    private func verified(
-        _ canonical: CanonicalRequest,
-        _ key: SigningKey,
-        _ body: PayloadHash?
-    ) -> VerifiedSignature? {
-        try? VerifiedSignature(
-            claim: self,
-            textToSign: self.textToSign(canonical),
-            key: key,
-            body: body
-        )
+    private func verified(_ canonical: CanonicalRequest, _ key: SigningKey, _ body: PayloadHash?) -> VerifiedSignature?
+    {
+        try? VerifiedSignature(claim: self, textToSign: self.textToSign(canonical), key: key, body: body)
     }
 
     /// Tries the non-standard forms that some clients sign, each once.
     ///
-    /// git-annex omits the port in `host`. curl 7.88 signs path and query unnormalised; newer
-    /// versions send `x-amz-content-sha256` and do not need this.
+    /// git-annex omits the port in `host`. curl 7.88 signs path and query unnormalised; newer versions send
+    /// `x-amz-content-sha256` and do not need this.
     private func verifiedOtherwise(
         _ request: SignableRequest,
         _ payload: PayloadHash,
@@ -163,9 +142,8 @@ package final class SignatureClaim: Sendable {
         _ body: PayloadHash?
     ) -> VerifiedSignature? {
         // S3 takes a hash in capital digits, which is signed as it is sent.
-        if let sent = request.target["X-Amz-Content-Sha256"]
-            ?? request.headers.first(PayloadHash.header), sent != payload.text,
-            sent.lowercased() == payload.text
+        if let sent = request.target["X-Amz-Content-Sha256"] ?? request.headers.first(PayloadHash.header),
+            sent != payload.text, sent.lowercased() == payload.text
         {
             let canonical = CanonicalRequest(
                 request,
@@ -176,20 +154,11 @@ package final class SignatureClaim: Sendable {
             if let verified = self.verified(canonical, key, body) { return verified }
         }
         if let portless = request.withoutPort {
-            let canonical = CanonicalRequest(
-                portless,
-                signedHeaders: self.signedHeaders,
-                payload: payload
-            )
+            let canonical = CanonicalRequest(portless, signedHeaders: self.signedHeaders, payload: payload)
             if let verified = self.verified(canonical, key, body) { return verified }
         }
         guard self.mayCoverBody, let sent = request.sentTarget else { return nil }
-        let canonical = CanonicalRequest(
-            request,
-            signedHeaders: self.signedHeaders,
-            payload: payload,
-            sentTarget: sent
-        )
+        let canonical = CanonicalRequest(request, signedHeaders: self.signedHeaders, payload: payload, sentTarget: sent)
         return self.verified(canonical, key, body)
     }
 
@@ -205,10 +174,7 @@ package final class SignatureClaim: Sendable {
                     "Request has expired",
                     [
                         .init("X-Amz-Expires", String(expires)),
-                        .init(
-                            "Expires",
-                            CalendarTime(seconds: self.signedAt.seconds + expires).iso8601
-                        ),
+                        .init("Expires", CalendarTime(seconds: self.signedAt.seconds + expires).iso8601),
                         .init("ServerTime", now.iso8601),
                     ]
                 )
@@ -219,8 +185,7 @@ package final class SignatureClaim: Sendable {
     }
 
     /// Throws unless a request that is signed in its header is recent; `text` is its time as sent.
-    static func checkSkew(of time: CalendarTime, text: String, at now: CalendarTime) throws(S3Error)
-    {
+    static func checkSkew(of time: CalendarTime, text: String, at now: CalendarTime) throws(S3Error) {
         guard abs(now.seconds - time.seconds) > Self.skewSeconds else { return }
         throw S3Error(
             .requestTimeTooSkewed,
@@ -244,15 +209,10 @@ package final class SignatureClaim: Sendable {
                 elements
             )
         }
-        throw S3Error(
-            .authorizationHeaderMalformed,
-            "The authorization header is malformed; \(message)",
-            elements
-        )
+        throw S3Error(.authorizationHeaderMalformed, "The authorization header is malformed; \(message)", elements)
     }
 
-    /// Throws if a header that changes the meaning of the request is not signed: an attacker could
-    /// have added it.
+    /// Throws if a header that changes the meaning of the request is not signed: an attacker could have added it.
     private func checkCoverage(of request: SignableRequest) throws(S3Error) {
         guard self.signedHeaders.count <= Self.signedHeadersMax,
             self.signedHeaders.text.utf8.count <= Self.signedHeadersBytesMax
@@ -265,8 +225,7 @@ package final class SignatureClaim: Sendable {
         }
         var bare: [String] = []
         let headers = request.headers
-        for index in headers.indices
-        where self.needsSignature(headers[index]) && !self.covers(headers[index].name) {
+        for index in headers.indices where self.needsSignature(headers[index]) && !self.covers(headers[index].name) {
             if self.leavesToHolder(headers[index].name, of: request) { continue }
             bare.append(headers[index].name)
         }
@@ -288,8 +247,7 @@ package final class SignatureClaim: Sendable {
                 let prefix = side + "server-side-encryption-customer-"
                 let algorithm = prefix + "algorithm"
                 return [prefix + "key", prefix + "key-md5"].contains(name)
-                    && (self.covers(algorithm)
-                        || request.target.query.contains { $0.name.lowercased() == algorithm })
+                    && (self.covers(algorithm) || request.target.query.contains { $0.name.lowercased() == algorithm })
             }
     }
 
@@ -297,19 +255,16 @@ package final class SignatureClaim: Sendable {
     @inline(__always)
     private func covers(_ name: String) -> Bool {
         // The payload hash only describes the body, which is compared with it.
-        self.signedHeaders.contains(name)
-            || self.isPresigned && name == PayloadHash.header
+        self.signedHeaders.contains(name) || self.isPresigned && name == PayloadHash.header
     }
 
     /// Whether a header other than `host` has to be signed.
     ///
-    /// Required for this server's own headers in presigned requests, to which a holder of the URL
-    /// could add them, and for those of replicas. Elsewhere it is optional, as for all headers
-    /// outside `x-amz-`.
+    /// Required for this server's own headers in presigned requests, to which a holder of the URL could add them, and
+    /// for those of replicas. Elsewhere it is optional, as for all headers outside `x-amz-`.
     @inline(__always)
     private func needsSignature(_ header: HeaderField) -> Bool {
-        header.prefix == .amazon
-            || self.isPresigned && header.name.hasPrefix("x-triolet-")
+        header.prefix == .amazon || self.isPresigned && header.name.hasPrefix("x-triolet-")
             || header.name.hasPrefix("x-tigris-") || header.name.hasPrefix("x-triolet-replica")
     }
 }

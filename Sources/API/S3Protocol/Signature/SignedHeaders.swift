@@ -16,9 +16,7 @@ struct SignedHeaders: Sendable {
     }
 
     private static func isCanonical(_ text: TextSlice) -> Bool {
-        guard text.isLowerCaseASCII,
-            text.isEmpty || text[text.count - 1] != UInt8(ascii: ";")
-        else { return false }
+        guard text.isLowerCaseASCII, text.isEmpty || text[text.count - 1] != UInt8(ascii: ";") else { return false }
         var previous = text[0..<0]
         var rest = text
         while !rest.isEmpty {

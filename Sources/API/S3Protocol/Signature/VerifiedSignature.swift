@@ -1,7 +1,7 @@
 /// Proof that a request has a valid signature of an access key.
 ///
-/// Created only by the `verify` of ``SignatureClaim``, ``FormClaim`` and ``Version2Claim``, and
-/// required by every operation.
+/// Created only by the `verify` of ``SignatureClaim``, ``FormClaim`` and ``Version2Claim``, and required by every
+/// operation.
 package final class VerifiedSignature: Sendable {
     private enum Proof {
         /// `body` is the hash of a body whose hash the claim lacks.
@@ -35,8 +35,8 @@ package final class VerifiedSignature: Sendable {
         return body ?? claim.signedPayload ?? .unsigned
     }
 
-    /// Whether the signature does not cover the body, although there may be one: curl up to 7.88
-    /// signs `-T FILE` like this.
+    /// Whether the signature does not cover the body, although there may be one: curl up to 7.88 signs `-T FILE` like
+    /// this.
     package var excludesBody: Bool {
         if case .version4(let claim, _, nil) = self.proof { claim.mayCoverBody } else { false }
     }
@@ -56,9 +56,12 @@ package final class VerifiedSignature: Sendable {
     /// Verifies a signature of version 4.
     ///
     /// `body` is the hash of a body whose hash the claim lacks.
-    init(claim: SignatureClaim, textToSign: [UInt8], key: SigningKey, body: PayloadHash? = nil)
-        throws(SignatureMismatch)
-    {
+    init(
+        claim: SignatureClaim,
+        textToSign: [UInt8],
+        key: SigningKey,
+        body: PayloadHash? = nil
+    ) throws(SignatureMismatch) {
         guard key.isSignature(claim.signature, of: textToSign) else { throw SignatureMismatch() }
         self.proof = .version4(claim, key, body: body)
         self.isPresigned = claim.isPresigned
@@ -66,12 +69,7 @@ package final class VerifiedSignature: Sendable {
     }
 
     /// - Precondition: ``Version2Claim`` has verified the signature.
-    init(
-        version2 accessKey: String,
-        payload: PayloadHash,
-        signedAt: CalendarTime,
-        isPresigned: Bool
-    ) {
+    init(version2 accessKey: String, payload: PayloadHash, signedAt: CalendarTime, isPresigned: Bool) {
         self.proof = .version2(accessKey: accessKey, payload: payload)
         self.isPresigned = isPresigned
         self.signedAt = signedAt

@@ -2,9 +2,7 @@
 ///
 /// Source: RFC 4648, section 4.
 package enum Base64 {
-    private static let digits = Array(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8
-    )
+    private static let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
     package static func text(_ bytes: [UInt8]) -> String {
         var text: [UInt8] = []

@@ -13,9 +13,7 @@ package struct CalendarTime: Hashable, Comparable, Sendable {
 
     /// - Returns: nil for an invalid date or time.
     init?(year: Int, month: Int, day: Int, hour: Int, minute: Int, second: Int) {
-        guard
-            (1...9_999).contains(year), (1...12).contains(month),
-            (1...Self.days(in: month, of: year)).contains(day),
+        guard (1...9_999).contains(year), (1...12).contains(month), (1...Self.days(in: month, of: year)).contains(day),
             (0...23).contains(hour), (0...59).contains(minute), (0...60).contains(second)
         else { return nil }
         let days = Self.daysSince1970(year, month, day)
@@ -37,8 +35,7 @@ package struct CalendarTime: Hashable, Comparable, Sendable {
         let shifted = days + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
         let dayOfEra = shifted - era * 146_097
-        let yearOfEra =
-            (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
+        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
         let shiftedMonth = (5 * dayOfYear + 2) / 153
         let month = shiftedMonth < 10 ? shiftedMonth + 3 : shiftedMonth - 9
@@ -74,9 +71,7 @@ package struct CalendarTime: Hashable, Comparable, Sendable {
 // MARK: Writing
 
 extension CalendarTime {
-    static let months = [
-        "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
-    ]
+    static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
     private static let weekdays: [StaticString] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
 
     /// The format of headers: Fri, 24 May 2013 00:00:00 GMT.
@@ -179,56 +174,28 @@ extension CalendarTime {
     }
 
     private init?(basic bytes: TextSlice) {
-        guard
-            bytes.count == 16, bytes[8] == 0x54, bytes[15] == 0x5A,
-            let year = Self.number(bytes[0..<4]), let month = Self.number(bytes[4..<6]),
-            let day = Self.number(bytes[6..<8]), let hour = Self.number(bytes[9..<11]),
-            let minute = Self.number(bytes[11..<13]), let second = Self.number(bytes[13..<15])
+        guard bytes.count == 16, bytes[8] == 0x54, bytes[15] == 0x5A, let year = Self.number(bytes[0..<4]),
+            let month = Self.number(bytes[4..<6]), let day = Self.number(bytes[6..<8]),
+            let hour = Self.number(bytes[9..<11]), let minute = Self.number(bytes[11..<13]),
+            let second = Self.number(bytes[13..<15])
         else { return nil }
-        self.init(
-            year: year,
-            month: month,
-            day: day,
-            hour: hour,
-            minute: minute,
-            second: second
-        )
+        self.init(year: year, month: month, day: day, hour: hour, minute: minute, second: second)
     }
 
     /// Parses `2013-05-24`, `2013-05-24T00:00:00Z` and the same with a fraction, which is ignored.
     package init?(iso8601 text: String) {
         let halves = text.split(separator: "T", maxSplits: 1, omittingEmptySubsequences: false)
-        let day = halves[0].split(separator: "-", omittingEmptySubsequences: false)
-            .map { Self.number($0) }
-        guard day.count == 3, let year = day[0], let month = day[1], let date = day[2] else {
-            return nil
-        }
+        let day = halves[0].split(separator: "-", omittingEmptySubsequences: false).map { Self.number($0) }
+        guard day.count == 3, let year = day[0], let month = day[1], let date = day[2] else { return nil }
         var clock: [Int?] = [0, 0, 0]
         if halves.count == 2 {
             guard halves[1].utf8.last == 0x5A else { return nil }
-            let parts = halves[1].dropLast().split(
-                separator: ".",
-                maxSplits: 1,
-                omittingEmptySubsequences: false
-            )
-            guard
-                parts.count == 1
-                    || !parts[1].isEmpty
-                        && parts[1].hasOnlyDigits
-            else { return nil }
-            clock = parts[0].split(separator: ":", omittingEmptySubsequences: false)
-                .map { Self.number($0) }
+            let parts = halves[1].dropLast().split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 1 || !parts[1].isEmpty && parts[1].hasOnlyDigits else { return nil }
+            clock = parts[0].split(separator: ":", omittingEmptySubsequences: false).map { Self.number($0) }
         }
-        guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2]
-        else { return nil }
-        self.init(
-            year: year,
-            month: month,
-            day: date,
-            hour: hour,
-            minute: minute,
-            second: second
-        )
+        guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2] else { return nil }
+        self.init(year: year, month: month, day: date, hour: hour, minute: minute, second: second)
     }
 
     /// Parses the three formats of an HTTP date: IMF-fixdate, RFC 850 and asctime.
@@ -241,25 +208,13 @@ extension CalendarTime {
         if words.count == 5, Self.months.contains(words[1]) {
             words = [words[0], words[2], words[1], words[4], words[3], "GMT"]
         }
-        guard
-            words.count == 6, words[5] == "GMT" || words[5] == "UTC",
-            let day = Self.number(words[1]),
-            let month = Self.months.firstIndex(of: words[2]),
-            var year = Self.number(words[3])
+        guard words.count == 6, words[5] == "GMT" || words[5] == "UTC", let day = Self.number(words[1]),
+            let month = Self.months.firstIndex(of: words[2]), var year = Self.number(words[3])
         else { return nil }
         if words[3].utf8.count == 2 { year += year < 70 ? 2_000 : 1_900 }
-        let clock = words[4].split(separator: ":", omittingEmptySubsequences: false)
-            .map { Self.number($0) }
-        guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2]
-        else { return nil }
-        self.init(
-            year: year,
-            month: month + 1,
-            day: day,
-            hour: hour,
-            minute: minute,
-            second: second
-        )
+        let clock = words[4].split(separator: ":", omittingEmptySubsequences: false).map { Self.number($0) }
+        guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2] else { return nil }
+        self.init(year: year, month: month + 1, day: day, hour: hour, minute: minute, second: second)
     }
 
     /// One to four digits.

@@ -8,10 +8,7 @@ package enum EncodedWord {
     package static func encode(_ text: String) -> String {
         if text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) || $0 == 9 }) { return text }
         let isBinary = text.unicodeScalars.contains {
-            $0 == "\u{FFFD}"
-                || [.control, .format, .privateUse, .unassigned].contains(
-                    $0.properties.generalCategory
-                )
+            $0 == "\u{FFFD}" || [.control, .format, .privateUse, .unassigned].contains($0.properties.generalCategory)
         }
         guard !isBinary else { return Self.base64(text) }
         let quoted = text.utf8.map { byte in
@@ -36,9 +33,7 @@ package enum EncodedWord {
         guard value.utf8.contains(0x3F) else { return value }
         var text = ""
         var followsWord = false
-        for (index, token) in value.utf8.split(separator: 0x20, omittingEmptySubsequences: false)
-            .enumerated()
-        {
+        for (index, token) in value.utf8.split(separator: 0x20, omittingEmptySubsequences: false).enumerated() {
             let word = Self.text(ofWord: Array(token))
             // A space between two words is no part of the text.
             if index > 0, word == nil || !followsWord { text += " " }
@@ -51,20 +46,19 @@ package enum EncodedWord {
     /// Decodes `=?charset?encoding?data?=`; nil for anything else.
     private static func text(ofWord word: [UInt8]) -> String? {
         // A word is ASCII, except for the data of some clients, which is handled as bytes.
-        let parts = word.split(separator: 0x3F, maxSplits: 5, omittingEmptySubsequences: false).map
-        { String(decoding: $0, as: UTF8.self) }
-        guard parts.count == 5, [0, 1, 2, 4].allSatisfy({ parts[$0].isASCII }), parts[0] == "=",
-            parts[4] == "="
-        else { return nil }
+        let parts = word.split(separator: 0x3F, maxSplits: 5, omittingEmptySubsequences: false).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        guard parts.count == 5, [0, 1, 2, 4].allSatisfy({ parts[$0].isASCII }), parts[0] == "=", parts[4] == "=" else {
+            return nil
+        }
         let bytes: [UInt8]? =
             switch parts[2].uppercased() {
             case "B": Base64.bytes(parts[3])
             case "Q": PercentEncoding.decode(parts[3].utf8.flatMap(Self.percentEncoded))
             default: nil
             }
-        guard let bytes, !bytes.contains(where: { $0 < 0x20 && $0 != 9 || $0 == 0x7F }) else {
-            return nil
-        }
+        guard let bytes, !bytes.contains(where: { $0 < 0x20 && $0 != 9 || $0 == 0x7F }) else { return nil }
         switch parts[1].uppercased() {
         case "UTF-8", "US-ASCII": return String(validating: bytes, as: UTF8.self)
         case "ISO-8859-1":

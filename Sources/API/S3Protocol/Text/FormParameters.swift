@@ -2,8 +2,8 @@ import StoreModel
 
 /// A header value with parameters: `form-data; name="file"; filename="cat.jpg"`.
 ///
-/// In quotes `\"` is a quotation mark, and any other backslash is literal: browsers have sent file
-/// paths with them. Source: RFC 2045, section 5.1; RFC 7578, section 4.2.
+/// In quotes `\"` is a quotation mark, and any other backslash is literal: browsers have sent file paths with them.
+/// Source: RFC 2045, section 5.1; RFC 7578, section 4.2.
 struct FormParameters: Equatable, Sendable {
     /// In lower case.
     let kind: String
@@ -31,10 +31,7 @@ struct FormParameters: Equatable, Sendable {
     subscript(_ name: String) -> String? { self.values[name] }
 
     /// Parses a word, without surrounding spaces.
-    private static func word(
-        _ rest: inout Substring.UnicodeScalarView,
-        until ends: [Unicode.Scalar]
-    ) -> String {
+    private static func word(_ rest: inout Substring.UnicodeScalarView, until ends: [Unicode.Scalar]) -> String {
         rest = rest.drop { $0 == " " || $0 == "\t" }
         var word = rest.prefix { !ends.contains($0) }
         rest = rest[word.endIndex...]

@@ -5,10 +5,7 @@ package enum PercentEncoding {
     private static let digits: [UInt8] = Array("0123456789ABCDEF".utf8)
 
     /// Encodes everything except `A-Z a-z 0-9 - . _ ~` as `%XX`; a slash only if `escapingSlash`.
-    package static func encode(
-        _ bytes: some Sequence<UInt8>,
-        escapingSlash: Bool = true
-    ) -> String {
+    package static func encode(_ bytes: some Sequence<UInt8>, escapingSlash: Bool = true) -> String {
         var text: [UInt8] = []
         text.reserveCapacity(bytes.underestimatedCount)
         Self.write(bytes, escapingSlash: escapingSlash, into: &text)
@@ -16,11 +13,7 @@ package enum PercentEncoding {
     }
 
     /// Appends the encoded bytes.
-    static func write(
-        _ bytes: some Sequence<UInt8>,
-        escapingSlash: Bool,
-        into text: inout [UInt8]
-    ) {
+    static func write(_ bytes: some Sequence<UInt8>, escapingSlash: Bool, into text: inout [UInt8]) {
         for byte in bytes {
             if Self.isUnreserved(byte) || (byte == 0x2F && !escapingSlash) {
                 text.append(byte)
@@ -43,19 +36,16 @@ package enum PercentEncoding {
 
     /// Decodes once.
     ///
-    /// Returns nil if a `%` is not followed by two hexadecimal digits. With `plusIsSpace` a `+` is
-    /// a space, as in queries and in copy sources.
-    package static func decode(_ text: some Sequence<UInt8>, plusIsSpace: Bool = false) -> [UInt8]?
-    {
+    /// Returns nil if a `%` is not followed by two hexadecimal digits. With `plusIsSpace` a `+` is a space, as in
+    /// queries and in copy sources.
+    package static func decode(_ text: some Sequence<UInt8>, plusIsSpace: Bool = false) -> [UInt8]? {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(text.underestimatedCount)
         var iterator = text.makeIterator()
         while let byte = iterator.next() {
             switch byte {
             case 0x25:
-                guard
-                    let high = iterator.next().flatMap(Self.value),
-                    let low = iterator.next().flatMap(Self.value)
+                guard let high = iterator.next().flatMap(Self.value), let low = iterator.next().flatMap(Self.value)
                 else { return nil }
                 bytes.append(high << 4 | low)
             case 0x2B where plusIsSpace: bytes.append(0x20)

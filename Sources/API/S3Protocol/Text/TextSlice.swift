@@ -2,8 +2,8 @@ import StoreModel
 
 /// A slice of the UTF-8 bytes of a string, for parsers that run for every request.
 ///
-/// Unlike a `Substring` it has no reference count, and compares bytes instead of characters.
-/// Valid only within ``Swift/String/withBytes(_:)``: never store or return one.
+/// Unlike a `Substring` it has no reference count, and compares bytes instead of characters. Valid only within
+/// ``Swift/String/withBytes(_:)``: never store or return one.
 @safe
 struct TextSlice {
     fileprivate var bytes: UnsafeBufferPointer<UInt8>

@@ -51,9 +51,7 @@ package struct XMLNode: Hashable, Sendable {
         _ reader: inout XMLReader,
         limits: TextLimits,
         budget: inout TextBudget
-    )
-        throws(S3Error)
-    {
+    ) throws(S3Error) {
         while let event = try reader.next() {
             switch event {
             case .start(let name):
@@ -67,9 +65,7 @@ package struct XMLNode: Hashable, Sendable {
                     try budget.check { try $0.charge(self.text, named: self.name, upTo: limit) }
                 }
                 if !self.children.isEmpty {
-                    guard self.text.allSatisfy(\.isWhitespace) else {
-                        throw S3Error(.malformedXML)
-                    }
+                    guard self.text.allSatisfy(\.isWhitespace) else { throw S3Error(.malformedXML) }
                     self.text = ""
                 }
                 return

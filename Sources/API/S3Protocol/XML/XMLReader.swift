@@ -1,9 +1,8 @@
 /// Pull parser for the subset of XML that S3 requests use.
 ///
-/// Supports elements, text, character references and the five predefined entities; skips
-/// attributes, and removes the prefixes of names. Everything that begins with `<!` (document types,
-/// entities, comments, CDATA) is rejected, and so is every processing instruction except the
-/// declaration. Why there is no library: docs/decisions/0010-xml.md.
+/// Supports elements, text, character references and the five predefined entities; skips attributes, and removes the
+/// prefixes of names. Everything that begins with `<!` (document types, entities, comments, CDATA) is rejected, and so
+/// is every processing instruction except the declaration. Why there is no library: docs/decisions/0010-xml.md.
 struct XMLReader {
     /// Deepest nesting.
     static let depthMax = 16
@@ -90,13 +89,11 @@ struct XMLReader {
             self.skipSpace()
             try self.take(0x3D)
             self.skipSpace()
-            guard let quote = self.rest.first, quote == 0x22 || quote == 0x27 else {
+            guard let quote = self.rest.first, quote == 0x22 || quote == 0x27 else { throw Self.malformed }
+            self.index += 1
+            guard let end = self.rest.firstIndex(of: quote), !self.rest[..<end].contains(0x3C) else {
                 throw Self.malformed
             }
-            self.index += 1
-            guard
-                let end = self.rest.firstIndex(of: quote), !self.rest[..<end].contains(0x3C)
-            else { throw Self.malformed }
             self.index = end + 1
         }
     }
@@ -121,9 +118,7 @@ struct XMLReader {
     }
 
     private mutating func reference(before end: Int) throws(S3Error) -> String {
-        guard
-            let semicolon = self.bytes[self.index..<end].prefix(12).firstIndex(of: 0x3B)
-        else { throw Self.malformed }
+        guard let semicolon = self.bytes[self.index..<end].prefix(12).firstIndex(of: 0x3B) else { throw Self.malformed }
         let name = String(decoding: self.bytes[self.index..<semicolon], as: UTF8.self)
         self.index = semicolon + 1
         switch name {
@@ -134,13 +129,9 @@ struct XMLReader {
         case "apos": return "'"
         default:
             let isHexadecimal = name.hasPrefix("#x")
-            guard
-                name.hasPrefix("#"), !name.contains("+"), !name.contains("-"),
-                let number = UInt32(
-                    name.dropFirst(isHexadecimal ? 2 : 1),
-                    radix: isHexadecimal ? 16 : 10
-                ),
-                number != 0, let scalar = Unicode.Scalar(number)
+            guard name.hasPrefix("#"), !name.contains("+"), !name.contains("-"),
+                let number = UInt32(name.dropFirst(isHexadecimal ? 2 : 1), radix: isHexadecimal ? 16 : 10), number != 0,
+                let scalar = Unicode.Scalar(number)
             else { throw Self.malformed }
             return String(Character(scalar))
         }
@@ -149,9 +140,7 @@ struct XMLReader {
     private mutating func name() throws(S3Error) -> String {
         let end = self.rest.firstIndex { !Self.isNameByte($0) } ?? self.bytes.count
         let name = self.bytes[self.index..<end]
-        guard let first = name.first, !Self.isNoStart(first), name.count <= 128 else {
-            throw Self.malformed
-        }
+        guard let first = name.first, !Self.isNoStart(first), name.count <= 128 else { throw Self.malformed }
         self.index = end
         return String(decoding: name, as: UTF8.self)
     }

@@ -49,11 +49,7 @@ package struct XMLWriter: Sendable {
         self.markup(">")
     }
 
-    package mutating func element(
-        _ name: String,
-        attributes: [(name: String, value: String)] = [],
-        _ text: String
-    ) {
+    package mutating func element(_ name: String, attributes: [(name: String, value: String)] = [], _ text: String) {
         self.element(name, attributes: attributes) { $0.text(text) }
     }
 
@@ -76,8 +72,7 @@ package struct XMLWriter: Sendable {
         return String(String.UnicodeScalarView(scalars))
     }
 
-    /// Reserves capacity for `count` more bytes, so that a long document is not reallocated as it
-    /// grows.
+    /// Reserves capacity for `count` more bytes, so that a long document is not reallocated as it grows.
     package mutating func reserve(_ count: Int) {
         self.bytes.reserveCapacity(self.bytes.count + count)
     }
@@ -95,8 +90,7 @@ package struct XMLWriter: Sendable {
 
     /// Appends escaped text; characters that are invalid in XML 1.0 become references, as in S3.
     ///
-    /// The document then has the exact text, but parsers of XML 1.0 reject it. See
-    /// ``printable(_:)``.
+    /// The document then has the exact text, but parsers of XML 1.0 reject it. See ``printable(_:)``.
     package mutating func text(_ text: String) {
         var text = text
         text.withUTF8 { unsafe self.escape($0) }
@@ -113,9 +107,7 @@ package struct XMLWriter: Sendable {
     private mutating func escape(_ text: UnsafeBufferPointer<UInt8>) {
         var start = 0
         for index in text.indices where Self.isEscaped(unsafe text[index]) {
-            unsafe self.bytes.append(
-                contentsOf: UnsafeBufferPointer(rebasing: text[start..<index])
-            )
+            unsafe self.bytes.append(contentsOf: UnsafeBufferPointer(rebasing: text[start..<index]))
             start = index + 1
             switch unsafe text[index] {
             case 0x26: self.markup("&amp;")

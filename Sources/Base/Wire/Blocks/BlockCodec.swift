@@ -34,12 +34,7 @@ package struct BlockEntry: Hashable, Sendable, BinaryRecord {
     /// The tag of an encrypted block; nil for a plain one.
     package let tag: AuthenticationTag?
 
-    package init(
-        codec: BlockCodec,
-        storedBytes: Int,
-        checksum: UInt32,
-        tag: AuthenticationTag? = nil
-    ) {
+    package init(codec: BlockCodec, storedBytes: Int, checksum: UInt32, tag: AuthenticationTag? = nil) {
         precondition((1...Limit.blockBytes).contains(storedBytes), "A block is never empty.")
         self.codec = codec
         self.storedBytes = storedBytes
@@ -49,9 +44,7 @@ package struct BlockEntry: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let number: UInt8 = try reader.read()
-        guard let codec = BlockCodec(rawValue: number & ~Self.encryptedFlag) else {
-            throw .unknownTag(number)
-        }
+        guard let codec = BlockCodec(rawValue: number & ~Self.encryptedFlag) else { throw .unknownTag(number) }
         let storedBytes = Int(try reader.read(UInt32.self))
         guard (1...Limit.blockBytes).contains(storedBytes) else {
             throw .tooLong(bytes: storedBytes, limit: Limit.blockBytes)

@@ -22,13 +22,12 @@ struct BlockEncoder {
         return (entry, stored)
     }
 
-    /// Whether a sample of the bytes is spread as evenly as random ones: compressed media,
-    /// archives, ciphertext.
+    /// Whether a sample of the bytes is spread as evenly as random ones: compressed media, archives, ciphertext.
     ///
     /// An attempt to compress such a block would cost time and gain nothing.
     ///
-    /// Counts pairs of equal bytes among at most 2,048: n(n − 1) ÷ 512 are expected of random ones,
-    /// and 1.5 times as many are tolerated. Long repeats of random bytes are not seen.
+    /// Counts pairs of equal bytes among at most 2,048: n(n − 1) ÷ 512 are expected of random ones, and 1.5 times as
+    /// many are tolerated. Long repeats of random bytes are not seen.
     static func looksRandom(_ block: ByteBuffer) -> Bool {
         let runBytes = 64
         let step = max(runBytes, block.readableBytes / 32)
@@ -49,8 +48,7 @@ struct BlockEncoder {
     /// - Returns: nil if compression saves too little.
     private mutating func compress(_ block: ByteBuffer) -> ByteBuffer? {
         let bytesMax = block.readableBytes - block.readableBytes / Self.savingDivisor - 1
-        guard self.codec != .raw, bytesMax > 0, !Self.looksRandom(block), let library = self.library
-        else { return nil }
+        guard self.codec != .raw, bytesMax > 0, !Self.looksRandom(block), let library = self.library else { return nil }
         var stored = ByteBufferAllocator().buffer(capacity: bytesMax)
         let written = unsafe block.withUnsafeReadableBytes { content in
             unsafe stored.writeWithUnsafeMutableBytes(minimumWritableBytes: bytesMax) { target in
@@ -68,21 +66,21 @@ struct BlockDecoder {
 
     /// Appends the content of a block to `content`, and never more than `contentBytes`.
     ///
-    /// - Returns: false, with `content` unchanged, if the stream holds more or less than
-    ///   `contentBytes`, or if anything follows it.
+    /// - Returns: false, with `content` unchanged, if the stream holds more or less than `contentBytes`, or if anything
+    ///   follows it.
     mutating func decode(
         _ stored: ByteBuffer,
         codec: BlockCodec,
         contentBytes: Int,
         into content: inout ByteBuffer
     ) -> Bool {
-        guard let library = self.last?.codec == codec ? self.last?.library : codec.makeLibrary()
-        else { return content.writeImmutableBuffer(stored) == contentBytes }
+        guard let library = self.last?.codec == codec ? self.last?.library : codec.makeLibrary() else {
+            return content.writeImmutableBuffer(stored) == contentBytes
+        }
         self.last = (codec, library)
         let written = unsafe stored.withUnsafeReadableBytes { source in
             unsafe content.writeWithUnsafeMutableBytes(minimumWritableBytes: contentBytes) {
-                unsafe library.decompress(source, into: .init(rebasing: $0[..<contentBytes]))
-                    ? contentBytes : 0
+                unsafe library.decompress(source, into: .init(rebasing: $0[..<contentBytes])) ? contentBytes : 0
             }
         }
         return written == contentBytes

@@ -29,10 +29,9 @@ package struct ChunkSlice: Hashable, Sendable {
     /// `blocks` are indices in the chunk.
     package func slice(ofBlocks blocks: Range<Int>) throws(BlockError) -> ChunkSlice {
         let own = self.header.blocks
-        guard
-            !blocks.isEmpty, blocks.lowerBound >= own.lowerBound,
-            blocks.upperBound <= own.upperBound
-        else { throw .noSuchBlocks(blocks) }
+        guard !blocks.isEmpty, blocks.lowerBound >= own.lowerBound, blocks.upperBound <= own.upperBound else {
+            throw .noSuchBlocks(blocks)
+        }
         let table = self.header.table
         let before = table[..<(blocks.lowerBound - own.lowerBound)].reduce(0) {
             $0 + $1.storedBytes
@@ -50,8 +49,8 @@ package struct ChunkSlice: Hashable, Sendable {
     ///
     /// Returned without a copy if all blocks are stored uncompressed.
     ///
-    /// - Throws: ``BlockError/damaged(block:)`` or ``BlockError/undecodable(block:)`` for the
-    ///   first block that is damaged; no content is returned then.
+    /// - Throws: ``BlockError/damaged(block:)`` or ``BlockError/undecodable(block:)`` for the first block that is
+    ///   damaged; no content is returned then.
     package func content() throws(BlockError) -> ByteBuffer {
         if let index = self.header.table.firstIndex(where: { $0.tag != nil }) {
             throw .notAuthentic(block: self.header.firstBlock + index)
@@ -65,8 +64,9 @@ package struct ChunkSlice: Hashable, Sendable {
         var decoder = BlockDecoder()
         try self.forEachBlock { block, entry, stored throws(BlockError) in
             let bytes = ChunkHeader.contentBytes(ofBlock: block, in: self.header.contentBytes)
-            guard decoder.decode(stored, codec: entry.codec, contentBytes: bytes, into: &content)
-            else { throw .undecodable(block: block) }
+            guard decoder.decode(stored, codec: entry.codec, contentBytes: bytes, into: &content) else {
+                throw .undecodable(block: block)
+            }
         }
         assert(content.readableBytes == bytes, "The content is as long as its blocks.")
         return content
@@ -74,14 +74,12 @@ package struct ChunkSlice: Hashable, Sendable {
 
     /// The content of encrypted blocks, which their tags verify in place of the checksums.
     ///
-    /// `decrypt` gets the position of a block in this slice, its entry, the length of its content
-    /// and its stored bytes. It appends the plain bytes to the last argument, and returns whether
-    /// the block is authentic.
+    /// `decrypt` gets the position of a block in this slice, its entry, the length of its content and its stored bytes.
+    /// It appends the plain bytes to the last argument, and returns whether the block is authentic.
     ///
     /// - Throws: ``BlockError/notAuthentic(block:)`` or ``BlockError/undecodable(block:)``.
     package func content(
-        decrypting decrypt: (Int, BlockEntry, _ contentBytes: Int, ByteBuffer, inout ByteBuffer) ->
-            Bool
+        decrypting decrypt: (Int, BlockEntry, _ contentBytes: Int, ByteBuffer, inout ByteBuffer) -> Bool
     ) throws(BlockError) -> ByteBuffer {
         var content = ByteBufferAllocator().buffer(capacity: self.header.contentRange.count)
         var decoder = BlockDecoder()
@@ -103,17 +101,17 @@ package struct ChunkSlice: Hashable, Sendable {
             guard decrypt(index, entry, bytes, stored, &compressed) else {
                 throw .notAuthentic(block: block)
             }
-            guard
-                decoder.decode(compressed, codec: entry.codec, contentBytes: bytes, into: &content)
-            else { throw .undecodable(block: block) }
+            guard decoder.decode(compressed, codec: entry.codec, contentBytes: bytes, into: &content) else {
+                throw .undecodable(block: block)
+            }
         }
         return content
     }
 
     /// The same blocks after a change of their stored bytes that keeps the lengths.
     ///
-    /// `transform` gets the position of a block in this slice, its entry, the length of its content
-    /// and a copy of its bytes to change. It returns the block's new tag.
+    /// `transform` gets the position of a block in this slice, its entry, the length of its content and a copy of its
+    /// bytes to change. It returns the block's new tag.
     package func transformed(
         _ transform: (Int, BlockEntry, _ contentBytes: Int, inout ByteBuffer) -> AuthenticationTag?
     ) -> ChunkSlice {
@@ -142,23 +140,20 @@ package struct ChunkSlice: Hashable, Sendable {
     }
 
     /// Calls the closure with each block, its checksum verified, and its index in the chunk.
-    private func forEachBlock(
-        _ body: (Int, BlockEntry, ByteBuffer) throws(BlockError) -> Void
-    ) throws(BlockError) {
+    private func forEachBlock(_ body: (Int, BlockEntry, ByteBuffer) throws(BlockError) -> Void) throws(BlockError) {
         var offset = 0
         for (block, entry) in zip(self.header.blocks, self.header.table) {
             let stored = self.stored(at: offset, entry.storedBytes)
-            guard CRC32C.checksum(of: stored) == entry.checksum else {
-                throw .damaged(block: block)
-            }
+            guard CRC32C.checksum(of: stored) == entry.checksum else { throw .damaged(block: block) }
             try body(block, entry, stored)
             offset += entry.storedBytes
         }
     }
 
     private func stored(at offset: Int, _ count: Int) -> ByteBuffer {
-        guard let slice = self.blocks.getSlice(at: self.blocks.readerIndex + offset, length: count)
-        else { preconditionFailure("Blocks at \(offset) lie outside \(self.blocks).") }
+        guard let slice = self.blocks.getSlice(at: self.blocks.readerIndex + offset, length: count) else {
+            preconditionFailure("Blocks at \(offset) lie outside \(self.blocks).")
+        }
         return slice
     }
 }

@@ -18,11 +18,7 @@ package struct ChunkSliceHeader: Hashable, Sendable, BinaryRecord {
     package init(_ header: ChunkHeader, blocks: Range<Int>) {
         precondition(blocks.lowerBound >= 0 && blocks.upperBound <= header.table.count)
         precondition(!blocks.isEmpty, "A slice is never empty.")
-        self.init(
-            contentBytes: header.contentBytes,
-            firstBlock: blocks.lowerBound,
-            table: Array(header.table[blocks])
-        )
+        self.init(contentBytes: header.contentBytes, firstBlock: blocks.lowerBound, table: Array(header.table[blocks]))
     }
 
     init(contentBytes: Int, firstBlock: Int, table: [BlockEntry]) {
@@ -40,11 +36,7 @@ package struct ChunkSliceHeader: Hashable, Sendable, BinaryRecord {
         self.init(
             contentBytes: contentBytes,
             firstBlock: first,
-            table: try ChunkHeader.readTable(
-                &reader,
-                blocks: first..<(first + count),
-                contentBytes: contentBytes
-            )
+            table: try ChunkHeader.readTable(&reader, blocks: first..<(first + count), contentBytes: contentBytes)
         )
     }
 

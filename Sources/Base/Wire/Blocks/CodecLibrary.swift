@@ -6,12 +6,10 @@ import CZstd
 /// Why these libraries and levels: docs/decisions/0005-block-codec.md.
 protocol CodecLibrary: AnyObject {
     /// - Returns: the bytes written; nil if they do not fit into `target`.
-    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Int?
+    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Int?
 
     /// - Returns: whether `stored` is exactly one valid stream whose content fills `target`.
-    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Bool
+    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Bool
 }
 
 extension BlockCodec {
@@ -36,9 +34,7 @@ private final class Libdeflate: CodecLibrary {
         unsafe libdeflate_free_decompressor(self.decompressor)
     }
 
-    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Int?
-    {
+    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Int? {
         unsafe self.compressor = self.compressor ?? libdeflate_alloc_compressor(1)
         guard let compressor = unsafe self.compressor else { return nil }
         let bytes = unsafe libdeflate_zlib_compress(
@@ -51,9 +47,7 @@ private final class Libdeflate: CodecLibrary {
         return bytes > 0 ? bytes : nil
     }
 
-    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Bool
-    {
+    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Bool {
         unsafe self.decompressor = self.decompressor ?? libdeflate_alloc_decompressor()
         precondition(unsafe self.decompressor != nil, "Memory is exhausted.")
         var read = 0
@@ -76,8 +70,7 @@ private final class Libdeflate: CodecLibrary {
 private final class Zstd: CodecLibrary {
     /// The start of a frame of RFC 8878.
     ///
-    /// The library also has decoders for formats from before that standard, which no block may
-    /// reach.
+    /// The library also has decoders for formats from before that standard, which no block may reach.
     private static let magic: [UInt8] = [0x28, 0xB5, 0x2F, 0xFD]
 
     private var compressor: OpaquePointer?
@@ -88,9 +81,7 @@ private final class Zstd: CodecLibrary {
         unsafe ZSTD_freeDCtx(self.decompressor)
     }
 
-    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Int?
-    {
+    func compress(_ content: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Int? {
         unsafe self.compressor = self.compressor ?? ZSTD_createCCtx()
         guard let compressor = unsafe self.compressor else { return nil }
         // An attempt that did not fit leaves its frame open, and parameters cannot be set then.
@@ -107,9 +98,7 @@ private final class Zstd: CodecLibrary {
         return ZSTD_isError(bytes) == 0 ? bytes : nil
     }
 
-    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer)
-        -> Bool
-    {
+    func decompress(_ stored: UnsafeRawBufferPointer, into target: UnsafeMutableRawBufferPointer) -> Bool {
         guard unsafe stored.starts(with: Self.magic),
             unsafe ZSTD_findFrameCompressedSize(stored.baseAddress, stored.count) == stored.count
         else { return false }

@@ -31,8 +31,7 @@ package struct StoredChunk: Hashable, Sendable {
 
     /// Cuts content into blocks, and compresses those that shrink by an eighth or more.
     ///
-    /// Takes up to 40 ms for a whole chunk: run it on `ThreadPool`. Copies no content if no
-    /// block shrinks.
+    /// Takes up to 40 ms for a whole chunk: run it on `ThreadPool`. Copies no content if no block shrinks.
     ///
     /// - Precondition: 1 to ``Limit/chunkBytes`` readable bytes.
     package static func encode(_ content: ByteBuffer, with codec: BlockCodec) -> StoredChunk {
@@ -83,10 +82,7 @@ package struct StoredChunk: Hashable, Sendable {
 
     /// All blocks, to be read.
     package var whole: ChunkSlice {
-        ChunkSlice(
-            header: ChunkSliceHeader(self.header, blocks: 0..<self.table.count),
-            verified: self.blocks
-        )
+        ChunkSlice(header: ChunkSliceHeader(self.header, blocks: 0..<self.table.count), verified: self.blocks)
     }
 
     /// Some of the blocks, without a copy.

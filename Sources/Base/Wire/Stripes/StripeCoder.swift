@@ -5,10 +5,10 @@ import Synchronization
 
 /// Reed-Solomon coding: computes some chunks of a stripe from others, which arrive one at a time.
 ///
-/// Parity row j is the sum of 2^(i·j) · dᵢ over GF(2⁸), where dᵢ are the stored bytes of data chunk
-/// i, extended with zeros (rule E6). Every target is a linear combination of the sources, so they
-/// may be added in any order, and need not be kept. A whole chunk takes some milliseconds: add it
-/// on `ThreadPool`. Source: docs/protocol/erasure-coding.md, "Code".
+/// Parity row j is the sum of 2^(i·j) · dᵢ over GF(2⁸), where dᵢ are the stored bytes of data chunk i, extended with
+/// zeros (rule E6). Every target is a linear combination of the sources, so they may be added in any order, and need
+/// not be kept. A whole chunk takes some milliseconds: add it on `ThreadPool`. Source: docs/protocol/erasure-coding.md,
+/// "Code".
 package final class StripeCoder: Sendable {
     private let code: ErasureCode
     private let targets: [Int]
@@ -28,12 +28,7 @@ package final class StripeCoder: Sendable {
 
     /// Computes the parity of data chunks that have at most `chunkBytes` each.
     package convenience init(encoding code: ErasureCode, chunkBytes: Int) {
-        self.init(
-            code,
-            from: Array(0..<code.data),
-            to: Array(code.data..<code.width),
-            range: 0..<chunkBytes
-        )
+        self.init(code, from: Array(0..<code.data), to: Array(code.data..<code.width), range: 0..<chunkBytes)
     }
 
     /// Computes a range of the stored bytes of the chunks at the places `targets`.
@@ -60,9 +55,7 @@ package final class StripeCoder: Sendable {
         self.coefficients = coefficients
         self.range = range
         self.headroom = targets.contains { $0 >= code.data } ? Limit.blockBytes : 0
-        self.rows = Mutex(
-            ByteBuffer(repeating: 0, count: targets.count * (self.headroom + range.count))
-        )
+        self.rows = Mutex(ByteBuffer(repeating: 0, count: targets.count * (self.headroom + range.count)))
     }
 
     /// The coefficient of each data chunk in the chunk at a place.
@@ -89,9 +82,7 @@ package final class StripeCoder: Sendable {
             unsafe rows.withUnsafeMutableReadableBytes { target in
                 unsafe bytes.withUnsafeReadableBytes { source in
                     unsafe triolet_gf_add(
-                        source.bindMemory(to: UInt8.self).baseAddress?.advanced(
-                            by: part.lowerBound - offset
-                        ),
+                        source.bindMemory(to: UInt8.self).baseAddress?.advanced(by: part.lowerBound - offset),
                         Int32(part.count),
                         coefficients,
                         Int32(coefficients.count),
@@ -105,17 +96,14 @@ package final class StripeCoder: Sendable {
 
     /// The computed bytes of a target, unverified.
     package func bytes(at place: Int, _ part: Range<Int>) -> ByteBuffer? {
-        guard let row = self.targets.firstIndex(of: place), part.clamped(to: self.range) == part
-        else { return nil }
+        guard let row = self.targets.firstIndex(of: place), part.clamped(to: self.range) == part else { return nil }
         let start = row * self.stride + self.headroom + part.lowerBound - self.range.lowerBound
         return self.rows.withLock { $0.getSlice(at: start, length: part.count) }
     }
 
     /// Computed blocks of a data chunk; nil unless they have the checksums of `header` (rule E9).
     package func data(at place: Int, blocks: Range<Int>, of header: ChunkHeader) -> ChunkSlice? {
-        guard let bytes = self.bytes(at: place, header.storedRange(ofBlocks: blocks)) else {
-            return nil
-        }
+        guard let bytes = self.bytes(at: place, header.storedRange(ofBlocks: blocks)) else { return nil }
         let slice = ChunkSlice(header: ChunkSliceHeader(header, blocks: blocks), verified: bytes)
         return (try? slice.verify()) == nil ? nil : slice
     }

@@ -16,12 +16,7 @@ package struct StripeRebuild {
     private let compute: Compute
 
     /// `sources` are the places whose chunks may be readable.
-    package init(
-        _ stripe: Stripe,
-        sources: [Int],
-        read: @escaping Read,
-        compute: @escaping Compute = { $0() }
-    ) {
+    package init(_ stripe: Stripe, sources: [Int], read: @escaping Read, compute: @escaping Compute = { $0() }) {
         self.stripe = stripe
         self.available = Set(sources).sorted()
         self.read = read
@@ -31,9 +26,7 @@ package struct StripeRebuild {
     /// The stripe table of the first parity chunk that returns one.
     package mutating func table() async -> StripeTable? {
         for place in self.available where place >= self.stripe.code.data {
-            if let slice = await self.read(place, 0..<1),
-                let table = StripeTable(in: slice, of: self.stripe)
-            {
+            if let slice = await self.read(place, 0..<1), let table = StripeTable(in: slice, of: self.stripe) {
                 return table
             }
             self.available.removeAll { $0 == place }
@@ -43,8 +36,8 @@ package struct StripeRebuild {
 
     /// Reconstructs the chunks at the places `wanted`, of which there are 1 to 3.
     ///
-    /// A chunk that cannot be read never counts as zeros (rule E10). So if no parity chunk is left,
-    /// a short stripe needs `dataChunks`, which the manifest that owns it tells.
+    /// A chunk that cannot be read never counts as zeros (rule E10). So if no parity chunk is left, a short stripe
+    /// needs `dataChunks`, which the manifest that owns it tells.
     ///
     /// - Returns: nil if too few chunks are intact.
     package mutating func chunks(at wanted: [Int], dataChunks: Int?) async -> [Int: StoredChunk]? {
@@ -62,9 +55,11 @@ package struct StripeRebuild {
         return nil
     }
 
-    private mutating func attempt(_ wanted: [Int], from sources: [Int], _ table: StripeTable?) async
-        -> [Int: StoredChunk]?
-    {
+    private mutating func attempt(
+        _ wanted: [Int],
+        from sources: [Int],
+        _ table: StripeTable?
+    ) async -> [Int: StoredChunk]? {
         // Missing data is computed even if it is not wanted, because only data can be verified.
         let missing = sources.indices.filter { !sources.contains($0) }
         let range = 0..<(table?.parityBytes ?? ErasureCode.chunkBlocksMax * Limit.blockBytes)
@@ -73,8 +68,7 @@ package struct StripeRebuild {
         var headers = table?.headers ?? []
         for place in sources {
             let blocks = table?.blocks(at: place, covering: range)
-            guard let slice = await self.read(place, blocks),
-                slice.header.blocks == blocks ?? slice.header.allBlocks,
+            guard let slice = await self.read(place, blocks), slice.header.blocks == blocks ?? slice.header.allBlocks,
                 await self.compute({ Self.add(slice, at: place, by: table, to: coder) })
             else {
                 self.available.removeAll { $0 == place }
@@ -96,19 +90,13 @@ package struct StripeRebuild {
     }
 
     /// Adds the blocks of a source if they are intact.
-    private static func add(
-        _ slice: ChunkSlice,
-        at place: Int,
-        by table: StripeTable?,
-        to coder: StripeCoder
-    ) -> Bool {
+    private static func add(_ slice: ChunkSlice, at place: Int, by table: StripeTable?, to coder: StripeCoder) -> Bool {
         if let table {
             guard let (bytes, offset) = table.codedBytes(in: slice, at: place) else { return false }
             coder.add(bytes, offset: offset, from: place)
             return true
         }
-        guard slice.header.table.count <= ErasureCode.chunkBlocksMax, (try? slice.verify()) != nil
-        else { return false }
+        guard slice.header.table.count <= ErasureCode.chunkBlocksMax, (try? slice.verify()) != nil else { return false }
         coder.add(slice.blocks, from: place)
         return true
     }

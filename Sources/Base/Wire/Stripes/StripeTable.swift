@@ -5,8 +5,8 @@ package import StoreModel
 ///
 ///     version u8 = 1 | code u8 | row u8 | headers: u32 count, each | zeros up to 128 KiB
 ///
-/// Block b + 1 of a parity chunk is the parity of the stored bytes from b × 128 KiB on (rule E7).
-/// Source: docs/protocol/erasure-coding.md, "Code".
+/// Block b + 1 of a parity chunk is the parity of the stored bytes from b × 128 KiB on (rule E7). Source:
+/// docs/protocol/erasure-coding.md, "Code".
 package struct StripeTable: Hashable, Sendable, BinaryRecord {
     private static let version: UInt8 = 1
 
@@ -80,32 +80,27 @@ package struct StripeTable: Hashable, Sendable, BinaryRecord {
     package func codedBytes(in slice: ChunkSlice, at place: Int) -> (ByteBuffer, offset: Int)? {
         let blocks = slice.header.blocks
         guard place < self.code.data else {
-            guard slice.header.contentBytes == Limit.blockBytes + self.parityBytes,
-                let bytes = try? slice.content()
+            guard slice.header.contentBytes == Limit.blockBytes + self.parityBytes, let bytes = try? slice.content()
             else { return nil }
             return (bytes, (blocks.lowerBound - 1) * Limit.blockBytes)
         }
         let header = self.headers[place]
-        guard blocks.upperBound <= header.table.count,
-            slice.header == ChunkSliceHeader(header, blocks: blocks), (try? slice.verify()) != nil
+        guard blocks.upperBound <= header.table.count, slice.header == ChunkSliceHeader(header, blocks: blocks),
+            (try? slice.verify()) != nil
         else { return nil }
         return (slice.blocks, header.storedRange(ofBlocks: blocks).lowerBound)
     }
 
     /// Whether the checksums of a parity chunk can be right, judged without its data (rule E11).
     ///
-    /// Row 0 is the exclusive or of the data chunks, and CRC-32C is affine. So the checksum of a
-    /// block of row 0 follows from those of uncompressed data blocks of the same length.
+    /// Row 0 is the exclusive or of the data chunks, and CRC-32C is affine. So the checksum of a block of row 0 follows
+    /// from those of uncompressed data blocks of the same length.
     package func agrees(withParity parity: ChunkHeader) -> Bool {
-        guard self.row == 0,
-            self.headers.allSatisfy({ $0.table.allSatisfy { $0.codec == .raw } })
-        else { return true }
+        guard self.row == 0, self.headers.allSatisfy({ $0.table.allSatisfy { $0.codec == .raw } }) else { return true }
         let zeros = CRC32C.checksum(of: ByteBuffer(repeating: 0, count: Limit.blockBytes))
         return parity.table.dropFirst().enumerated().allSatisfy { block, entry in
             let data = self.headers.filter { block < $0.table.count }.map { $0.table[block] }
-            guard (data + [entry]).allSatisfy({ $0.storedBytes == Limit.blockBytes }) else {
-                return true
-            }
+            guard (data + [entry]).allSatisfy({ $0.storedBytes == Limit.blockBytes }) else { return true }
             return entry.checksum == data.reduce(zeros) { $0 ^ $1.checksum ^ zeros }
         }
     }

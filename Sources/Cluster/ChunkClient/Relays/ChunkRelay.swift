@@ -8,14 +8,14 @@ import Wire
 
 /// Relayed replication of one chunk: one replica gets it, and the others pull it from there.
 ///
-/// Problem: the link of a coordinator that sends each chunk to every replica limits an upload to a
-/// half or a third of its rate. Idea: the replicas have links, too.
+/// Problem: the link of a coordinator that sends each chunk to every replica limits an upload to a half or a third of
+/// its rate. Idea: the replicas have links, too.
 ///
 ///     coordinator ─ chunk ─► relay ─ chunk ─► followers
 ///          └──── "pull it", or else the chunk ───▲
 ///
-/// Invariant: only a node's own reply counts for its copy (rule RELAY-1). So the write of the chunk
-/// decides as if it had sent the chunk to each. Source: docs/protocol/relays.md.
+/// Invariant: only a node's own reply counts for its copy (rule RELAY-1). So the write of the chunk decides as if it
+/// had sent the chunk to each. Source: docs/protocol/relays.md.
 final class ChunkRelay: Sendable {
     typealias Reply = Result<ChunkReplicas.Stored, PeerCallError>
 
@@ -65,9 +65,7 @@ final class ChunkRelay: Sendable {
         defer { hedge?.cancel() }
         self.replicas.instruments.sent(storedBytes: chunk.blocks.readableBytes)
         do throws(PeerCallError) {
-            try await self.replicas.request(from: self.relay) {
-                caller,
-                timeout throws(PeerCallError) in
+            try await self.replicas.request(from: self.relay) { caller, timeout throws(PeerCallError) in
                 try await caller.relayChunk(
                     chunk,
                     as: self.name,
@@ -134,8 +132,8 @@ final class ChunkRelay: Sendable {
         guard !Task.isCancelled else { return .failure(.network(.cancelled)) }
         let reply = await self.replicas.send(.writeChunk(chunk), of: self.name, to: node)
         guard case .failure(let error)? = pulled, case .success = reply else { return reply }
-        // The follower is up, so the relay or the link between the two has failed. After a timeout
-        // the follower may be the slow one, and must not remain as the only relay.
+        // The follower is up, so the relay or the link between the two has failed. After a timeout the follower may be
+        // the slow one, and must not remain as the only relay.
         self.excludeRelay(afterHop: 2)
         if error == .network(.timedOut) { self.replicas.relays.exclude(node) }
         return reply
@@ -155,9 +153,7 @@ final class ChunkRelay: Sendable {
         let timeout = self.hedgeDelay(usual: usual, of: node)
         let start = self.time.now
         do throws(PeerCallError) {
-            let bytes = try await self.replicas.request(from: node) {
-                caller,
-                _ throws(PeerCallError) in
+            let bytes = try await self.replicas.request(from: node) { caller, _ throws(PeerCallError) in
                 try await caller.pullChunk(request, on: node, within: timeout)
             }
             let duration = self.time.now.elapsed(since: start)
@@ -169,10 +165,7 @@ final class ChunkRelay: Sendable {
 
     /// The time after which a transfer is late; `usual` is the duration of a comparable one.
     private func hedgeDelay(usual: Duration, of node: NodeID) -> Duration {
-        min(
-            self.replicas.idleWriteTime(to: node) + usual * 3,
-            self.replicas.settings.chunkTimeout / 2
-        )
+        min(self.replicas.idleWriteTime(to: node) + usual * 3, self.replicas.settings.chunkTimeout / 2)
     }
 
     private func excludeRelay(afterHop hop: Int) {

@@ -14,8 +14,8 @@ final class RelaySelector: Sendable {
         fileprivate var failedAt: MonotonicInstant?
         /// The durations of its writes as a relay, and those of its pulls from relays.
         ///
-        /// Unlike ``TransferTimes`` they do not expire, or on a slow link each upload would begin
-        /// by excluding its relays.
+        /// Unlike ``TransferTimes`` they do not expire, or on a slow link each upload would begin by excluding its
+        /// relays.
         var writes = TransferTimes.Peak()
         var pulls = TransferTimes.Peak()
     }
@@ -35,13 +35,10 @@ final class RelaySelector: Sendable {
     func takeTurn(among candidates: [NodeID]) -> NodeID? {
         let now = self.time.now
         return self.nodes.withLock { nodes in
-            let usable = candidates.map { (node: $0, history: nodes.value(for: $0) ?? History()) }
-                .filter {
-                    $0.history.failedAt.map { now.elapsed(since: $0) >= self.exclusion } ?? true
-                }
-            guard var first = usable.min(by: { $0.history.turn < $1.history.turn }) else {
-                return nil
+            let usable = candidates.map { (node: $0, history: nodes.value(for: $0) ?? History()) }.filter {
+                $0.history.failedAt.map { now.elapsed(since: $0) >= self.exclusion } ?? true
             }
+            guard var first = usable.min(by: { $0.history.turn < $1.history.turn }) else { return nil }
             first.history.turn = self.turns.add(1, ordering: .relaxed).newValue
             nodes.insert(first.history, for: first.node)
             return first.node

@@ -13,9 +13,8 @@ import Wire
 extension ChunkReplicas {
     /// Reads blocks of any chunk, and returns what `decode` makes of them on a worker thread.
     ///
-    /// A degraded read begins if the primary location of a coded chunk fails, is suspect, or is
-    /// silent for one hedge delay. `decode` must verify the blocks, and return nil for damaged
-    /// ones.
+    /// A degraded read begins if the primary location of a coded chunk fails, is suspect, or is silent for one hedge
+    /// delay. `decode` must verify the blocks, and return nil for damaged ones.
     ///
     /// - Throws: `dataUnavailable`.
     func read<Value: Sendable>(
@@ -25,21 +24,13 @@ extension ChunkReplicas {
     ) async throws(ClusterError) -> Value {
         let layout = try self.layout(for: chunk)
         let coded = chunk.coded
-        let nodes =
-            coded == nil
-            ? layout.searchList(of: chunk) : layout.primaryReplicas(of: chunk, as: .standard)
-        let nearest = self.local.roundTrips.nearestFirst(
-            nodes,
-            among: StorageClass.standard.replicas
-        )
+        let nodes = coded == nil ? layout.searchList(of: chunk) : layout.primaryReplicas(of: chunk, as: .standard)
+        let nearest = self.local.roundTrips.nearestFirst(nodes, among: StorageClass.standard.replicas)
         let start = self.environment.time.now
         let own = self.caller.own
         var avoided: [NodeID] = []
         if nearest.contains(own), await self.isOwnSlow(chunk) { avoided = [own] }
-        let (trusted, suspects) = self.health.split(
-            nearest.filter { !avoided.contains($0) },
-            asking: 1
-        )
+        let (trusted, suspects) = self.health.split(nearest.filter { !avoided.contains($0) }, asking: 1)
         // Nil stands for the degraded read.
         let ways: [NodeID?] = trusted + (coded == nil ? [] : [nil]) + avoided + suspects
         let isOver = Atomic(false)
@@ -47,30 +38,17 @@ extension ChunkReplicas {
         let (found, silent) = await self.first(1, of: ways) { node -> Value? in
             var slice: ChunkSlice?
             if let node {
-                slice = await self.slice(
-                    of: chunk,
-                    blocks: blocks,
-                    on: node,
-                    isPrimary: coded != nil
-                )
+                slice = await self.slice(of: chunk, blocks: blocks, on: node, isPrimary: coded != nil)
             } else if let (stripe, place) = coded {
                 let memory = self.degradedReads
-                let bytes = min(
-                    (stripe.code.data + 1) * blocks.count * Limit.blockBytes,
-                    memory.total
-                )
-                guard
-                    await memory.take(bytes, within: ChunkSettings.memoryTimeout, self.environment)
-                else { return nil }
+                let bytes = min((stripe.code.data + 1) * blocks.count * Limit.blockBytes, memory.total)
+                guard await memory.take(bytes, within: ChunkSettings.memoryTimeout, self.environment) else {
+                    return nil
+                }
                 defer { memory.release(bytes) }
                 // The primary location may have answered meanwhile.
                 guard !isOver.load(ordering: .relaxed) else { return nil }
-                slice = await DegradedRead(
-                    stripe: stripe,
-                    place: place,
-                    blocks: blocks,
-                    replicas: self
-                ).run(by: layout)
+                slice = await DegradedRead(stripe: stripe, place: place, blocks: blocks, replicas: self).run(by: layout)
             }
             guard let slice else { return nil }
             return await self.environment.threads.run { decode(slice) }
@@ -105,8 +83,8 @@ extension ChunkReplicas {
     ///
     /// One more item is fetched after each failure, and after each hedge delay.
     ///
-    /// - Returns: the values in the order of their arrival, fewer if the items run out; and the
-    ///   items that have not been answered.
+    /// - Returns: the values in the order of their arrival, fewer if the items run out; and the items that have not
+    ///   been answered.
     fileprivate func first<Item: Sendable, Value: Sendable>(
         _ count: Int,
         of items: [Item],
@@ -169,10 +147,7 @@ private struct DegradedRead: Sendable {
         }
         // The first search does not wait for silent nodes if the others seem to have enough.
         for waitsForAll in [false, true] {
-            let (holders, isComplete) = await self.search(
-                layout.members,
-                waitingForAll: waitsForAll
-            )
+            let (holders, isComplete) = await self.search(layout.members, waitingForAll: waitsForAll)
             if let slice = await self.fetch(
                 self.place,
                 self.blocks,
@@ -187,21 +162,16 @@ private struct DegradedRead: Sendable {
         return nil
     }
 
-    private func search(_ nodes: [NodeID], waitingForAll: Bool) async -> (Holders, isComplete: Bool)
-    {
+    private func search(_ nodes: [NodeID], waitingForAll: Bool) async -> (Holders, isComplete: Bool) {
         let names = self.stripe.chunks
-        let replies = await gather(from: nodes, background: self.replicas.environment.background) {
-            node -> [Int]? in
-            let missing = try? await self.replicas.request(from: node) {
-                caller,
-                timeout throws(PeerCallError) in
+        let replies = await gather(from: nodes, background: self.replicas.environment.background) { node -> [Int]? in
+            let missing = try? await self.replicas.request(from: node) { caller, timeout throws(PeerCallError) in
                 try await caller.missingChunks(among: names, on: node, within: timeout)
             }
             return missing.map { missing in names.indices.filter { !missing.contains(names[$0]) } }
         } enough: { replies in
             let found = Set(replies.flatMap { $0.reply ?? [] })
-            return !waitingForAll
-                && (found.contains(self.place) || found.count >= self.stripe.code.data)
+            return !waitingForAll && (found.contains(self.place) || found.count >= self.stripe.code.data)
         }
         var holders: Holders = [:]
         for (node, places) in replies {
@@ -218,12 +188,7 @@ private struct DegradedRead: Sendable {
         _ accept: @escaping @Sendable (ChunkSlice) -> Value?
     ) async -> Value? {
         await self.replicas.first(1, of: holders[place] ?? []) { node -> Value? in
-            guard
-                let slice = await self.replicas.slice(
-                    of: self.stripe.chunk(at: place),
-                    blocks: blocks,
-                    on: node
-                )
+            guard let slice = await self.replicas.slice(of: self.stripe.chunk(at: place), blocks: blocks, on: node)
             else { return nil }
             return await self.replicas.environment.threads.run { accept(slice) }
         }.found.first?.1
@@ -243,28 +208,17 @@ private struct DegradedRead: Sendable {
         let count = table.headers.count
         let range = header.storedRange(ofBlocks: self.blocks)
         let existing = SizedStripe(self.stripe, dataChunks: count).places
-        let found = await self.replicas.first(count, of: places.filter(existing.contains)) {
-            place in
+        let found = await self.replicas.first(count, of: places.filter(existing.contains)) { place in
             await self.codedBytes(at: place, range, by: table, holders)
         }.found
         guard found.count == count else { return nil }
         return await self.replicas.environment.threads.run {
-            let coder = StripeCoder(
-                self.stripe.code,
-                from: found.map(\.0),
-                to: [self.place],
-                range: range
-            )
+            let coder = StripeCoder(self.stripe.code, from: found.map(\.0), to: [self.place], range: range)
             for (place, (bytes, offset)) in found { coder.add(bytes, offset: offset, from: place) }
             #if INJECTED_BUGS
-            if !self.replicas.settings.injectedBugs.isDisjoint(with: [
-                .stripeTableIgnored, .unreachableIsZero,
-            ]) {
+            if !self.replicas.settings.injectedBugs.isDisjoint(with: [.stripeTableIgnored, .unreachableIsZero]) {
                 let unchecked = coder.bytes(at: self.place, range).flatMap {
-                    try? ChunkSlice(
-                        header: ChunkSliceHeader(header, blocks: self.blocks),
-                        blocks: $0
-                    )
+                    try? ChunkSlice(header: ChunkSliceHeader(header, blocks: self.blocks), blocks: $0)
                 }
                 return unchecked?.transformed { _, entry, _, _ in entry.tag }
             }
@@ -292,24 +246,17 @@ private struct DegradedRead: Sendable {
         by table: StripeTable,
         _ holders: Holders
     ) async -> (ByteBuffer, offset: Int)? {
-        guard let blocks = table.blocks(at: place, covering: range) else {
-            return (ByteBuffer(), 0)
-        }
-        let found = await self.fetch(place, blocks, from: holders) {
-            slice -> (ByteBuffer, offset: Int)? in
+        guard let blocks = table.blocks(at: place, covering: range) else { return (ByteBuffer(), 0) }
+        let found = await self.fetch(place, blocks, from: holders) { slice -> (ByteBuffer, offset: Int)? in
             #if INJECTED_BUGS
-            if self.replicas.settings.injects(.stripeTableIgnored),
-                place < table.headers.count
-            {
+            if self.replicas.settings.injects(.stripeTableIgnored), place < table.headers.count {
                 return (slice.blocks, table.headers[place].storedRange(ofBlocks: blocks).lowerBound)
             }
             #endif
             return table.codedBytes(in: slice, at: place)
         }
         #if INJECTED_BUGS
-        if found == nil, self.replicas.settings.injects(.unreachableIsZero),
-            place < table.headers.count
-        {
+        if found == nil, self.replicas.settings.injects(.unreachableIsZero), place < table.headers.count {
             return (ByteBuffer(), 0)
         }
         #endif

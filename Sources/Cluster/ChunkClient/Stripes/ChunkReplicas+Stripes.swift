@@ -34,8 +34,8 @@ extension ChunkReplicas {
 
     /// Stores the chunks of a coded run, which `chunk` returns by their index, with their parity.
     ///
-    /// - Throws: the error of `chunk`, or as ``store(_:as:_:)``. The names of the run must not be
-    ///   used again, because other stored bytes would not match the parity (rule E8).
+    /// - Throws: the error of `chunk`, or as ``store(_:as:_:)``. The names of the run must not be used again, because
+    ///   other stored bytes would not match the parity (rule E8).
     package func store(
         coded run: SegmentRun,
         _ chunk: (Int) async throws(ClusterError) -> StoredChunk
@@ -51,20 +51,12 @@ extension ChunkReplicas {
         guard let (first, place) = run.chunk(0).coded, place == 0 else {
             preconditionFailure("A coded run begins with a stripe.")
         }
-        var writer = StripeWriter(
-            from: first,
-            chunkBytes: run.bytes(ofChunk: 0),
-            replicas: self,
-            observer: observer
-        )
+        var writer = StripeWriter(from: first, chunkBytes: run.bytes(ofChunk: 0), replicas: self, observer: observer)
         defer { writer.abandon() }
         for index in 0..<run.count {
             guard !Task.isCancelled else { throw ClusterError(.cancelled) }
             let stored = try await chunk(index)
-            try await writer.add(
-                bytes: stored.blocks.readableBytes,
-                within: ChunkSettings.memoryTimeout
-            ) { stored }
+            try await writer.add(bytes: stored.blocks.readableBytes, within: ChunkSettings.memoryTimeout) { stored }
         }
         try await writer.finish()
     }
@@ -72,16 +64,13 @@ extension ChunkReplicas {
     /// Reads whole blocks of a run as they are stored, and joins them to one chunk (rule E36).
     ///
     /// - Precondition: the range of the run's content begins at a block, and fits into a chunk.
-    func storedChunk(_ range: Range<UInt64>, of run: SegmentRun) async throws(ClusterError)
-        -> StoredChunk
-    {
+    func storedChunk(_ range: Range<UInt64>, of run: SegmentRun) async throws(ClusterError) -> StoredChunk {
         var plan = BlockRangePlan([run], range, blocks: Limit.chunkBlocks)
         var slices: [ChunkSlice] = []
         while let step = plan.next() {
             slices.append(
                 try await self.read(step.chunk, blocks: step.blocks) { slice in
-                    slice.header.contentRange.count == step.part.count
-                        && (try? slice.verify()) != nil ? slice : nil
+                    slice.header.contentRange.count == step.part.count && (try? slice.verify()) != nil ? slice : nil
                 }
             )
         }

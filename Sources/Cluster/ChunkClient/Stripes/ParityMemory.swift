@@ -3,8 +3,8 @@ import Synchronization
 
 /// The memory for parity buffers, of which one user can hold three quarters at most.
 ///
-/// A buffer is held while its client sends. Without the share one user with a few slow connections
-/// would stop the coded uploads of all others. Source: docs/protocol/erasure-coding.md, rule E14.
+/// A buffer is held while its client sends. Without the share one user with a few slow connections would stop the coded
+/// uploads of all others. Source: docs/protocol/erasure-coding.md, rule E14.
 final class ParityMemory: Sendable {
     private struct Share {
         let limiter: MemoryLimiter
@@ -23,9 +23,12 @@ final class ParityMemory: Sendable {
     /// It waits at most `timeout` for the user's share, and as long again for the memory.
     ///
     /// - Returns: the function that releases the memory; nil if there was none in time.
-    func take(_ bytes: Int, for user: String?, within timeout: Duration, _ environment: Environment)
-        async -> (@Sendable () -> Void)?
-    {
+    func take(
+        _ bytes: Int,
+        for user: String?,
+        within timeout: Duration,
+        _ environment: Environment
+    ) async -> (@Sendable () -> Void)? {
         guard let user else {
             guard await self.all.take(bytes, within: timeout, environment) else { return nil }
             return { self.all.release(bytes) }

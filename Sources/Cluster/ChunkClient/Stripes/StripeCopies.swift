@@ -44,8 +44,8 @@ package struct StripeCopies: Hashable, Sendable {
 
     /// The best of some nodes for one more chunk (rule E13); nil if there are none.
     ///
-    /// It keeps the limit of `parity` chunks for a node, then that for a zone, and then has the
-    /// fewest chunks. Of equal nodes it is the first.
+    /// It keeps the limit of `parity` chunks for a node, then that for a zone, and then has the fewest chunks. Of equal
+    /// nodes it is the first.
     package func handoffNode(among nodes: [NodeID], parity: Int, by layout: Layout) -> NodeID? {
         func rank(_ node: NodeID) -> (Int, Int, Int) {
             let inZone = layout.zone(around: node).reduce(0) { $0 + self.count(on: $1) }

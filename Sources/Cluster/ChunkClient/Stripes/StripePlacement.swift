@@ -4,12 +4,12 @@ import StoreModel
 
 /// Decides which node gets which chunk of a stripe, until the stripe may be acknowledged; pure.
 ///
-/// A chunk goes to its primary location. If that has failed or is late, it goes to a node that
-/// keeps the limits of nodes and zones (hinted handoff). If the stripe would then depend on one
-/// node, others pull chunks from that one (rules E12 and E13).
+/// A chunk goes to its primary location. If that has failed or is late, it goes to a node that keeps the limits of
+/// nodes and zones (hinted handoff). If the stripe would then depend on one node, others pull chunks from that one
+/// (rules E12 and E13).
 ///
-/// Each request ends with a new copy, a failed node or a chunk without a source, so their number is
-/// bounded. Source: docs/protocol/erasure-coding.md, "Writing".
+/// Each request ends with a new copy, a failed node or a chunk without a source, so their number is bounded. Source:
+/// docs/protocol/erasure-coding.md, "Writing".
 struct StripePlacement: Sendable {
     struct Request: Hashable, Sendable {
         let place: Int
@@ -36,13 +36,7 @@ struct StripePlacement: Sendable {
     /// The places that a node has tried to pull in vain.
     private var sourceless: Set<Int> = []
 
-    init(
-        of code: ErasureCode,
-        by layout: Layout,
-        locations: [NodeID],
-        candidates: [NodeID],
-        suspects: [NodeID]
-    ) {
+    init(of code: ErasureCode, by layout: Layout, locations: [NodeID], candidates: [NodeID], suspects: [NodeID]) {
         self.parity = code.parity
         self.layout = layout
         self.locations = locations
@@ -100,8 +94,7 @@ struct StripePlacement: Sendable {
         }
         guard let place = unplaced.first else { return nil }
         var planned = expected
-        for (later, node) in self.locations.enumerated()
-        where self.dataChunks == nil && !self.ready.contains(later) {
+        for (later, node) in self.locations.enumerated() where self.dataChunks == nil && !self.ready.contains(later) {
             planned.add(later, on: node)
         }
         return self.handoffNode(among: usable, planned).map { Request(place: place, node: $0) }
@@ -123,8 +116,7 @@ struct StripePlacement: Sendable {
     /// The nodes that have neither failed nor are late; suspect ones only if there is no other.
     private func usableNodes(besides excluded: NodeID?) -> [NodeID] {
         let usable = self.candidates.filter { node in
-            node != excluded && !self.failed.contains(node)
-                && !self.late.contains { $0.node == node }
+            node != excluded && !self.failed.contains(node) && !self.late.contains { $0.node == node }
         }
         let trusted = usable.filter { !self.suspects.contains($0) }
         return trusted.isEmpty ? usable : trusted

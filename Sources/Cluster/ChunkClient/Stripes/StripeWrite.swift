@@ -9,15 +9,13 @@ import Wire
 
 /// The write of one stripe: sends the requests that ``StripePlacement`` decides.
 ///
-/// Problem: erasure coding saves disk space, but a write that waited for all chunks of a stripe
-/// would wait for the slowest node. Idea: the write ends once any one further node may fail. Writes
-/// that the acknowledgement does not need go on in the background, and primary locations that miss
-/// their chunk are queued for repair.
+/// Problem: erasure coding saves disk space, but a write that waited for all chunks of a stripe would wait for the
+/// slowest node. Idea: the write ends once any one further node may fail. Writes that the acknowledgement does not need
+/// go on in the background, and primary locations that miss their chunk are queued for repair.
 ///
 ///     add each chunk ─► wait (acknowledged, or failed) ─► end
 ///
-/// Invariant: a stripe is acknowledged only if it stays readable after the loss of any single node
-/// (rule E12).
+/// Invariant: a stripe is acknowledged only if it stays readable after the loss of any single node (rule E12).
 ///
 /// Source: docs/protocol/erasure-coding.md.
 final class StripeWrite: Sendable {
@@ -53,8 +51,7 @@ final class StripeWrite: Sendable {
         }
         let candidates = layout.preferenceList(of: stripe)
         let health = replicas.health
-        // A handoff costs more here than for replicas, so a node that is merely slow keeps its
-        // chunks.
+        // A handoff costs more here than for replicas, so a node that is merely slow keeps its chunks.
         let suspects = health.split(candidates, asking: candidates.count).suspects.filter {
             !health.isHeard($0, within: health.hedgeDelay)
         }
@@ -132,8 +129,7 @@ final class StripeWrite: Sendable {
             return state.placement
         }
         guard let placement, let dataChunks = placement.dataChunks else { return }
-        for place in placement.ready
-        where !placement.durable.holders(of: place).contains(placement.locations[place]) {
+        for place in placement.ready where !placement.durable.holders(of: place).contains(placement.locations[place]) {
             self.replicas.repairs.add(
                 self.stripe.chunk(at: place),
                 missedAt: placement.locations[place],
@@ -155,9 +151,7 @@ final class StripeWrite: Sendable {
                 let held = state.chunks[request.place]
                 held?.users.enter()
                 self.requests.enter()
-                let transfer =
-                    held.map { ChunkTransfer.writeChunk($0.chunk) }
-                    ?? self.pull(request, state.placement)
+                let transfer = held.map { ChunkTransfer.writeChunk($0.chunk) } ?? self.pull(request, state.placement)
                 sends.append((request, transfer, held?.users))
             }
             if isAcknowledged {
@@ -185,8 +179,8 @@ final class StripeWrite: Sendable {
 
     private func isAcknowledged(_ placement: StripePlacement) -> Bool {
         #if INJECTED_BUGS
-        if self.replicas.settings.injects(.stripeWithoutSpare),
-            let count = placement.dataChunks, placement.durable.places().count >= count
+        if self.replicas.settings.injects(.stripeWithoutSpare), let count = placement.dataChunks,
+            placement.durable.places().count >= count
         {
             return true
         }
@@ -199,11 +193,7 @@ final class StripeWrite: Sendable {
         let known = placement.durable.holders(of: request.place)
         let others = self.replicas.layouts.layout?.searchList(of: name) ?? []
         return .pullChunk(
-            PullRequest(
-                source: name,
-                target: name,
-                sources: known + others.filter { !known.contains($0) }
-            )
+            PullRequest(source: name, target: name, sources: known + others.filter { !known.contains($0) })
         )
     }
 
@@ -219,8 +209,7 @@ final class StripeWrite: Sendable {
         self.state.withLock { $0.tasks[request] = task }
     }
 
-    private func record(_ result: Result<ChunkReplicas.Stored, PeerCallError>, of request: Request)
-    {
+    private func record(_ result: Result<ChunkReplicas.Stored, PeerCallError>, of request: Request) {
         var reply = StripePlacement.Reply.failed
         switch result {
         case .success(let stored):
@@ -254,12 +243,10 @@ final class StripeWrite: Sendable {
             let now = time.now
             isRunning = self.state.withLock { state in
                 state.placement.markLate { node, since in
-                    let delays =
-                        health.isHeard(node, within: health.hedgeDelay) ? Self.delaysMax : 1
+                    let delays = health.isHeard(node, within: health.hedgeDelay) ? Self.delaysMax : 1
                     return now.elapsed(since: since) >= health.hedgeDelay * delays
                 }
-                state.hasTimer =
-                    !state.isOver && !state.placement.pending.isEmpty && !Task.isCancelled
+                state.hasTimer = !state.isOver && !state.placement.pending.isEmpty && !Task.isCancelled
                 return state.hasTimer
             }
             self.advance()

@@ -7,8 +7,8 @@ import Wire
 
 /// Stores the chunks of one coded run as they arrive, and the parity of each stripe at its end.
 ///
-/// Each data chunk is added to the parity buffers and sent, so the coordinator does not keep it.
-/// One stripe is being filled while at most one more waits for its acknowledgement.
+/// Each data chunk is added to the parity buffers and sent, so the coordinator does not keep it. One stripe is being
+/// filled while at most one more waits for its acknowledgement.
 /// Source: docs/protocol/erasure-coding.md, "Writing".
 struct StripeWriter {
     /// The stripe that is being filled.
@@ -101,8 +101,7 @@ struct StripeWriter {
         let memory = self.replicas.parityMemory
         let environment = self.replicas.environment
         let bytes = StripeCoder.parityBytes(of: stripe.code, chunkBytes: chunkBytes)
-        guard let release = await memory.take(bytes, for: self.sender, within: timeout, environment)
-        else {
+        guard let release = await memory.take(bytes, for: self.sender, within: timeout, environment) else {
             throw ClusterError(.busy, "store a stripe", facts: ["parity.bytes": "\(bytes)"])
         }
         let coder = await environment.threads.run {
@@ -110,12 +109,7 @@ struct StripeWriter {
         }
         self.next = stripe.following
         return OpenStripe(
-            write: StripeWrite(
-                stripe,
-                by: layout,
-                replicas: self.replicas,
-                observer: self.observer(stripe)
-            ),
+            write: StripeWrite(stripe, by: layout, replicas: self.replicas, observer: self.observer(stripe)),
             coder: coder,
             users: WaitGroup { release() }
         )

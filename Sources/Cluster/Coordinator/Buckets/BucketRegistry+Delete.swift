@@ -28,10 +28,7 @@ extension BucketRegistry {
                 )
             }
             guard active.settings.replication?.isDelegated != false else {
-                throw ClusterError(
-                    .bucketNotEmpty,
-                    "\(name) is replicated: an administrator has to stop that first"
-                )
+                throw ClusterError(.bucketNotEmpty, "\(name) is replicated: an administrator has to stop that first")
             }
             return .beginDelete(active.id, generation: active.generation)
         }
@@ -66,9 +63,7 @@ extension BucketRegistry {
         while true {
             guard let layout = self.metadata.layouts.layout else { throw ClusterError(.notReady) }
             do throws(ClusterError) { return try await work(layout) } catch {
-                guard self.metadata.layouts.epoch != layout.epoch, attempt < Self.layoutsMax else {
-                    throw error
-                }
+                guard self.metadata.layouts.epoch != layout.epoch, attempt < Self.layoutsMax else { throw error }
             }
             attempt += 1
         }
@@ -84,14 +79,16 @@ extension BucketRegistry {
 
     /// Has a majority of the replicas of every partition refuse writes of older generations.
     ///
-    /// With `outlastingCaches` it also waits until every member has the fence, which invalidates
-    /// its cached bucket, or until the caches of the others have expired.
+    /// With `outlastingCaches` it also waits until every member has the fence, which invalidates its cached bucket, or
+    /// until the caches of the others have expired.
     ///
     /// - Returns: the fenced nodes.
     /// - Throws: `quorumUnavailable` if too few nodes reply; some may be fenced.
-    func fence(_ bucket: BucketRecord, by layout: Layout, outlastingCaches: Bool = false)
-        async throws(ClusterError) -> [NodeID]
-    {
+    func fence(
+        _ bucket: BucketRecord,
+        by layout: Layout,
+        outlastingCaches: Bool = false
+    ) async throws(ClusterError) -> [NodeID] {
         let sets = layout.distinctReplicaSets
         func isFenced(_ nodes: [NodeID]) -> Bool {
             sets.allSatisfy { set in set.count { nodes.contains($0) } > set.count / 2 }
@@ -103,9 +100,7 @@ extension BucketRegistry {
             background: self.metadata.environment.background,
             request: { node -> Bool? in
                 guard let node else {
-                    await self.metadata.environment.time.sleep(
-                        for: self.metadata.settings.bucketCacheAge
-                    )
+                    await self.metadata.environment.time.sleep(for: self.metadata.settings.bucketCacheAge)
                     return nil
                 }
                 do throws(PeerCallError) {
@@ -139,24 +134,22 @@ extension BucketRegistry {
 
     /// Whether the bucket has no version and no open upload, and cannot get any.
     ///
-    /// An accept that is chosen after the fence is on a fenced node already: each majority has one,
-    /// which accepted it before it was fenced. So all fenced nodes are scanned, and each live row
-    /// that one of them has is committed again: a majority without the row proves nothing.
+    /// An accept that is chosen after the fence is on a fenced node already: each majority has one, which accepted it
+    /// before it was fenced. So all fenced nodes are scanned, and each live row that one of them has is committed
+    /// again: a majority without the row proves nothing.
     private func isEmpty(
         _ deleting: BucketRecord,
         at fenced: [NodeID],
         by layout: Layout
     ) async throws(ClusterError) -> Bool {
         let listing = self.metadata.listing()
-        // An upload that is open could not be completed any more. Old versions and delete markers
-        // count as well. Uploads come first: deciding a completion may add its version.
+        // An upload that is open could not be completed any more. Old versions and delete markers count as well.
+        // Uploads come first: deciding a completion may add its version.
         let subjects: [ScanRequest.Subject] = [
-            .uploads(deleting.id, prefix: [], delimiter: nil),
-            .versions(deleting.id, prefix: [], delimiter: nil),
+            .uploads(deleting.id, prefix: [], delimiter: nil), .versions(deleting.id, prefix: [], delimiter: nil),
         ]
         for subject in subjects {
-            let isEmpty = try await listing.isEmpty(subject, at: fenced, by: layout) {
-                key throws(ClusterError) in
+            let isEmpty = try await listing.isEmpty(subject, at: fenced, by: layout) { key throws(ClusterError) in
                 try await self.isDeleted(key, deleting: deleting)
             }
             guard isEmpty else { return false }
@@ -182,18 +175,11 @@ extension BucketRegistry {
     }
 
     /// Decides a register, and returns whether it is a closed upload or a key without versions.
-    private func isDeleted(
-        _ key: RegisterKey,
-        deleting: BucketRecord
-    ) async throws(ClusterError) -> Bool {
+    private func isDeleted(_ key: RegisterKey, deleting: BucketRecord) async throws(ClusterError) -> Bool {
         if case .upload(let bucket, let object, let id) = key {
             // The key first: it forgets a completion only after the upload is closed.
-            if try await self.recommit(
-                .object(bucket, object),
-                deleting: deleting,
-                ObjectRecord.init(_:)
-            )
-            .hasClosed(id) {
+            if try await self.recommit(.object(bucket, object), deleting: deleting, ObjectRecord.init(_:)).hasClosed(id)
+            {
                 return true
             }
             return try await self.recommit(key, deleting: deleting) {

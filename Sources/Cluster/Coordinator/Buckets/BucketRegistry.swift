@@ -19,17 +19,14 @@ final class BucketRegistry: Sendable {
         self.membership = membership
     }
 
-    func buckets(keeping kinds: [BucketDocument.Kind]) async throws(ClusterError) -> [BucketSummary]
-    {
+    func buckets(keeping kinds: [BucketDocument.Kind]) async throws(ClusterError) -> [BucketSummary] {
         try await self.metadata.listing().buckets(keeping: kinds).map {
             BucketSummary($0.0, $0.1)
         }
     }
 
     /// - Throws: `bucketAlreadyOwned`, `tooManyBuckets`, `storageFull`.
-    func createBucket(_ bucket: some BucketSelector, settings: BucketSettings)
-        async throws(ClusterError)
-    {
+    func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError) {
         let name = bucket.reference.name
         try await self.withRoom(for: name, of: settings.access.owner) { () throws(ClusterError) in
             try await bucket.reference.confirmRights()
@@ -48,9 +45,7 @@ final class BucketRegistry: Sendable {
         }
         try await self.checkHidesNoSnapshot(name, of: owner)
         let quota = try await self.metadata.quotas().first { $0.subject == .user(owner) }
-        guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else {
-            return try await create()
-        }
+        guard let limit = quota?.buckets ?? (owner.isEmpty ? nil : Limit.userBuckets) else { return try await create() }
         return try await self.creations.run(for: owner) { () async throws(ClusterError) in
             let buckets = try await self.metadata.listing().readableBuckets().buckets
             guard !buckets.contains(where: { $0.0 == name }) else {
@@ -81,10 +76,7 @@ final class BucketRegistry: Sendable {
             created: self.metadata.ballots.now(),
             settings: settings
         )
-        let changed = try await self.metadata.writer.change(
-            .bucket(name),
-            BucketChange.create(record)
-        )
+        let changed = try await self.metadata.writer.change(.bucket(name), BucketChange.create(record))
         guard changed.outcome == .created else {
             throw ClusterError(.bucketAlreadyOwned, bucket: name)
         }
@@ -112,27 +104,22 @@ final class BucketRegistry: Sendable {
         for _ in 0..<Self.attemptsMax {
             let active = try await self.metadata.writableBucket(bucket)
             try await bucket.confirmRights()
-            let outcome = try await self.metadata.writer.change(
-                .bucket(bucket.name),
-                try make(active)
-            )
-            .outcome
-            guard case .unchanged(let found?) = outcome, found.id == active.id,
-                found.state != .deleting
-            else { return outcome }
+            let outcome = try await self.metadata.writer.change(.bucket(bucket.name), try make(active)).outcome
+            guard case .unchanged(let found?) = outcome, found.id == active.id, found.state != .deleting else {
+                return outcome
+            }
         }
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
     /// Changes a setting of a bucket.
     ///
-    /// A setting that binds writes starts a new generation of the bucket. Once this returns, a
-    /// majority of the replicas of every key refuses writes of older generations, and no node
-    /// begins a write from a cached bucket with the old setting. The second matters, since such a
-    /// write could reach a replica without the fence, and be completed from there.
+    /// A setting that binds writes starts a new generation of the bucket. Once this returns, a majority of the replicas
+    /// of every key refuses writes of older generations, and no node begins a write from a cached bucket with the old
+    /// setting. The second matters, since such a write could reach a replica without the fence, and be completed from
+    /// there.
     ///
-    /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow
-    ///   the old one.
+    /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow the old one.
     func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
         let bucket = bucket.reference
         if setting.format > .first { try await self.checkFormat() }
@@ -148,14 +135,10 @@ final class BucketRegistry: Sendable {
         // Also if the setting had this value: the request that set it may have failed to fence.
         guard setting.bindsWrites else { return }
         #if INJECTED_BUGS
-        if self.metadata.settings.injects(.subscriptionWithoutFence),
-            case .document(.notification, _) = setting
-        {
+        if self.metadata.settings.injects(.subscriptionWithoutFence), case .document(.notification, _) = setting {
             return
         }
-        if self.metadata.settings.injects(.firstCopyWithoutBarrier),
-            case .document(.replication, _) = setting
-        {
+        if self.metadata.settings.injects(.firstCopyWithoutBarrier), case .document(.replication, _) = setting {
             return
         }
         #endif

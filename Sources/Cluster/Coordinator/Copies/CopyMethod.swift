@@ -51,8 +51,7 @@ enum CopyMethod: Hashable, Sendable {
     }
 
     private init(chunksOf source: Version, to storageClass: StorageClass, mode: CopyRequest.Mode) {
-        self =
-            mode != .independent && source.storageClass == storageClass ? .reference : .pullChunks
+        self = mode != .independent && source.storageClass == storageClass ? .reference : .pullChunks
     }
 
     /// Whether the time of the copy grows with the size of the object.

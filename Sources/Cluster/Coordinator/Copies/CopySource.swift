@@ -7,10 +7,7 @@ import StoreModel
 
 /// Looks up the source of a copy, and maps "not found" errors to their source variants.
 extension VersionArchive {
-    func sourceVersion(
-        _ name: VersionName?,
-        of source: ObjectLocation
-    ) async throws(ClusterError) -> Version {
+    func sourceVersion(_ name: VersionName?, of source: ObjectLocation) async throws(ClusterError) -> Version {
         do throws(ClusterError) {
             return try await self.version(name, of: source)
         } catch { throw error.ofSource }
@@ -44,16 +41,13 @@ extension ManifestStore {
     /// The digests of a range of a version that follow from what is stored.
     ///
     /// - Returns: nil if the content is gone.
-    func digests(of range: Range<UInt64>, in version: Version, by checksums: CopyChecksums)
-        async throws(ClusterError) -> RangeDigests?
-    {
+    func digests(
+        of range: Range<UInt64>,
+        in version: Version,
+        by checksums: CopyChecksums
+    ) async throws(ClusterError) -> RangeDigests? {
         do throws(ClusterError) {
-            return RangeDigests(
-                of: range,
-                in: version,
-                parts: try await self.parts(of: version),
-                by: checksums
-            )
+            return RangeDigests(of: range, in: version, parts: try await self.parts(of: version), by: checksums)
         } catch {
             if error.code == .dataUnavailable { return nil }
             throw error

@@ -39,8 +39,7 @@ final class CopyTable: Sendable {
 
     /// Runs a copy in a task of its own, and lists it.
     ///
-    /// If the caller is cancelled, the copy is requested to stop; it does so only where it leaves
-    /// nothing half done.
+    /// If the caller is cancelled, the copy is requested to stop; it does so only where it leaves nothing half done.
     func run<Value: Sendable>(
         _ source: ObjectName,
         to target: ObjectName,
@@ -64,11 +63,7 @@ final class CopyTable: Sendable {
         return try result.get()
     }
 
-    func begin(
-        _ source: ObjectName,
-        to target: ObjectName,
-        part: PartNumber? = nil
-    ) -> CopyProgress {
+    func begin(_ source: ObjectName, to target: ObjectName, part: PartNumber? = nil) -> CopyProgress {
         let report = CopyReport(
             CopyID(value: self.environment.random.next()),
             of: source,

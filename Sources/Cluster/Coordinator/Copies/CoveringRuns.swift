@@ -80,9 +80,8 @@ extension [SegmentRun] {
 extension SegmentRun {
     /// Merges this run with `next`; returns nil unless `next` continues it directly.
     fileprivate func joined(with next: SegmentRun) -> SegmentRun? {
-        guard next.manifest == self.manifest, next.part == self.part,
-            next.attempt == self.attempt, next.chunkBytes == self.chunkBytes,
-            self.length % UInt64(self.chunkBytes) == 0,
+        guard next.manifest == self.manifest, next.part == self.part, next.attempt == self.attempt,
+            next.chunkBytes == self.chunkBytes, self.length % UInt64(self.chunkBytes) == 0,
             UInt64(next.first) == UInt64(self.first) + UInt64(self.count)
         else { return nil }
         return SegmentRun(

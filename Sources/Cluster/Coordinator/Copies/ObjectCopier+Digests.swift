@@ -11,9 +11,7 @@ extension ObjectCopier {
     ///
     /// - Returns: nil if the source's content is gone.
     /// - Throws: `wrongCustomerKey`, and as ``Keyring/wrapper(for:)``.
-    func describeCopy(_ plan: Plan, encryption: EncryptionRequest?) async throws(ClusterError)
-        -> DraftContent?
-    {
+    func describeCopy(_ plan: Plan, encryption: EncryptionRequest?) async throws(ClusterError) -> DraftContent? {
         guard let checksums = try await self.checksums(plan) else { return nil }
         var content = DraftContent(of: plan.version)
         content.checksums = checksums
@@ -30,11 +28,7 @@ extension ObjectCopier {
 
     /// All bytes of the source, as clients read them.
     func body(of plan: Plan) -> ObjectBody {
-        let object = ObjectReader(
-            manifests: self.manifests,
-            target: plan.source,
-            version: plan.version
-        )
+        let object = ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version)
         return ObjectBody(
             reader: object.read(0..<plan.version.size, key: plan.request.sourceKey),
             progress: plan.progress
@@ -48,16 +42,10 @@ extension ObjectCopier {
         let whole = 0..<plan.version.size
         var known = try await self.manifests.digests(of: whole, in: plan.version, by: wanted)
         if known?.lacks(wanted) == true {
-            known = try await RangeDigests(
-                reading: self.body(of: plan),
-                by: wanted,
-                needsETag: false
-            )
+            known = try await RangeDigests(reading: self.body(of: plan), by: wanted, needsETag: false)
         }
         guard let known else { return nil }
         let algorithms = algorithm == .crc64nvme ? [algorithm] : [algorithm, .crc64nvme]
-        return algorithms.compactMap { known.checksums[ofContent: $0] }.stored(
-            under: self.metadata.clusterFormat
-        )
+        return algorithms.compactMap { known.checksums[ofContent: $0] }.stored(under: self.metadata.clusterFormat)
     }
 }

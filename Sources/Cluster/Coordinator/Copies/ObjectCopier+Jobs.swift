@@ -66,9 +66,7 @@ extension ObjectCopier {
         }
     }
 
-    private func transfer(_ copy: JobCopy, under control: JobControl) async throws(ClusterError)
-        -> Bool
-    {
+    private func transfer(_ copy: JobCopy, under control: JobControl) async throws(ClusterError) -> Bool {
         let request = copy.request
         await control.transferSlots.acquire()
         defer { control.transferSlots.release() }
@@ -92,18 +90,9 @@ extension ObjectCopier {
         // The next write must show a later time, also if the clock that wrote the source was ahead.
         let began = max(copy.earliest, now, copy.request.keptTime ?? now)
         if copy.version.isMarker {
-            var marker = Version(
-                marker: id,
-                isNull: false,
-                modified: began,
-                access: copy.request.access
-            )
+            var marker = Version(marker: id, isNull: false, modified: began, access: copy.request.access)
             marker.keptTime = copy.request.keptTime
-            return try await self.versions.withDraft(
-                at: copy.target,
-                admission: copy.admission,
-                id: id
-            ) {
+            return try await self.versions.withDraft(at: copy.target, admission: copy.admission, id: id) {
                 draft throws(ClusterError) in
                 try await draft.commit(marker, if: copy.request.condition).firstTry == nil
             }

@@ -17,12 +17,7 @@ extension ObjectCopier {
                 after: error
             )
             let mode: CopyRequest.Mode = request.mode == .independent ? .independent : .reference
-            return self.result(
-                repeating: first.request,
-                version: first.version,
-                at: first.location,
-                mode: mode
-            )
+            return self.result(repeating: first.request, version: first.version, at: first.location, mode: mode)
         }
     }
 
@@ -37,8 +32,7 @@ extension ObjectCopier {
 
     /// Runs a copy in the table of copies: into the cached bucket first, if there is one.
     private func run(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
-        try await self.table.run(request.source, to: request.target) {
-            progress throws(ClusterError) in
+        try await self.table.run(request.source, to: request.target) { progress throws(ClusterError) in
             let began = self.metadata.environment.time.now
             let cached = self.cachedBucket(for: request)
             do throws(ClusterError) {
@@ -59,12 +53,10 @@ extension ObjectCopier {
 
     /// The target's bucket if the copy can be committed without revalidating it.
     ///
-    /// As with a short put, a successful accept proves that the bucket exists; otherwise the
-    /// reference is discarded. A copy that moves content calls ``revalidateBucket(_:)`` first.
+    /// As with a short put, a successful accept proves that the bucket exists; otherwise the reference is discarded. A
+    /// copy that moves content calls ``revalidateBucket(_:)`` first.
     private func cachedBucket(for request: CopyRequest) -> BucketRecord? {
-        guard request.condition == .none, request.mode != .independent, request.lock.isEmpty else {
-            return nil
-        }
+        guard request.condition == .none, request.mode != .independent, request.lock.isEmpty else { return nil }
         return self.metadata.freshCachedBucket(of: request.target.bucket)
     }
 
@@ -79,10 +71,10 @@ extension ObjectCopier {
 
     /// Reads the source and, unless it is cached, the target's bucket at the same time.
     ///
-    /// Meanwhile it prepares the ballot of the commit, which finds that in the cache. The value
-    /// that the prepare returns may be older than the source, so it counts as no read of the
-    /// target. A false condition would then cost a write, so a conditional copy prepares later.
-    /// A copy that its source refuses has prepared in vain, which writes nothing.
+    /// Meanwhile it prepares the ballot of the commit, which finds that in the cache. The value that the prepare
+    /// returns may be older than the source, so it counts as no read of the target. A false condition would then cost a
+    /// write, so a conditional copy prepares later. A copy that its source refuses has prepared in vain, which writes
+    /// nothing.
     func findBucketAndSource(
         of request: CopyRequest,
         cached: BucketRecord?,
@@ -99,9 +91,7 @@ extension ObjectCopier {
         let bucket: BucketRecord
         if let cached {
             bucket = cached
-            _ = await self.metadata.promise(
-                ObjectLocation(name: request.target, bucket: cached).key
-            )
+            _ = await self.metadata.promise(ObjectLocation(name: request.target, bucket: cached).key)
         } else if request.condition == .none {
             bucket = try await self.metadata.prepare(request.target).0.bucket
         } else {
@@ -127,12 +117,8 @@ extension ObjectCopier {
         return self.metadata.newVersion()
     }
 
-    func result(
-        of committed: CommittedVersion,
-        copied: CopiedContent,
-        mode: CopyRequest.Mode,
-        plan: Plan
-    ) -> CopyResult {
+    func result(of committed: CommittedVersion, copied: CopiedContent, mode: CopyRequest.Mode, plan: Plan) -> CopyResult
+    {
         let version = committed.version
         if let first = committed.firstTry {
             return self.result(repeating: first, version: version, at: plan.target, mode: mode)
@@ -167,10 +153,7 @@ extension CopyRequest {
     func check(_ version: Version, at source: ObjectLocation) throws(ClusterError) {
         try self.sourceCheck(version.summary(in: source.bucket))
         guard version.size <= self.sizeMax else {
-            throw ClusterError(
-                .entityTooLarge,
-                facts: ["bytes": "\(version.size)", "max": "\(self.sizeMax)"]
-            )
+            throw ClusterError(.entityTooLarge, facts: ["bytes": "\(version.size)", "max": "\(self.sizeMax)"])
         }
     }
 }

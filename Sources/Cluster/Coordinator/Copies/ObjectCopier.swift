@@ -8,9 +8,9 @@ import StoreModel
 
 /// Copies objects on the server.
 ///
-/// Problem: a copy should cost the same at any size, and still outlive its source. Idea: chunks
-/// belong to a manifest, and versions only reference it. So most copies add a reference and a
-/// version, and move no content. ``CopyMethod`` takes the first of these methods that applies:
+/// Problem: a copy should cost the same at any size, and still outlive its source. Idea: chunks belong to a manifest,
+/// and versions only reference it. So most copies add a reference and a version, and move no content. ``CopyMethod``
+/// takes the first of these methods that applies:
 ///
 ///     method      when                                          what moves
 ///     rewrite     plain content is to be encrypted, or content  all bytes, through this node
@@ -22,18 +22,17 @@ import StoreModel
 ///     pullChunks  otherwise                                     the chunks as they are stored,
 ///                                                               from node to node
 ///
-/// Content that is encrypted as a whole changes its key without moving: only its content key is
-/// wrapped again. With any method this node reads the source once if the request requires a
-/// checksum that is not stored.
+/// Content that is encrypted as a whole changes its key without moving: only its content key is wrapped again. With any
+/// method this node reads the source once if the request requires a checksum that is not stored.
 ///
-/// Invariant: the target becomes visible by one atomic change of its key's register, and only after
-/// a reference of its own keeps all its chunks on a quorum. That is why a crash is safe. Before
-/// that change the key has its old version, and a background job, the orphan search, removes the
-/// references and chunks that no version names. After it the copy is complete, whatever happens to
-/// the source. The same change records the request's token, so that a retry gets the first answer.
+/// Invariant: the target becomes visible by one atomic change of its key's register, and only after a reference of its
+/// own keeps all its chunks on a quorum. That is why a crash is safe. Before that change the key has its old version,
+/// and a background job, the orphan search, removes the references and chunks that no version names. After it the copy
+/// is complete, whatever happens to the source. The same change records the request's token, so that a retry gets the
+/// first answer.
 ///
-/// Clients enter through ObjectCopier+Requests.swift, and jobs through ObjectCopier+Jobs.swift.
-/// Source: docs/protocol/content.md.
+/// Clients enter through ObjectCopier+Requests.swift, and jobs through ObjectCopier+Jobs.swift. Source:
+/// docs/protocol/content.md.
 final class ObjectCopier: Sendable {
     /// Maximum lookups of the source; a copy retries if the content is deleted concurrently.
     static let sourceAttempts = 5
@@ -65,12 +64,7 @@ final class ObjectCopier: Sendable {
     let lifecycleDay: LifecycleDay
     let readThrough: ReadThrough
 
-    init(
-        versions: VersionWriter,
-        table: CopyTable,
-        lifecycleDay: LifecycleDay,
-        readThrough: ReadThrough
-    ) {
+    init(versions: VersionWriter, table: CopyTable, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
         self.metadata = versions.metadata
         self.manifests = versions.manifests
         self.versions = versions
@@ -84,14 +78,12 @@ final class ObjectCopier: Sendable {
     /// Finds the source, and copies it; again if its content is deleted in between.
     ///
     /// `cached` is the target's bucket; it is read if that is nil.
-    func copyLatestSource(of request: CopyRequest, to cached: BucketRecord?, progress: CopyProgress)
-        async throws(ClusterError) -> CopyResult
-    {
-        let (bucket, found) = try await self.findBucketAndSource(
-            of: request,
-            cached: cached,
-            progress: progress
-        )
+    func copyLatestSource(
+        of request: CopyRequest,
+        to cached: BucketRecord?,
+        progress: CopyProgress
+    ) async throws(ClusterError) -> CopyResult {
+        let (bucket, found) = try await self.findBucketAndSource(of: request, cached: cached, progress: progress)
         try bucket.checkAccepts(request.lock)
         var (source, version) = found
         var id = self.metadata.newVersion()
@@ -111,30 +103,20 @@ final class ObjectCopier: Sendable {
             if case .copied(let result) = try await self.execute(plan, as: id) { return result }
             if attempt == Self.sourceAttempts { break }
             id = self.newVersion(after: id)
-            version = try await self.manifests.archive.sourceVersion(
-                request.sourceVersion,
-                of: source
-            )
+            version = try await self.manifests.archive.sourceVersion(request.sourceVersion, of: source)
         }
         throw ClusterError(.busy, facts: ["attempts": "\(Self.sourceAttempts)"])
     }
 
     /// Gives a draft the source's content by the method that applies, and commits it.
     ///
-    /// The ``VersionDraft`` is the target's new version. Unless that is committed, it releases all
-    /// that was referenced or stored for it.
-    func execute(_ plan: Plan, as id: VersionID) async throws(ClusterError) -> CopyOutcome<
-        CopyResult
-    > {
+    /// The ``VersionDraft`` is the target's new version. Unless that is committed, it releases all that was referenced
+    /// or stored for it.
+    func execute(_ plan: Plan, as id: VersionID) async throws(ClusterError) -> CopyOutcome<CopyResult> {
         try await self.versions.withDraft(at: plan.target, admission: plan.admission, id: id) {
             draft throws(ClusterError) -> CopyOutcome<CopyResult> in
-            let wanted = self.metadata.keyring.encryption(
-                plan.request.encryption,
-                in: plan.target.bucket
-            )
-            guard let content = try await self.describeCopy(plan, encryption: wanted) else {
-                return .sourceGone
-            }
+            let wanted = self.metadata.keyring.encryption(plan.request.encryption, in: plan.target.bucket)
+            guard let content = try await self.describeCopy(plan, encryption: wanted) else { return .sourceGone }
             let method = CopyMethod(source: plan.version, request: plan.request, encryption: wanted)
             let outcome =
                 switch method {
@@ -157,13 +139,15 @@ final class ObjectCopier: Sendable {
 
     // MARK: - The four methods
 
-    // A method that stores chunks first revalidates a cached bucket, since it would move them in
-    // vain if the bucket is gone. For the others the commit finds that out.
+    // A method that stores chunks first revalidates a cached bucket, since it would move them in vain if the bucket is
+    // gone. For the others the commit finds that out.
 
     /// Reads the source through this node, and stores it again: under a new key, or plain.
-    private func rewrite(_ content: DraftContent, plan: Plan, into draft: VersionDraft)
-        async throws(ClusterError) -> CopyOutcome<CopiedContent>
-    {
+    private func rewrite(
+        _ content: DraftContent,
+        plan: Plan,
+        into draft: VersionDraft
+    ) async throws(ClusterError) -> CopyOutcome<CopiedContent> {
         let keyring = self.metadata.keyring
         if let source = plan.version.encryption, !source.isPartial {
             // A wrong customer's key is refused before anything is written.
@@ -173,8 +157,7 @@ final class ObjectCopier: Sendable {
         try await self.revalidateBucket(plan)
         try plan.progress.check()
         if case .manifest = plan.version.content {
-            guard let source = try await self.manifests.content(of: plan.version),
-                try await draft.protect(source)
+            guard let source = try await self.manifests.content(of: plan.version), try await draft.protect(source)
             else { return .sourceGone }
         }
         var parts = try await self.manifests.parts(of: plan.version)
@@ -202,11 +185,13 @@ final class ObjectCopier: Sendable {
 
     /// Takes the bytes from the source's version.
     ///
-    /// They become a chunk if the target's bucket has a lower limit for inline content, as buckets
-    /// with versions or snapshots have.
-    private func copyInline(_ content: DraftContent, plan: Plan, into draft: VersionDraft)
-        async throws(ClusterError) -> CopyOutcome<CopiedContent>
-    {
+    /// They become a chunk if the target's bucket has a lower limit for inline content, as buckets with versions or
+    /// snapshots have.
+    private func copyInline(
+        _ content: DraftContent,
+        plan: Plan,
+        into draft: VersionDraft
+    ) async throws(ClusterError) -> CopyOutcome<CopiedContent> {
         plan.progress.plan(.independent, chunks: 0, bytes: content.size)
         guard draft.needsChunk(for: content) else {
             return .copied(CopiedContent(content: content))
@@ -217,9 +202,11 @@ final class ObjectCopier: Sendable {
     }
 
     /// Adds a reference for the target to the source's manifest.
-    private func copyByReference(_ content: DraftContent, plan: Plan, into draft: VersionDraft)
-        async throws(ClusterError) -> CopyOutcome<CopiedContent>
-    {
+    private func copyByReference(
+        _ content: DraftContent,
+        plan: Plan,
+        into draft: VersionDraft
+    ) async throws(ClusterError) -> CopyOutcome<CopiedContent> {
         guard let source = SharedContent(of: plan.version) else {
             preconditionFailure("Version \(plan.version.id) has inline content.")
         }
@@ -234,14 +221,16 @@ final class ObjectCopier: Sendable {
     }
 
     /// Makes the target's replicas pull all chunks, while a temporary reference keeps the source.
-    private func pullChunks(_ content: DraftContent, plan: Plan, into draft: VersionDraft)
-        async throws(ClusterError) -> CopyOutcome<CopiedContent>
-    {
+    private func pullChunks(
+        _ content: DraftContent,
+        plan: Plan,
+        into draft: VersionDraft
+    ) async throws(ClusterError) -> CopyOutcome<CopiedContent> {
         try await self.revalidateBucket(plan)
         try plan.progress.check()
-        guard let source = try await self.manifests.content(of: plan.version),
-            try await draft.protect(source)
-        else { return .sourceGone }
+        guard let source = try await self.manifests.content(of: plan.version), try await draft.protect(source) else {
+            return .sourceGone
+        }
         let copied = try await draft.pull(
             source,
             as: content,
@@ -255,9 +244,11 @@ final class ObjectCopier: Sendable {
     // MARK: - The commit
 
     /// Makes the target visible, if its condition holds inside the change of its register.
-    private func commit(_ content: DraftContent, plan: Plan, in draft: VersionDraft)
-        async throws(ClusterError) -> CommittedVersion
-    {
+    private func commit(
+        _ content: DraftContent,
+        plan: Plan,
+        in draft: VersionDraft
+    ) async throws(ClusterError) -> CommittedVersion {
         let request = plan.request
         var metadata = request.metadata ?? plan.version.metadata
         if request.metadata == nil { metadata.websiteRedirect = request.websiteRedirect }

@@ -25,9 +25,7 @@ extension PartCopier {
     /// Unwraps the keys; content under a cluster key stays encrypted, also in a plain upload.
     ///
     /// - Throws: `wrongCustomerKey`, `keyUnavailable`.
-    func keys(from version: Version, to upload: Upload, _ request: CopyPartRequest)
-        throws(ClusterError) -> Keys
-    {
+    func keys(from version: Version, to upload: Upload, _ request: CopyPartRequest) throws(ClusterError) -> Keys {
         let keyring = self.metadata.keyring
         var keys = Keys(target: try keyring.key(of: upload, with: request.key))
         guard let source = version.encryption?.key else { return keys }
@@ -41,27 +39,20 @@ extension PartCopier {
     /// The source's chunks that contain the part, and the part's extents in them.
     ///
     /// - Returns: no extents for a plain part; nil if the part cannot consist of these chunks.
-    func chunks(of content: SharedContent, plan: Plan) async throws(ClusterError) -> (
-        CoveringRuns, [Extent]?
-    ) {
+    func chunks(of content: SharedContent, plan: Plan) async throws(ClusterError) -> (CoveringRuns, [Extent]?) {
         let none = CoveringRuns(content.segments, 0..<0)
         guard let source = plan.keys.source else {
-            return plan.keys.target == nil
-                ? (CoveringRuns(content.segments, plan.range), []) : (none, nil)
+            return plan.keys.target == nil ? (CoveringRuns(content.segments, plan.range), []) : (none, nil)
         }
-        var extents = try await self.manifests.extents(of: plan.version, in: content.segments)
-            .slice(plan.range)
+        var extents = try await self.manifests.extents(of: plan.version, in: content.segments).slice(plan.range)
         guard let target = plan.keys.target, let first = extents.first, let last = extents.last,
-            extents.count <= Limit.partRuns,
-            !plan.upload.isEncrypted || extents.allSatisfy({ $0.key != nil })
+            extents.count <= Limit.partRuns, !plan.upload.isEncrypted || extents.allSatisfy({ $0.key != nil })
         else { return (none, nil) }
         let covering = CoveringRuns(content.segments, first.storedOffset..<last.stored.upperBound)
         // Encrypted chunks are never cut, so a short part would keep far more than its own size.
         guard plan.size >= (covering.runs.bytes ?? .max) / ReferencePlan.leastShare,
             covering.runs.allSatisfy({ $0.length <= Limit.partBytesMax })
-        else {
-            return (none, nil)
-        }
+        else { return (none, nil) }
         let start = first.storedOffset - UInt64(covering.skippedBytes)
         for index in extents.indices { extents[index].storedOffset -= start }
         guard let adopted = target.adopt(extents, of: source) else {

@@ -43,9 +43,7 @@ extension PartCopier {
     // MARK: - From node to node
 
     /// Makes the replicas compose the part's only chunk from pieces and return its MD5.
-    private func compose(_ pieces: [ChunkPiece], plan: Plan) async throws(ClusterError)
-        -> CopiedPart
-    {
+    private func compose(_ pieces: [ChunkPiece], plan: Plan) async throws(ClusterError) -> CopiedPart {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: "", segments: [pulls.compose(pieces)])
         plan.progress.plan(.independent, chunks: 1, bytes: plan.size)
@@ -59,14 +57,8 @@ extension PartCopier {
     }
 
     /// Makes the replicas pull the part's whole chunks and compose the partial ones at its ends.
-    func pull(_ content: SharedContent, digests: RangeDigests, plan: Plan)
-        async throws(ClusterError) -> CopiedPart
-    {
-        if let short = ChunkPiece.ofShortPart(
-            content.segments,
-            range: plan.range,
-            bytesMax: self.shortPartBytes
-        ) {
+    func pull(_ content: SharedContent, digests: RangeDigests, plan: Plan) async throws(ClusterError) -> CopiedPart {
+        if let short = ChunkPiece.ofShortPart(content.segments, range: plan.range, bytesMax: self.shortPartBytes) {
             var part = try await self.compose(short, plan: plan)
             part.checksums = digests.checksums
             return part
@@ -80,9 +72,12 @@ extension PartCopier {
     }
 
     /// Makes the replicas pull the whole chunks of an encrypted part; they need no key.
-    func pull(_ chunks: CoveringRuns, extents: [Extent], digests: RangeDigests, plan: Plan)
-        async throws(ClusterError) -> CopiedPart
-    {
+    func pull(
+        _ chunks: CoveringRuns,
+        extents: [Extent],
+        digests: RangeDigests,
+        plan: Plan
+    ) async throws(ClusterError) -> CopiedPart {
         var pulls = self.pulls(for: plan)
         var part = CopiedPart(etag: digests.etag ?? Self.etag(plan), checksums: digests.checksums)
         part.segments = pulls.pull(chunks.runs, with: extents)
@@ -104,25 +99,16 @@ extension PartCopier {
     }
 
     private func pulls(for plan: Plan) -> ChunkPulls {
-        ChunkPulls(
-            into: self.place(of: plan),
-            chunks: self.manifests.chunks,
-            progress: plan.progress
-        )
+        ChunkPulls(into: self.place(of: plan), chunks: self.manifests.chunks, progress: plan.progress)
     }
 
-    private func record(
-        _ stored: ChunkReplicas.Stored,
-        of pulls: ChunkPulls,
-        in part: inout CopiedPart
-    ) {
+    private func record(_ stored: ChunkReplicas.Stored, of pulls: ChunkPulls, in part: inout CopiedPart) {
         self.manifests.chunks.instruments.pulled(storedBytes: stored.bytesMoved)
         part.bytesMoved = stored.bytesMoved
         part.chunksPulled = pulls.chunkCount
     }
 
-    /// The ETag of a part whose bytes no node has hashed: equal for equal ranges of the same
-    /// content.
+    /// The ETag of a part whose bytes no node has hashed: equal for equal ranges of the same content.
     ///
     /// Source: docs/reference/s3.md, "Multipart uploads".
     private static func etag(_ plan: Plan) -> String {
@@ -140,11 +126,7 @@ extension PartCopier {
 
 extension ChunkPiece {
     /// The pieces of a part that is stored as one chunk; nil if it is too long or has too many.
-    static func ofShortPart(
-        _ segments: [SegmentRun],
-        range: Range<UInt64>,
-        bytesMax: UInt64
-    ) -> [ChunkPiece]? {
+    static func ofShortPart(_ segments: [SegmentRun], range: Range<UInt64>, bytesMax: UInt64) -> [ChunkPiece]? {
         guard (1...bytesMax).contains(UInt64(range.count)) else { return nil }
         let most = ComposeRequest.piecesMax
         let pieces = ChunkPiece.all(segments, range: range, most: most + 1)
@@ -155,13 +137,10 @@ extension ChunkPiece {
 extension ChunkPulls {
     /// Adds the whole chunks of an encrypted part.
     ///
-    /// A first chunk that begins before the part keeps its size and is not coded: the completion
-    /// leaves it out if the part before has the same bytes, and a stripe must not lose a chunk.
+    /// A first chunk that begins before the part keeps its size and is not coded: the completion leaves it out if the
+    /// part before has the same bytes, and a stripe must not lose a chunk.
     mutating func pull(_ runs: [SegmentRun], with extents: [Extent]) -> [SegmentRun] {
-        guard self.isCoded, let first = runs.first, extents.first?.storedOffset != 0 else {
-            return self.pull(runs)
-        }
-        return self.pull([first.chunks(0...0)], mayCode: false)
-            + self.pull(runs.droppingFirstChunk())
+        guard self.isCoded, let first = runs.first, extents.first?.storedOffset != 0 else { return self.pull(runs) }
+        return self.pull([first.chunks(0...0)], mayCode: false) + self.pull(runs.droppingFirstChunk())
     }
 }

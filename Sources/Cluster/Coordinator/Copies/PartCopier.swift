@@ -10,14 +10,13 @@ import StoreModel
 
 /// Creates parts of uploads from ranges of objects.
 ///
-/// Problem: clients copy large objects in hundreds of parts, and the copy should still move no
-/// content. Idea: a part names the source's chunks, and the upload references the source once for
-/// all its parts. Where that is not possible, ``CopyMethod`` has the target's replicas pull the
-/// bytes. They pass through the coordinator only if the content is inline, the part is empty or has
-/// too many runs, a checksum has to be computed, or the part changes between plain and encrypted.
+/// Problem: clients copy large objects in hundreds of parts, and the copy should still move no content. Idea: a part
+/// names the source's chunks, and the upload references the source once for all its parts. Where that is not possible,
+/// ``CopyMethod`` has the target's replicas pull the bytes. They pass through the coordinator only if the content is
+/// inline, the part is empty or has too many runs, a checksum has to be computed, or the part changes between plain and
+/// encrypted.
 ///
-/// Invariant: a part names chunks of another manifest only after its upload references that
-/// manifest (rule R1).
+/// Invariant: a part names chunks of another manifest only after its upload references that manifest (rule R1).
 ///
 /// Source: docs/protocol/content.md, "Part copies".
 final class PartCopier: Sendable {
@@ -76,11 +75,8 @@ final class PartCopier: Sendable {
     }
 
     func copyPart(_ request: CopyPartRequest) async throws(ClusterError) -> CopyPartResult {
-        try await self.table.run(
-            request.source,
-            to: request.upload.object,
-            part: request.number
-        ) { progress throws(ClusterError) in
+        try await self.table.run(request.source, to: request.upload.object, part: request.number) {
+            progress throws(ClusterError) in
             try await self.copyPart(request, progress: progress)
         }
     }
@@ -97,10 +93,7 @@ final class PartCopier: Sendable {
                 check: request.sourceCheck
             )
         }
-        let (target, upload) = try await self.metadata.openUpload(
-            request.upload,
-            records: request.records
-        )
+        let (target, upload) = try await self.metadata.openUpload(request.upload, records: request.records)
         let place = target.part(request.number, of: upload.id)
         // The promise travels while the content is copied.
         let promise = AsyncPromise<SharedBallot?>()
@@ -121,33 +114,22 @@ final class PartCopier: Sendable {
             let lender: ManifestID? =
                 if case .manifest(let manifest, _, _, _) = version.content { manifest } else { nil }
             let room = try await self.metadata.admitPart(of: plan.size, at: place, from: lender)
-            let copied = try await room.covering {
-                () throws(ClusterError) -> CopyOutcome<CopyPartResult> in
+            let copied = try await room.covering { () throws(ClusterError) -> CopyOutcome<CopyPartResult> in
                 guard case .copied(let part) = try await self.copy(plan) else { return .sourceGone }
-                let result = try await self.store(
-                    part,
-                    plan: plan,
-                    at: place,
-                    promised: await promise.value
-                )
+                let result = try await self.store(part, plan: plan, at: place, promised: await promise.value)
                 room?.markStored()
                 return .copied(result)
             }
             if case .copied(let result) = copied { return result }
             if attempt == ObjectCopier.sourceAttempts { break }
-            version = try await self.manifests.archive.sourceVersion(
-                request.sourceVersion,
-                of: source
-            )
+            version = try await self.manifests.archive.sourceVersion(request.sourceVersion, of: source)
         }
         throw ClusterError(.busy, facts: ["attempts": "\(ObjectCopier.sourceAttempts)"])
     }
 
     /// The range of the source that is copied, once the source is checked.
-    private static func range(
-        _ request: CopyPartRequest,
-        version: ObjectSummary
-    ) throws(ClusterError) -> Range<UInt64> {
+    private static func range(_ request: CopyPartRequest, version: ObjectSummary) throws(ClusterError) -> Range<UInt64>
+    {
         try request.sourceCheck(version)
         let range = request.range ?? 0..<version.size
         guard range.upperBound <= version.size else {
@@ -166,16 +148,9 @@ final class PartCopier: Sendable {
         promised: SharedBallot?
     ) async throws(ClusterError) -> CopyPartResult {
         let own = part.segments.filter { $0.manifest == plan.upload.manifest }
-        assert(
-            own.count == part.segments.count || part.source != nil,
-            "Foreign chunks have a lender."
-        )
+        assert(own.count == part.segments.count || part.source != nil, "Foreign chunks have a lender.")
         let storageClass = plan.upload.storageClass
-        let epoch = try await self.manifests.ensureReplicated(
-            own,
-            as: storageClass,
-            since: plan.epoch
-        )
+        let epoch = try await self.manifests.ensureReplicated(own, as: storageClass, since: plan.epoch)
 
         var record = PartRecord(
             of: plan.upload.manifest,
@@ -188,9 +163,7 @@ final class PartCopier: Sendable {
             range: part.range
         )
         record.extents = part.extents
-        if plan.target.bucket.settings[.replication] != nil,
-            let origin = plan.source.origin(of: plan.version)
-        {
+        if plan.target.bucket.settings[.replication] != nil, let origin = plan.source.origin(of: plan.version) {
             record.origin = origin
             record.originOffset = plan.range.lowerBound
         }
@@ -216,25 +189,18 @@ final class PartCopier: Sendable {
     /// Gets the content of the part by the method that applies.
     private func copy(_ plan: Plan) async throws(ClusterError) -> CopyOutcome<CopiedPart> {
         let wanted = plan.request.checksums
-        guard
-            var digests = try await self.manifests.digests(
-                of: plan.range,
-                in: plan.version,
-                by: wanted
-            )
-        else { return .sourceGone }
+        guard var digests = try await self.manifests.digests(of: plan.range, in: plan.version, by: wanted) else {
+            return .sourceGone
+        }
         guard case .manifest = plan.version.content else {
             return try await self.rewrite(plan, known: digests)
         }
-        guard let content = try await self.manifests.content(of: plan.version) else {
-            return .sourceGone
-        }
+        guard let content = try await self.manifests.content(of: plan.version) else { return .sourceGone }
         let (covering, extents) = try await self.chunks(of: content, plan: plan)
         digests.etag = digests.etag.map(plan.keys.etag(ofSource:))
         // Completing the upload may add one run at each end of the part.
         let keepsChunks =
-            extents != nil && plan.size > 0
-            && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
+            extents != nil && plan.size > 0 && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
         if keepsChunks { try await self.checkRoom(forRuns: covering.runs.count, plan: plan) }
 
         let method = CopyMethod(
@@ -245,28 +211,18 @@ final class PartCopier: Sendable {
             lacksChecksum: digests.lacks(wanted)
         )
         if method == .reference {
-            return try await self.share(
-                covering,
-                of: content,
-                extents: extents ?? [],
-                known: digests,
-                plan: plan
-            )
+            return try await self.share(covering, of: content, extents: extents ?? [], known: digests, plan: plan)
         }
         assert(method.movesContent, "A part is never inline.")
         try plan.progress.check()
         // A temporary reference keeps the content while it is copied.
-        guard let temporary = try await self.manifests.protect(content, for: plan.target) else {
-            return .sourceGone
-        }
+        guard let temporary = try await self.manifests.protect(content, for: plan.target) else { return .sourceGone }
         defer { self.manifests.release(temporary) }
         if method == .rewrite { return try await self.rewrite(plan, known: digests) }
         guard let extents, !extents.isEmpty else {
             return .copied(try await self.pull(content, digests: digests, plan: plan))
         }
-        return .copied(
-            try await self.pull(covering, extents: extents, digests: digests, plan: plan)
-        )
+        return .copied(try await self.pull(covering, extents: extents, digests: digests, plan: plan))
     }
 
     /// References the source for the upload, before the part is visible (rule R1).
@@ -277,19 +233,13 @@ final class PartCopier: Sendable {
         known: RangeDigests,
         plan: Plan
     ) async throws(ClusterError) -> CopyOutcome<CopiedPart> {
-        guard let lender = try await self.references.add(content, for: plan.upload) else {
-            return .sourceGone
-        }
+        guard let lender = try await self.references.add(content, for: plan.upload) else { return .sourceGone }
         let wanted = plan.request.checksums
         var digests = known
         if known.lacks(wanted) {
-            guard
-                let read = try await RangeDigests(
-                    reading: self.body(plan),
-                    by: wanted,
-                    needsETag: true
-                )
-            else { return .sourceGone }
+            guard let read = try await RangeDigests(reading: self.body(plan), by: wanted, needsETag: true) else {
+                return .sourceGone
+            }
             digests = read
             digests.etag = read.etag.map { plan.keys.target?.etag(forMD5: $0) ?? $0 }
         }
@@ -305,32 +255,21 @@ final class PartCopier: Sendable {
         let runsMax = self.metadata.clusterFormat.segmentRuns
         guard runs > runsMax / Limit.parts else { return }
         var total = runs
-        try await self.metadata.forEachPart(
-            of: plan.upload.id,
-            key: plan.target.key,
-            bucket: plan.target.bucket
-        ) { number, part throws(ClusterError) in
+        try await self.metadata.forEachPart(of: plan.upload.id, key: plan.target.key, bucket: plan.target.bucket) {
+            number,
+            part throws(ClusterError) in
             if number != plan.request.number { total += part.segments.count }
             guard total <= runsMax else { throw ClusterError(.tooFragmented) }
         }
     }
 
     private func body(_ plan: Plan) -> ObjectBody {
-        let object = ObjectReader(
-            manifests: self.manifests,
-            target: plan.source,
-            version: plan.version
-        )
-        return ObjectBody(
-            reader: object.read(plan.range, key: plan.request.sourceKey),
-            progress: plan.progress
-        )
+        let object = ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version)
+        return ObjectBody(reader: object.read(plan.range, key: plan.request.sourceKey), progress: plan.progress)
     }
 
     /// Reads the bytes through the coordinator and stores them again.
-    private func rewrite(_ plan: Plan, known: RangeDigests) async throws(ClusterError)
-        -> CopyOutcome<CopiedPart>
-    {
+    private func rewrite(_ plan: Plan, known: RangeDigests) async throws(ClusterError) -> CopyOutcome<CopiedPart> {
         let chunks = (plan.size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes)
         plan.progress.plan(.independent, chunks: Int(chunks), bytes: plan.size)
         let body = plan.request.checksums.observe(self.body(plan))
@@ -347,8 +286,7 @@ final class PartCopier: Sendable {
                 etag: stored.etag,
                 segments: stored.segments,
                 extents: stored.extents,
-                checksums: computed
-                    + known.checksums.filter { computed[ofContent: $0.algorithm] == nil },
+                checksums: computed + known.checksums.filter { computed[ofContent: $0.algorithm] == nil },
                 bytesMoved: stored.size
             )
             return .copied(part)
@@ -359,10 +297,6 @@ final class PartCopier: Sendable {
     }
 
     func place(of plan: Plan) -> ChunkPlace {
-        self.manifests.place(
-            ofNewAttemptAt: plan.request.number,
-            of: plan.upload,
-            in: plan.target.bucket
-        )
+        self.manifests.place(ofNewAttemptAt: plan.request.number, of: plan.upload, in: plan.target.bucket)
     }
 }

@@ -13,12 +13,7 @@ struct RangeDigests: Hashable, Sendable {
     var checksums: [Checksum] = []
 
     /// Derives the digests of a range that is the whole object, or whole parts of it; pure.
-    init(
-        of range: Range<UInt64>,
-        in version: Version,
-        parts: PartList?,
-        by algorithms: CopyChecksums
-    ) {
+    init(of range: Range<UInt64>, in version: Version, parts: PartList?, by algorithms: CopyChecksums) {
         if range == 0..<version.size {
             self.checksums = version.checksums.filter { $0.parts == 0 }
             if !version.isMultipart, !version.hasOpaqueETag { self.etag = version.etag }
@@ -27,9 +22,7 @@ struct RangeDigests: Hashable, Sendable {
         let covered = indices.map { parts[$0] }
         if covered.count == 1 { self.etag = covered[0].etag }
         for column in [covered.compactMap(\.checksum), covered.compactMap(\.crc64)] {
-            guard let algorithm = column.first?.algorithm,
-                self.checksums[ofContent: algorithm] == nil
-            else { continue }
+            guard let algorithm = column.first?.algorithm, self.checksums[ofContent: algorithm] == nil else { continue }
             let pieces = zip(column, covered).map { ($0.value, $1.size) }
             let value = pieces.count == 1 ? pieces[0].0 : algorithms.combine(algorithm, pieces)
             if let value { self.checksums.append(Checksum(algorithm: algorithm, value: value)) }
@@ -39,9 +32,7 @@ struct RangeDigests: Hashable, Sendable {
     /// Reads a range to compute its checksums, and its MD5 if it `needsETag`.
     ///
     /// - Returns: nil if the object's content is gone.
-    init?(reading body: ObjectBody, by algorithms: CopyChecksums, needsETag: Bool)
-        async throws(ClusterError)
-    {
+    init?(reading body: ObjectBody, by algorithms: CopyChecksums, needsETag: Bool) async throws(ClusterError) {
         let observed = algorithms.observe(body)
         var md5 = needsETag ? Digest(.md5) : nil
         do {

@@ -3,10 +3,9 @@ import StoreModel
 
 /// Decides which bytes of by-reference parts must be copied when an upload is completed.
 ///
-/// A reference keeps the whole source on disk, including all that the source borrows, so an object
-/// that uses less than a quarter of that gets its own chunks. A chunk that spans a part boundary
-/// stays shared if adjacent parts cover all of it. The type does no I/O. Source:
-/// docs/protocol/content.md, "Part copies".
+/// A reference keeps the whole source on disk, including all that the source borrows, so an object that uses less than
+/// a quarter of that gets its own chunks. A chunk that spans a part boundary stays shared if adjacent parts cover all
+/// of it. The type does no I/O. Source: docs/protocol/content.md, "Part copies".
 struct ReferencePlan: Hashable, Sendable {
     /// Pieces of one part, as ``PartPieces`` cuts it.
     struct Pieces: OptionSet, Hashable, Sendable {
@@ -18,8 +17,8 @@ struct ReferencePlan: Hashable, Sendable {
         static let all: Self = [.head, .whole, .tail]
     }
 
-    /// A source is copied instead of referenced if the object uses less than 1 / `leastShare` of
-    /// the bytes that the reference would keep on disk.
+    /// A source is copied instead of referenced if the object uses less than 1 / `leastShare` of the bytes that the
+    /// reference would keep on disk.
     static let leastShare: UInt64 = 4
 
     /// The pieces to be copied of each part, in the order of the parts.
@@ -36,8 +35,8 @@ struct ReferencePlan: Hashable, Sendable {
 
     /// - Parameters:
     ///   - parts: The parts of the new object, in order.
-    ///   - keptBytes: The bytes that a reference to each source keeps on disk; a source without an
-    ///     entry counts with the size of its object.
+    ///   - keptBytes: The bytes that a reference to each source keeps on disk; a source without an entry counts with
+    ///     the size of its object.
     init(_ parts: [PartRecord], keptBytes: [ManifestID: UInt64] = [:]) {
         self.copies = Array(repeating: [], count: parts.count)
         let barelyUsed = Self.barelyUsedSources(parts, keptBytes: keptBytes)
@@ -80,19 +79,12 @@ struct ReferencePlan: Hashable, Sendable {
         }
         cut = nil
         if let tail = pieces.tail, let last = part.segments.last {
-            cut = CutChunk(
-                name: last.chunk(last.count - 1),
-                bytes: tail.count,
-                pieces: [(place, .tail)]
-            )
+            cut = CutChunk(name: last.chunk(last.count - 1), bytes: tail.count, pieces: [(place, .tail)])
         }
     }
 
     /// Sources of which the parts use less than a quarter, over all parts.
-    private static func barelyUsedSources(
-        _ parts: [PartRecord],
-        keptBytes: [ManifestID: UInt64]
-    ) -> Set<ManifestID> {
+    private static func barelyUsedSources(_ parts: [PartRecord], keptBytes: [ManifestID: UInt64]) -> Set<ManifestID> {
         var ranges: [ManifestID: (objectBytes: UInt64, used: [Range<UInt64>])] = [:]
         for part in parts {
             guard let range = part.range else { continue }

@@ -7,8 +7,8 @@ import StoreModel
 
 /// Finds the versions of one key whose content this cluster has lost, and fetches them again.
 ///
-/// The record of such a version equals that of the source, so ``KeyImporter`` passes it. Content is
-/// lost if the indexes of the responding nodes lack it.
+/// The record of such a version equals that of the source, so ``KeyImporter`` passes it. Content is lost if the indexes
+/// of the responding nodes lack it.
 /// Source: docs/protocol/imports.md, rule UP-10.
 struct ContentRefetcher: KeyVisitor {
     private let page: ImportPage
@@ -61,25 +61,21 @@ struct ContentRefetcher: KeyVisitor {
                     // A full disk would end the run, which has been told to do without the content.
                     if problem == .storageFull, self.step.run.acceptsLoss { continue }
                     // One version that the source refuses does not hold up the others.
-                    guard [.sourceDamaged, .sourceDenied, .archived].contains(problem) else {
-                        throw error
-                    }
+                    guard [.sourceDamaged, .sourceDenied, .archived].contains(problem) else { throw error }
                     failure = error
                 }
             }
             if let failure { throw failure }
         }
         // The chunks of a version that a client has deleted meanwhile are gone, too.
-        let left =
-            lost.isEmpty ? [] : Set(try await self.storedVersions().withChunks.map(\.manifest))
+        let left = lost.isEmpty ? [] : Set(try await self.storedVersions().withChunks.map(\.manifest))
         self.result.counts[.lost] = UInt64(lost.count { left.contains($0.manifest) })
         if self.result.counts[.lost] > 0 { self.result.note(.contentLost) }
     }
 
-    /// The key's versions that have chunks, with archived ones and those that only snapshots show;
-    /// and the number of all its versions.
-    private func storedVersions() async throws(ClusterError) -> (withChunks: [Version], count: Int)
-    {
+    /// The key's versions that have chunks, with archived ones and those that only snapshots show; and the number of
+    /// all its versions.
+    private func storedVersions() async throws(ClusterError) -> (withChunks: [Version], count: Int) {
         let record = try await self.step.metadata.record(self.target)
         let versions =
             record.archive == nil
@@ -122,9 +118,7 @@ struct ContentRefetcher: KeyVisitor {
                 try await $0.describe(key, version: nil, copy: nil)
             })
         {
-            listed = [
-                RemoteVersion(id: object.versionID, size: object.size, modified: object.modified)
-            ]
+            listed = [RemoteVersion(id: object.versionID, size: object.size, modified: object.modified)]
         }
         let ids = Dictionary(listed.map { (transfer.mark(of: $0), $0.id) }) { first, _ in first }
         return { ids[$0.id.low] }

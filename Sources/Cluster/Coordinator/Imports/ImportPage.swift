@@ -33,14 +33,9 @@ final class ImportPage: Sendable {
         self.step = step
         self.bucket = bucket
         self.source = source
-        self.bandwidth = BandwidthLimit(
-            bytesPerSecond: step.run.bytesPerSecond,
-            time: step.metadata.environment.time
-        )
+        self.bandwidth = BandwidthLimit(bytesPerSecond: step.run.bytesPerSecond, time: step.metadata.environment.time)
         let allowed = self.bandwidth?.requestsMax ?? .max
-        self.requests = AsyncSemaphore(
-            permits: max(1, min(allowed, Self.requestsMax / step.share.ownJobs))
-        )
+        self.requests = AsyncSemaphore(permits: max(1, min(allowed, Self.requestsMax / step.share.ownJobs)))
         self.longRequests = AsyncSemaphore(permits: step.share.longKeys)
     }
 
@@ -70,9 +65,7 @@ final class ImportPage: Sendable {
             await withTaskGroup(of: (any Error)?.self) { group -> (any Error)? in
                 for _ in 0..<min(keys.count, self.step.share.batchKeys) {
                     group.addTask { @Sendable in
-                        while case let index = taken.add(1, ordering: .relaxed).oldValue,
-                            index < keys.count
-                        {
+                        while case let index = taken.add(1, ordering: .relaxed).oldValue, index < keys.count {
                             do {
                                 try await self.process(key: keys[index], by: visitor(keys[index]))
                             } catch { return error }
@@ -97,9 +90,7 @@ final class ImportPage: Sendable {
             do { try await visitor.attempt() } catch {
                 guard !Task.isCancelled else { throw ClusterError(.cancelled) }
                 // All objects on that tier would fail, so the run waits as for the whole store.
-                if let outage = RemoteError(behind: error), outage.isOfTier,
-                    !self.step.run.acceptsLoss
-                {
+                if let outage = RemoteError(behind: error), outage.isOfTier, !self.step.run.acceptsLoss {
                     throw outage
                 }
                 let problem = JobProblem(ofImport: error)
@@ -116,9 +107,7 @@ final class ImportPage: Sendable {
         self.step.tally.record(visitor.result, of: entry)
         // A limit is the administrator's own choice of what clients can spare.
         if self.step.run.bytesPerSecond == 0, self.step.registry.activity.areClientsActive() {
-            await self.time.sleep(
-                for: self.step.share.pause(after: self.time.now.elapsed(since: start))
-            )
+            await self.time.sleep(for: self.step.share.pause(after: self.time.now.elapsed(since: start)))
         }
     }
 
@@ -152,9 +141,7 @@ final class ImportPage: Sendable {
     }
 
     /// Runs `work` when it is its turn to use the source; it expects to read `bytes` of content.
-    func request<Value>(bytes: UInt64 = 0, _ work: (any RemoteStore) async throws -> Value)
-        async throws -> Value
-    {
+    func request<Value>(bytes: UInt64 = 0, _ work: (any RemoteStore) async throws -> Value) async throws -> Value {
         let isLong = bytes > Limit.chunkBytes
         if isLong { await self.longRequests.acquire() }
         defer { if isLong { self.longRequests.release() } }

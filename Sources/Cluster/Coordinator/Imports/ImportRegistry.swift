@@ -9,10 +9,10 @@ package import StoreModel
 
 /// Begins and ends moves from other stores, and starts their runs.
 ///
-/// Problem: a bucket is copied from another store, in several runs that crash and overlap, while
-/// clients may already use it here. Idea: the bucket names its ``Upstream``, and each key's record
-/// says in its ``KeyOrigin`` whether a client has changed it. A run is a job (``ImportStep``) that
-/// compares each key with the source (``KeyImporter``), and so needs no memory of earlier runs.
+/// Problem: a bucket is copied from another store, in several runs that crash and overlap, while clients may already
+/// use it here. Idea: the bucket names its ``Upstream``, and each key's record says in its ``KeyOrigin`` whether a
+/// client has changed it. A run is a job (``ImportStep``) that compares each key with the source (``KeyImporter``), and
+/// so needs no memory of earlier runs.
 ///
 /// Invariant: the import never replaces or revives what a client has written or deleted here.
 ///
@@ -45,8 +45,7 @@ package struct ImportRegistry: Sendable {
         let present = existing.settings
         let bucket = BucketReference(name, id: existing.id)
         let taken = ClusterError(.bucketAlreadyOwned, bucket: name)
-        guard present.access.owner == settings.access.owner,
-            present.upstream ?? settings.upstream == settings.upstream
+        guard present.access.owner == settings.access.owner, present.upstream ?? settings.upstream == settings.upstream
         else { throw taken }
         if settings.versioning != present.versioning, settings.versioning != .never {
             try await self.buckets.set(.versioning(settings.versioning), of: bucket)
@@ -57,8 +56,7 @@ package struct ImportRegistry: Sendable {
             try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: bucket)
         }
         let stored = try await self.metadata.bucketRecord(bucket).settings
-        guard stored.upstream == settings.upstream, stored.access.owner == settings.access.owner
-        else { throw taken }
+        guard stored.upstream == settings.upstream, stored.access.owner == settings.access.owner else { throw taken }
     }
 
     /// Makes keys known to all later runs, whether or not the source lists them.
@@ -69,26 +67,20 @@ package struct ImportRegistry: Sendable {
         guard let state = bucket.settings.moveState else { throw Refusal.notBegun }
         guard state == .open else { throw Refusal.finished }
         // A finish could be past their place already.
-        guard try await self.jobs.jobs().importing(bucket.id)?.state.isActive != true else {
-            throw Refusal.running
-        }
+        guard try await self.jobs.jobs().importing(bucket.id)?.state.isActive != true else { throw Refusal.running }
         try await self.change(keys, by: .name, in: name, bucket: bucket)
     }
 
     /// Starts a run; it counts the source's keys first unless `total` has their number.
     ///
     /// - Throws: ``Refusal``, or a `ClusterError`.
-    package func start(_ run: ImportRun, into name: BucketName, total: KeyCount? = nil) async throws
-        -> JobRecord
-    {
+    package func start(_ run: ImportRun, into name: BucketName, total: KeyCount? = nil) async throws -> JobRecord {
         let bucket = try await self.metadata.writableBucket(name)
         guard let upstream = bucket.settings.upstream, let keys = KeyPrefix("", in: name) else {
             throw Refusal.notBegun
         }
         let ends = run.mode == .finish || run.mode == .abandon
-        guard upstream.state == .open || ends && upstream.state != .finished else {
-            throw Refusal.finished
-        }
+        guard upstream.state == .open || ends && upstream.state != .finished else { throw Refusal.finished }
         var run = run
         if run.mode == .abandon || upstream.state != .open { run.phase = .closing }
         if run.mode == .copy {
@@ -114,10 +106,12 @@ package struct ImportRegistry: Sendable {
     }
 
     /// A page of the keys that have an origin, in order.
-    func origins(in name: BucketName, bucket: BucketRecord, after position: [UInt8]?, limit: Int)
-        async throws(ClusterError)
-        -> (keys: [(key: ObjectKey, state: ListedOrigin?)], next: [UInt8]?)
-    {
+    func origins(
+        in name: BucketName,
+        bucket: BucketRecord,
+        after position: [UInt8]?,
+        limit: Int
+    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, state: ListedOrigin?)], next: [UInt8]?) {
         let listing = self.jobs.operations.lister.listing(of: bucket, name: name) {
             ListedOrigin(of: $0)?.encoded
         }
@@ -130,9 +124,9 @@ package struct ImportRegistry: Sendable {
             return (keys, page.next)
         } catch {
             // A damaged key has no state; the job reports it, and goes on behind it.
-            guard let record = error.undecodable, record.endsListing,
-                case .object(_, let key) = record.key
-            else { throw error }
+            guard let record = error.undecodable, record.endsListing, case .object(_, let key) = record.key else {
+                throw error
+            }
             return ([(key, nil)], key.bytes)
         }
     }
@@ -141,9 +135,11 @@ package struct ImportRegistry: Sendable {
     ///
     /// - Returns: the position of the next step; nil once the move is finished.
     /// - Throws: `snapshotUnavailable` while the move waits for all nodes.
-    func close(_ upstream: Upstream, of target: BucketReference, after position: [UInt8]?)
-        async throws(ClusterError) -> [UInt8]?
-    {
+    func close(
+        _ upstream: Upstream,
+        of target: BucketReference,
+        after position: [UInt8]?
+    ) async throws(ClusterError) -> [UInt8]? {
         let name = target.name
         // Each call also repeats the fence, which a runner before this one may have missed.
         func advance(from old: Upstream.State, to new: Upstream.State) async throws(ClusterError) {
@@ -151,19 +147,12 @@ package struct ImportRegistry: Sendable {
             var after = upstream
             before.state = old
             after.state = new
-            try await self.buckets.set(
-                .replacement(.upstream, of: before.encoded, by: after.encoded),
-                of: target
-            )
+            try await self.buckets.set(.replacement(.upstream, of: before.encoded, by: after.encoded), of: target)
         }
         if position == nil {
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.deletionsForgottenEarly) {
-                _ = try await self.forgetDeletions(
-                    in: name,
-                    bucket: self.metadata.writableBucket(name),
-                    after: nil
-                )
+                _ = try await self.forgetDeletions(in: name, bucket: self.metadata.writableBucket(name), after: nil)
                 await self.metadata.environment.failpoint(.job)
             }
             #endif
@@ -237,15 +226,9 @@ extension MetadataClient {
         of upstream: Upstream,
         for target: ImportTarget,
         through connector: (any RemoteConnector)?
-    ) async throws
-        -> any RemoteStore
-    {
+    ) async throws -> any RemoteStore {
         guard let connector else { throw RemoteError(.sourceDenied, "this node has no remotes") }
-        return try connector.store(
-            upstream.bucket,
-            at: try await self.remote(upstream.remote),
-            for: target
-        )
+        return try connector.store(upstream.bucket, at: try await self.remote(upstream.remote), for: target)
     }
 
     /// A remote with its plain secret.
@@ -263,14 +246,12 @@ extension MetadataClient {
         return remote
     }
 
-    func changeOrigin(of target: ObjectLocation, by change: OriginChange) async throws(ClusterError)
-    {
+    func changeOrigin(of target: ObjectLocation, by change: OriginChange) async throws(ClusterError) {
         if change == .name {
             guard try await self.record(target).origin == nil else { return }
             try self.checkRoom(in: target.key.partition)
         }
-        try await self.change(target, WriteTerms(ignoresFreeze: true, keepsOrigin: true)) {
-            bucket in
+        try await self.change(target, WriteTerms(ignoresFreeze: true, keepsOrigin: true)) { bucket in
             if change == .name { try bucket.checkAcceptsImports() }
             return change
         }

@@ -11,8 +11,8 @@ import StoreModel
 ///     count ─► listed keys ─► keys that only we know ─► omitted keys ─► lost content
 ///                                                                      ─► close, for a finish
 ///
-/// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take
-/// minutes, and it waits for a source that is down. Source: docs/protocol/imports.md, "A run".
+/// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take minutes, and it
+/// waits for a source that is down. Source: docs/protocol/imports.md, "A run".
 struct ImportStep: Sendable {
     /// Pages of the source that are searched for the keys of one own page.
     private static let searchedPagesMax = 4
@@ -146,11 +146,7 @@ struct ImportStep: Sendable {
     private func close(_ upstream: Upstream) async throws(ClusterError) -> JobRecord {
         var job = self.tally.job
         do throws(ClusterError) {
-            job.position = try await self.imports.close(
-                upstream,
-                of: self.job.target,
-                after: job.position
-            )
+            job.position = try await self.imports.close(upstream, of: self.job.target, after: job.position)
             if job.position == nil { job.end(as: .done) }
         } catch {
             guard error.code == .snapshotUnavailable else { throw error }
@@ -223,8 +219,7 @@ struct ImportStep: Sendable {
                 )
                 let wanted = entry.versions.last
                 let isHere = record.current.map {
-                    $0.size == wanted?.size
-                        && $0.keptTime.map { $0.seconds == wanted?.modified.seconds } != false
+                    $0.size == wanted?.size && $0.keptTime.map { $0.seconds == wanted?.modified.seconds } != false
                 }
                 return isHere != true && record.effectiveOrigin != .local
             }
@@ -245,8 +240,7 @@ struct ImportStep: Sendable {
         var job = job
         // After a failure another run has to follow, and the failed keys would count twice.
         let mayEnd = job.progress.failed.keys == 0 || self.run.acceptsLoss
-        let readsObjects =
-            job.definition.includesVersions && mayEnd && self.run.phase != .omittedKeys
+        let readsObjects = job.definition.includesVersions && mayEnd && self.run.phase != .omittedKeys
         job.run?.phase = readsObjects ? .omittedKeys : .lostContent
         job.position = nil
         return job
@@ -254,16 +248,12 @@ struct ImportStep: Sendable {
 
     /// Searches a page of the bucket's keys for lost content, unless the cluster has lost none.
     private func visitLostContent(_ page: ImportPage) async throws -> JobRecord {
-        guard let redundancy = await self.registry.operations.redundancy.check() else {
-            throw ClusterError(.notReady)
-        }
+        guard let redundancy = await self.registry.operations.redundancy.check() else { throw ClusterError(.notReady) }
         // The search would report content as lost that the scan has yet to find.
         guard !redundancy.isScanning else {
             return self.afterSearch(self.tally.job, isComplete: false)
         }
-        if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0,
-            !self.registry.settings.refetchesAllContent
-        {
+        if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0, !self.registry.settings.refetchesAllContent {
             return self.afterSearch(self.tally.job, isComplete: true)
         }
         let own = try await self.imports.origins(
@@ -302,9 +292,7 @@ struct ImportStep: Sendable {
         var keys: Set<ObjectKey> = []
         for (_, body) in bodies {
             let record = try body.get().flatMap { try? ManifestRecord(decoding: $0) }
-            for case .version(.object(self.job.targetBucket, let key), _) in record?.references.map(
-                \.owner
-            ) ?? [] {
+            for case .version(.object(self.job.targetBucket, let key), _) in record?.references.map(\.owner) ?? [] {
                 keys.insert(key)
             }
         }
@@ -313,8 +301,7 @@ struct ImportStep: Sendable {
 
     /// Ends a run, or lets a finish close the move.
     ///
-    /// `isComplete` is false if content may have been lost behind the search, or a disk is being
-    /// scanned.
+    /// `isComplete` is false if content may have been lost behind the search, or a disk is being scanned.
     private func afterSearch(_ job: JobRecord, isComplete: Bool) -> JobRecord {
         var job = job
         job.position = nil
@@ -353,9 +340,7 @@ extension Redundancy {
 extension RemoteError {
     /// The error of the source that has caused any error of an import; nil if there is none.
     init?(behind error: any Error) {
-        guard let cause = ((error as? ClusterError)?.cause ?? error) as? RemoteError else {
-            return nil
-        }
+        guard let cause = ((error as? ClusterError)?.cause ?? error) as? RemoteError else { return nil }
         self = cause
     }
 }

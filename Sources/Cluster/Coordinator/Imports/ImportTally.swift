@@ -70,18 +70,12 @@ final class ImportTally: Sendable {
         self.logger.info(
             "an import reports a key",
             metadata: [
-                "bucket": "\(bucket)", "key": "\(entry.key)", "problem": "\(problem)",
-                "error": "\(result.detail)",
+                "bucket": "\(bucket)", "key": "\(entry.key)", "problem": "\(problem)", "error": "\(result.detail)",
             ]
         )
     }
 
-    private static func add(
-        _ result: KeyResult,
-        of key: ObjectKey,
-        count: KeyCount,
-        to job: inout JobRecord
-    ) {
+    private static func add(_ result: KeyResult, of key: ObjectKey, count: KeyCount, to job: inout JobRecord) {
         job.run?.counts += result.counts
         let reason: ImportCounts.Subject? =
             switch result.problem {

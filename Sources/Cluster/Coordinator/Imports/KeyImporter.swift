@@ -7,9 +7,9 @@ import StoreModel
 
 /// Makes one key equal to that of the source, unless a client has changed it here.
 ///
-/// Each attempt reads the key's record, then asks the source, and writes only if the record still
-/// has the origin that was read. So attempts may be repeated, and may run on two nodes at once.
-/// Source: docs/protocol/imports.md, "One key".
+/// Each attempt reads the key's record, then asks the source, and writes only if the record still has the origin that
+/// was read. So attempts may be repeated, and may run on two nodes at once. Source: docs/protocol/imports.md, "One
+/// key".
 struct KeyImporter: KeyVisitor {
     private let page: ImportPage
     private let target: ObjectLocation
@@ -27,10 +27,7 @@ struct KeyImporter: KeyVisitor {
     init(of entry: RemoteKey, page: ImportPage) {
         self.page = page
         self.entry = entry
-        self.target = ObjectLocation(
-            name: ObjectName(page.step.name, entry.key),
-            bucket: page.bucket
-        )
+        self.target = ObjectLocation(name: ObjectName(page.step.name, entry.key), bucket: page.bucket)
     }
 
     private var key: ObjectKey { self.entry.key }
@@ -64,9 +61,7 @@ struct KeyImporter: KeyVisitor {
             return try await self.countDoubtful(in: record)
         }
         #if INJECTED_BUGS
-        if self.metadata.settings.injects(.importTrustsList), self.entry.versions.isEmpty,
-            record.current != nil
-        {
+        if self.metadata.settings.injects(.importTrustsList), self.entry.versions.isEmpty, record.current != nil {
             return try await self.handleAbsence()
         }
         #endif
@@ -74,8 +69,7 @@ struct KeyImporter: KeyVisitor {
         var history = self.entry.versions
         if includesVersions,
             history.isEmpty || self.isRetry
-                || self.origin != .untouched
-                    && history.last.map(self.transfer.mark) != self.newest?.id.low
+                || self.origin != .untouched && history.last.map(self.transfer.mark) != self.newest?.id.low
         {
             // The page is older than the record, so it must not be the reason for a change.
             history = try await self.listAgain()
@@ -99,9 +93,7 @@ struct KeyImporter: KeyVisitor {
             }
             return current.lastModified.seconds < last.modified.seconds ? .outdated : .writtenHere
         }
-        guard try await self.copies(in: record)[self.transfer.mark(of: last)] == nil else {
-            return .writtenHere
-        }
+        guard try await self.copies(in: record)[self.transfer.mark(of: last)] == nil else { return .writtenHere }
         return self.entry.versions.contains { self.transfer.mark(of: $0) == record.current?.id.low }
             ? .outdated : .versionsLeftBehind
     }
@@ -111,17 +103,14 @@ struct KeyImporter: KeyVisitor {
         guard let current = record.current, current.hasOpaqueETag else { return }
         let listed = self.entry.versions.first { self.transfer.mark(of: $0) == current.id.low }
         guard listed != nil || current.id.low >> 40 == self.transfer.keyHash,
-            let object = try await self.describe(listed?.id, like: nil),
-            object.etag == current.etag,
+            let object = try await self.describe(listed?.id, like: nil), object.etag == current.etag,
             ContentProof(of: current, claimed: object, parts: current.parts.parts) == .doubtful
         else { return }
         self.result.counts[.opaqueETags] += 1
         self.result.note(.opaqueETag)
     }
 
-    private mutating func importCurrent(_ listed: RemoteVersion?, over stored: Version?)
-        async throws
-    {
+    private mutating func importCurrent(_ listed: RemoteVersion?, over stored: Version?) async throws {
         var wanted = listed
         if stored != nil || listed == nil || self.isRetry || self.run.mode == .check {
             guard let object = try await self.describe(nil, like: stored) else {
@@ -131,19 +120,13 @@ struct KeyImporter: KeyVisitor {
                 return try await self.update(stored, to: object)
             }
             let id = self.job.definition.includesVersions ? object.versionID : nil
-            wanted = RemoteVersion(
-                id: id,
-                size: object.size,
-                modified: listed?.modified ?? object.modified
-            )
+            wanted = RemoteVersion(id: id, size: object.size, modified: listed?.modified ?? object.modified)
         }
         if let wanted, try await !self.add(wanted) { try await self.handleAbsence() }
     }
 
     /// Adds the versions that follow the last imported one, and compares the others.
-    private mutating func importHistory(_ history: [RemoteVersion], into record: ObjectRecord)
-        async throws
-    {
+    private mutating func importHistory(_ history: [RemoteVersion], into record: ObjectRecord) async throws {
         let names = try await self.copies(in: record)
         let marks = history.map(self.transfer.mark)
         let imported = marks.lastIndex { names[$0] != nil } ?? -1
@@ -167,18 +150,12 @@ struct KeyImporter: KeyVisitor {
     }
 
     /// The names of the key's versions, by their marks.
-    private func copies(in record: ObjectRecord) async throws(ClusterError) -> [UInt64: VersionName]
-    {
+    private func copies(in record: ObjectRecord) async throws(ClusterError) -> [UInt64: VersionName] {
         func entry(_ version: Version) -> (UInt64, VersionName) { (version.id.low, version.name) }
         let entries =
             record.archive == nil
             ? record.versions.map(entry)
-            : try await self.archive.versions(
-                of: self.target,
-                after: nil,
-                limit: 2 * RemoteKey.versionsMax,
-                as: entry
-            )
+            : try await self.archive.versions(of: self.target, after: nil, limit: 2 * RemoteKey.versionsMax, as: entry)
         return Dictionary(entries) { newer, _ in newer }
     }
 
@@ -244,9 +221,7 @@ struct KeyImporter: KeyVisitor {
             return
         }
         guard self.run.deletesVanished else { return self.result.note(.vanished) }
-        if try await self.metadata.writableBucket(self.target.name.bucket).settings.versioning
-            == .never
-        {
+        if try await self.metadata.writableBucket(self.target.name.bucket).settings.versioning == .never {
             try await self.change(.removeNewest)
         } else {
             var marker = RemoteVersion(id: nil, size: 0, modified: self.metadata.ballots.now())
@@ -258,9 +233,7 @@ struct KeyImporter: KeyVisitor {
 
     /// While the source has writers, a listed version may simply have been deleted since.
     private mutating func noteMissing() {
-        self.result.note(
-            self.run.mode == .copy || self.entry.versions.isEmpty ? .notAtSource : .listedButMissing
-        )
+        self.result.note(self.run.mode == .copy || self.entry.versions.isEmpty ? .notAtSource : .listedButMissing)
     }
 
     private mutating func update(_ stored: Version, to object: RemoteObject) async throws {
@@ -290,10 +263,8 @@ struct KeyImporter: KeyVisitor {
             in: self.target.bucket,
             bypassingGovernance: step != .removeNewest
         )
-        let outcome = try await self.metadata.makingRoom(at: self.target) {
-            () throws(ClusterError) in
-            try await self.archive.change(self.target, WriteTerms(keepsOrigin: true)) {
-                bucket throws(ClusterError) in
+        let outcome = try await self.metadata.makingRoom(at: self.target) { () throws(ClusterError) in
+            try await self.archive.change(self.target, WriteTerms(keepsOrigin: true)) { bucket throws(ClusterError) in
                 try bucket.checkAcceptsImports()
                 return change
             }
@@ -329,8 +300,7 @@ struct KeyImporter: KeyVisitor {
     private func isCopy(_ stored: Version, of object: RemoteObject) -> Bool {
         object.etag ?? stored.etag == stored.etag && object.size == stored.size
             && stored.keptTime.map { $0.seconds == object.modified.seconds } ?? true
-            && object.attributes.metadata == stored.metadata
-            && (object.encryption == nil || stored.encryption != nil)
+            && object.attributes.metadata == stored.metadata && (object.encryption == nil || stored.encryption != nil)
     }
 
     private func describe(_ id: String?, like stored: Version?) async throws -> RemoteObject? {
@@ -342,8 +312,8 @@ struct KeyImporter: KeyVisitor {
     /// The versions that the source lists now; the page's if the source only lists them there.
     private func listAgain() async throws -> [RemoteVersion] {
         let found = try await self.page.versions(of: self.key, about: self.entry.versions.count)
-        // A store that lists folders first may have the key on a later page. The old list then has
-        // to do, unless its delete marker could replace a newer null version.
+        // A store that lists folders first may have the key on a later page. The old list then has to do, unless its
+        // delete marker could replace a newer null version.
         let hasNullMarker = self.entry.versions.contains {
             $0.isMarker && $0.id == RemoteVersion.nullID
         }

@@ -20,30 +20,16 @@ struct VersionTransfer: Sendable {
     private var metadata: MetadataClient { self.versions.metadata }
 
     /// - Returns: nil if the source does not have the version; no object for a delete marker.
-    func run(_ listed: RemoteVersion) async throws(ClusterError) -> (
-        outcome: ImportChange.Outcome, object: RemoteObject?
-    )? {
+    func run(
+        _ listed: RemoteVersion
+    ) async throws(ClusterError) -> (outcome: ImportChange.Outcome, object: RemoteObject?)? {
         let now = self.metadata.ballots.now()
-        let id = VersionID(
-            at: max(now, self.page?.step.job.created ?? now),
-            random: self.mark(of: listed)
-        )
-        return try await self.versions.withDraft(
-            at: self.target,
-            admission: .quota(bytes: listed.size),
-            id: id
-        ) {
+        let id = VersionID(at: max(now, self.page?.step.job.created ?? now), random: self.mark(of: listed))
+        return try await self.versions.withDraft(at: self.target, admission: .quota(bytes: listed.size), id: id) {
             draft throws(ClusterError) in
             guard !listed.isMarker else {
-                let marker = Version(
-                    marker: id,
-                    isNull: false,
-                    modified: id.time,
-                    access: self.access
-                )
-                return (
-                    try await self.commit(marker, of: listed, at: listed.modified, in: draft), nil
-                )
+                let marker = Version(marker: id, isNull: false, modified: id.time, access: self.access)
+                return (try await self.commit(marker, of: listed, at: listed.modified, in: draft), nil)
             }
             let downloaded: (version: Version, object: RemoteObject)?
             do {
@@ -56,9 +42,7 @@ struct VersionTransfer: Sendable {
             } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
             guard let (version, object) = downloaded else { return nil }
             // Only lists have milliseconds.
-            let time =
-                listed.modified.seconds == object.modified.seconds
-                ? listed.modified : object.modified
+            let time = listed.modified.seconds == object.modified.seconds ? listed.modified : object.modified
             return (try await self.commit(version, of: listed, at: time, in: draft), object)
         }
     }
@@ -71,11 +55,7 @@ struct VersionTransfer: Sendable {
             preconditionFailure("Only a run fetches content again, and only that of a manifest.")
         }
         // The version counts in the quotas already.
-        return try await self.versions.withDraft(
-            at: self.target,
-            admission: .diskOnly,
-            id: stored.id
-        ) {
+        return try await self.versions.withDraft(at: self.target, admission: .diskOnly, id: stored.id) {
             draft throws(ClusterError) in
             let content: DraftContent?
             do {
@@ -85,20 +65,18 @@ struct VersionTransfer: Sendable {
             } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
             guard let content else { return false }
             await self.metadata.environment.failpoint(.job)
-            return try await draft.replaceContent(
-                lost,
-                by: draft.version(of: content, like: stored)
-            )
+            return try await draft.replaceContent(lost, by: draft.version(of: content, like: stored))
         }
     }
 
     /// - Returns: nil unless the source's version has the digests that `stored` had on its arrival.
-    private func download(like stored: Version, from id: String?, into draft: VersionDraft)
-        async throws -> DraftContent?
-    {
-        guard let remote = try await self.source.open(self.key, version: id),
-            remote.object.size == stored.size, remote.object.etag ?? stored.etag == stored.etag,
-            [PartRun](sizes: remote.partSizes) == stored.parts
+    private func download(
+        like stored: Version,
+        from id: String?,
+        into draft: VersionDraft
+    ) async throws -> DraftContent? {
+        guard let remote = try await self.source.open(self.key, version: id), remote.object.size == stored.size,
+            remote.object.etag ?? stored.etag == stored.etag, [PartRun](sizes: remote.partSizes) == stored.parts
         else { return nil }
         let parts: @Sendable () async -> PartList? = { await remote.partsAtEnd()?.list }
         // With a new content key, a rotation that has read the old one would overwrite it.
@@ -141,9 +119,7 @@ struct VersionTransfer: Sendable {
         of listed: RemoteVersion,
         at time: HybridTime,
         in draft: VersionDraft
-    )
-        async throws(ClusterError) -> ImportChange.Outcome
-    {
+    ) async throws(ClusterError) -> ImportChange.Outcome {
         var version = version
         version.keep(time, listingMilliseconds: true)
         await self.metadata.environment.failpoint(.job)
@@ -161,12 +137,11 @@ struct VersionTransfer: Sendable {
         )
     }
 
-    private func download(_ listed: RemoteVersion, into draft: VersionDraft) async throws -> (
-        version: Version, object: RemoteObject
-    )? {
-        guard let remote = try await self.source.open(self.key, version: listed.id) else {
-            return nil
-        }
+    private func download(
+        _ listed: RemoteVersion,
+        into draft: VersionDraft
+    ) async throws -> (version: Version, object: RemoteObject)? {
+        guard let remote = try await self.source.open(self.key, version: listed.id) else { return nil }
         let object = remote.object
         // The quotas have admitted the listed size.
         guard object.size <= listed.size else {
@@ -191,19 +166,13 @@ struct VersionTransfer: Sendable {
 
         var attributes = object.attributes
         attributes.access = self.access
-        let version = try draft.version(
-            of: content,
-            attributes: attributes,
-            modified: self.metadata.ballots.now()
-        )
+        let version = try draft.version(of: content, attributes: attributes, modified: self.metadata.ballots.now())
         try await self.verify(version, from: remote, id: listed.id)
         return (version, object)
     }
 
     /// Throws unless the stored content is that of the source, as far as that can be known.
-    private func verify(_ version: Version, from remote: any RemoteContent, id: String?)
-        async throws
-    {
+    private func verify(_ version: Version, from remote: any RemoteContent, id: String?) async throws {
         let object = remote.object
         let changed = RemoteError(.sourceChanged, "it has changed while it was read")
         switch ContentProof(of: version, claimed: object, parts: remote.partSizes.count) {

@@ -17,9 +17,7 @@ extension BucketRegistry {
                 if try await self.metadata.storedBucket(job.target).state != .filling {
                     _ = try await self.metadata.writableBucket(job.target)
                 }
-                if try await self.change(.markUndecided, of: job.target.name, id: job.targetBucket)
-                    != nil
-                {
+                if try await self.change(.markUndecided, of: job.target.name, id: job.targetBucket) != nil {
                     return
                 }
             }
@@ -35,8 +33,7 @@ extension BucketRegistry {
     ///
     /// - Throws: `snapshotUnavailable` while a node is absent, or the layout changes.
     func decideWrites(in name: BucketName) async throws(ClusterError) {
-        guard let bucket = try await self.existingBucket(name),
-            let generation = bucket.undecidedBelow,
+        guard let bucket = try await self.existingBucket(name), let generation = bucket.undecidedBelow,
             bucket.state == .active
         else { return }
         try await SnapshotBarrier(of: bucket, name: name, registry: self).sealEarlierGenerations()

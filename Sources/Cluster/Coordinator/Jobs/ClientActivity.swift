@@ -48,9 +48,9 @@ final class ClientActivity: Sendable {
         for node in self.metadata.layouts.layout?.members ?? [] where node != caller.own {
             environment.background.run {
                 // A node that does not answer has no clients.
-                guard let idle = try? await caller.idleTime(of: node, within: Self.window),
-                    idle < Self.window
-                else { return }
+                guard let idle = try? await caller.idleTime(of: node, within: Self.window), idle < Self.window else {
+                    return
+                }
                 let end = environment.time.now.advanced(by: Self.window - idle)
                 self.state.withLock { $0.activeUntil = max(end, $0.activeUntil ?? end) }
             }

@@ -97,8 +97,7 @@ final class JobControl: WritingJob {
                     state.begunReads += 1
                     return state.begunReads
                 }
-                let result = await outcome { () throws(ClusterError) in try await self.checkRecord()
-                }
+                let result = await outcome { () throws(ClusterError) in try await self.checkRecord() }
                 self.state.withLock { $0.lastRead = (number, result) }
             }
             if let last = self.state.withLock({ $0.lastRead }), last.number > earlier {
@@ -109,9 +108,7 @@ final class JobControl: WritingJob {
 
     private func checkRecord() async throws(ClusterError) {
         let stored = try await self.metadata.jobs().first { $0.id == self.job.id }
-        if let stored, stored.state.isActive, stored.runner == self.job.runner,
-            stored.position == self.job.position
-        {
+        if let stored, stored.state.isActive, stored.runner == self.job.runner, stored.position == self.job.position {
             guard stored.isCancelling else { return }
             self.stop(.cancelled)
         } else {

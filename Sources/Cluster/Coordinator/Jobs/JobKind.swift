@@ -4,13 +4,16 @@ import StoreModel
 
 /// One kind of job: which keys it visits, and what it does with each.
 ///
-/// ``JobWorker`` does all that jobs have in common: turns, checkpoints, takeovers and progress.
-/// Every call may be repeated, and may run on two nodes at once. A new kind is a type and a line in
-/// ``JobDefinition/Operation/kind``. Source: docs/protocol/jobs.md.
+/// ``JobWorker`` does all that jobs have in common: turns, checkpoints, takeovers and progress. Every call may be
+/// repeated, and may run on two nodes at once. A new kind is a type and a line in ``JobDefinition/Operation/kind``.
+/// Source: docs/protocol/jobs.md.
 protocol JobKind: Sendable {
     /// Reads the job's buckets and the rights of its sender; a problem ends the job.
-    static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
-        async throws(ClusterError) -> Result<JobBasis, JobProblem>
+    static func basis(
+        of job: JobRecord,
+        operations: ClientOperations,
+        authority: any JobAuthority
+    ) async throws(ClusterError) -> Result<JobBasis, JobProblem>
 
     /// Cleans up after the job's record has ended.
     static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError)
@@ -79,19 +82,11 @@ struct JobContext: Sendable {
 
     /// The location of a key in the source's bucket.
     func source(_ key: ObjectKey) -> ObjectLocation {
-        ObjectLocation(
-            name: ObjectName(self.job.source, key),
-            bucket: self.buckets.source,
-            job: self.control
-        )
+        ObjectLocation(name: ObjectName(self.job.source, key), bucket: self.buckets.source, job: self.control)
     }
 
     /// The location of a key in the target's bucket.
     func target(_ key: ObjectKey) -> ObjectLocation {
-        ObjectLocation(
-            name: ObjectName(self.job.target, key),
-            bucket: self.buckets.target,
-            job: self.control
-        )
+        ObjectLocation(name: ObjectName(self.job.target, key), bucket: self.buckets.target, job: self.control)
     }
 }

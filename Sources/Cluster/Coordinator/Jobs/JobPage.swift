@@ -28,9 +28,9 @@ struct JobPage: Sendable {
             limit: definition.isSingleKey ? 1 : limit
         )
         do throws(ClusterError) { try await list(&self, request) } catch {
-            guard let record = error.undecodable, record.endsListing,
-                case .object(_, let key) = record.key
-            else { throw error }
+            guard let record = error.undecodable, record.endsListing, case .object(_, let key) = record.key else {
+                throw error
+            }
             // The job tries the key like any other, reports its failure, and goes on behind it.
             self.add(key, bytes: 0)
             self.next = key.bytes
@@ -43,9 +43,7 @@ struct JobPage: Sendable {
     }
 
     /// Adds the keys that have an object.
-    mutating func addObjects(_ request: ListRequest, lister: ObjectLister)
-        async throws(ClusterError)
-    {
+    mutating func addObjects(_ request: ListRequest, lister: ObjectLister) async throws(ClusterError) {
         let page = try await lister.list(request)
         for case .object(let key, let object) in page.entries { self.add(key, bytes: object.size) }
         self.next = page.next
@@ -56,9 +54,7 @@ struct JobPage: Sendable {
         since snapshot: JobSnapshot,
         _ request: ListRequest,
         lister: ObjectLister
-    )
-        async throws(ClusterError)
-    {
+    ) async throws(ClusterError) {
         let page = try await lister.changes(since: snapshot, request)
         for (key, difference) in page.keys { self.add(key, bytes: difference.restoredBytes ?? 0) }
         self.next = page.next
@@ -89,8 +85,7 @@ struct JobPage: Sendable {
     }
 
     /// Adds the keys that have versions or delete markers, with all versions of the last one.
-    mutating func addVersions(_ keys: ListRequest, lister: ObjectLister) async throws(ClusterError)
-    {
+    mutating func addVersions(_ keys: ListRequest, lister: ObjectLister) async throws(ClusterError) {
         let first = ListVersionsRequest(
             bucket: keys.bucket,
             prefix: keys.prefix,
@@ -106,9 +101,7 @@ struct JobPage: Sendable {
         var request = first
         request.limit = Limit.listEntries
         for _ in 0..<KeyHistory.versionsMax / Limit.listEntries {
-            guard let marker = listed.next, marker.name == self.next, marker.version != nil else {
-                return
-            }
+            guard let marker = listed.next, marker.name == self.next, marker.version != nil else { return }
             request.after = marker
             listed = try await lister.listVersions(request)
             for case .version(let version) in listed.entries where version.key.bytes == self.next {

@@ -26,12 +26,7 @@ package final class JobRegistry: JobStore {
     let logger: Logger
     private let alarm = Mutex(Alarm())
 
-    init(
-        operations: ClientOperations,
-        activity: ClientActivity,
-        settings: JobSettings,
-        logger: Logger
-    ) {
+    init(operations: ClientOperations, activity: ClientActivity, settings: JobSettings, logger: Logger) {
         self.logger = logger
         self.metadata = operations.versions.metadata
         self.operations = operations
@@ -64,8 +59,7 @@ package final class JobRegistry: JobStore {
 
         try source.checkHasAllKeys()
         try target.checkHasAllKeys()
-        for case let freeze? in [source.freeze, target.freeze]
-        where freeze.conflicts(with: definition) {
+        for case let freeze? in [source.freeze, target.freeze] where freeze.conflicts(with: definition) {
             throw ClusterError(freeze)
         }
         if !definition.isDryRun {
@@ -80,12 +74,7 @@ package final class JobRegistry: JobStore {
             return .failure(.targetNotVersioned)
         }
         try await bucket.reference.confirmRights()
-        return try await self.create(
-            definition,
-            for: sender,
-            buckets: (source.id, target.id),
-            following: earlier
-        )
+        return try await self.create(definition, for: sender, buckets: (source.id, target.id), following: earlier)
     }
 
     /// Creates the record of a job that has been checked, with this node as its runner.

@@ -26,8 +26,7 @@ struct JobShare: Sendable {
     /// The number of objects whose content moves at a time, and that of long histories in memory.
     var longKeys: Int { max(1, 4 / self.ownJobs) }
 
-    /// The pause after work of this duration, with which all jobs together leave three quarters of
-    /// the time to clients.
+    /// The pause after work of this duration, with which all jobs together leave three quarters of the time to clients.
     func pause(after work: Duration) -> Duration {
         min(work * (4 * self.parties * self.ownJobs - 1), Self.pauseMax)
     }

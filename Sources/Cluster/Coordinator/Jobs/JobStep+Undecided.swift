@@ -5,9 +5,9 @@ import StoreModel
 
 /// Decides the writes of a job that may still take effect, before the job moves on or ends.
 ///
-/// A write that only its runner's replica has accepted is invisible, and any later reader can
-/// complete it. A user would see the source of a cancelled move, delete the copy, and then lose the
-/// source, too. A recommit by a quorum either completes such a write now, or excludes it for good.
+/// A write that only its runner's replica has accepted is invisible, and any later reader can complete it. A user would
+/// see the source of a cancelled move, delete the copy, and then lose the source, too. A recommit by a quorum either
+/// completes such a write now, or excludes it for good.
 ///
 /// Source: docs/protocol/jobs.md, rules JOB-7 and JOB-8.
 extension JobStep {
@@ -50,8 +50,7 @@ extension JobStep {
     }
 
     /// - Returns: whether all registers that the job writes for these keys are decided.
-    private func recommit(_ keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) -> Bool
-    {
+    private func recommit(_ keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) -> Bool {
         var errors: [ClusterError] = []
         if job.definition.operation != .copy, job.definition.operation != .fork {
             errors += await self.recommit(keys, in: job.source)
@@ -70,24 +69,17 @@ extension JobStep {
         }
         let outcomes = await self.metadata.inBatches(keys) { key -> ClusterError? in
             do throws(ClusterError) {
-                try await self.metadata.recommit(
-                    .object(bucket.id, key),
-                    generation: bucket.generation,
-                    above: .zero
-                )
+                try await self.metadata.recommit(.object(bucket.id, key), generation: bucket.generation, above: .zero)
                 return nil
             } catch { return await self.damage(of: key, in: bucket, name: name) ?? error }
         }
-        return outcomes.count == keys.count
-            ? outcomes.compactMap(\.outcome) : [ClusterError(.cancelled)]
+        return outcomes.count == keys.count ? outcomes.compactMap(\.outcome) : [ClusterError(.cancelled)]
     }
 
     /// The error of a key whose rows are damaged; nil for all other keys.
     ///
     /// A proposal counts a damaged replica as an absent one, and only a listing tells them apart.
-    private func damage(of key: ObjectKey, in bucket: BucketRecord, name: BucketReference) async
-        -> ClusterError?
-    {
+    private func damage(of key: ObjectKey, in bucket: BucketRecord, name: BucketReference) async -> ClusterError? {
         let request = ListRequest(bucket: name, prefix: key.bytes, limit: 1)
         do throws(ClusterError) {
             _ = try await self.registry.operations.lister.storedPage(request, of: bucket)
@@ -96,16 +88,15 @@ extension JobStep {
     }
 
     /// Runs `work`, and meanwhile keeps other nodes from taking the job over.
-    private func keeping(_ job: JobRecord, during work: () async throws(ClusterError) -> Void)
-        async throws(ClusterError)
-    {
+    private func keeping(
+        _ job: JobRecord,
+        during work: () async throws(ClusterError) -> Void
+    ) async throws(ClusterError) {
         try await withTaskGroup(of: Void.self) { group in
             group.addTask {
                 while true {
                     await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
-                    guard !Task.isCancelled, (try? await self.registry.update(job)) != nil else {
-                        return
-                    }
+                    guard !Task.isCancelled, (try? await self.registry.update(job)) != nil else { return }
                 }
             }
             defer { group.cancelAll() }
@@ -122,15 +113,13 @@ extension JobRecord {
 
     /// The bucket to which the job copies; its source if it has no other.
     var target: BucketReference {
-        self.definition.target.map { BucketReference($0.bucket, id: self.targetBucket) }
-            ?? self.source
+        self.definition.target.map { BucketReference($0.bucket, id: self.targetBucket) } ?? self.source
     }
 
     /// Whether the job stays active after this error, because another try may decide the key.
     ///
     /// A fork never does: its clients would have to wait, and it writes only to absent keys.
     fileprivate func hasToWait(after error: ClusterError) -> Bool {
-        self.definition.operation != .fork && error.undecodable == nil
-            && JobProblem(error) == .unavailable
+        self.definition.operation != .fork && error.undecodable == nil && JobProblem(error) == .unavailable
     }
 }

@@ -10,9 +10,7 @@ struct JobStep: Sendable {
     /// Size of a page whose content may move, in bytes, so that its progress shows (1 GiB).
     private static let movedBytesPerPage: UInt64 = 1 << 30
     /// The settings of the target that a page reads only once; it starts over if one changes.
-    private static let documentsOfPage: [BucketDocument.Kind] = [
-        .encryption, .ownershipControls, .publicAccessBlock,
-    ]
+    private static let documentsOfPage: [BucketDocument.Kind] = [.encryption, .ownershipControls, .publicAccessBlock]
 
     let type: any JobKind.Type
     let registry: JobRegistry
@@ -32,12 +30,7 @@ struct JobStep: Sendable {
             switch try await self.basis(of: job) {
             case .failure(let problem): job.end(as: .failed, failure: problem)
             case .success(let basis):
-                let control = JobControl(
-                    of: job,
-                    rights: basis.rights,
-                    share: self.share,
-                    metadata: self.metadata
-                )
+                let control = JobControl(of: job, rights: basis.rights, share: self.share, metadata: self.metadata)
                 let context = JobContext(
                     job: job,
                     buckets: basis.buckets,
@@ -68,24 +61,14 @@ struct JobStep: Sendable {
         try await JobPage(of: job, after: position, limit: self.registry.settings.pageEntries) {
             page,
             request throws(ClusterError) in
-            try await self.type.list(
-                request,
-                of: job,
-                into: &page,
-                lister: self.registry.operations.lister
-            )
+            try await self.type.list(request, of: job, into: &page, lister: self.registry.operations.lister)
         }
     }
 
     /// Reads the job's buckets and the sender's rights; a problem ends the job.
-    private func basis(of job: JobRecord) async throws(ClusterError) -> Result<JobBasis, JobProblem>
-    {
+    private func basis(of job: JobRecord) async throws(ClusterError) -> Result<JobBasis, JobProblem> {
         do throws(ClusterError) {
-            return try await self.type.basis(
-                of: job,
-                operations: self.registry.operations,
-                authority: self.authority
-            )
+            return try await self.type.basis(of: job, operations: self.registry.operations, authority: self.authority)
         } catch {
             // A damaged record of another sort, such as that of the access keys, may be repaired.
             if case .bucket? = error.undecodable?.key { return .failure(.internalError) }
@@ -97,9 +80,7 @@ struct JobStep: Sendable {
     /// Adds some pages to the total; after the last one the job runs, unless it is a dry run.
     ///
     /// - Returns: the room that the job has reserved in order to run.
-    private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError)
-        -> QuotaReservation?
-    {
+    private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) -> QuotaReservation? {
         let time = self.metadata.environment.time
         // Counting sends no heartbeats, so its checkpoints have to be as frequent as those.
         let end = time.now.advanced(by: self.registry.settings.interval)
@@ -118,9 +99,7 @@ struct JobStep: Sendable {
     }
 
     /// Lets a job run whose keys are counted, if the quotas have room for it.
-    private func begin(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError)
-        -> QuotaReservation?
-    {
+    private func begin(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) -> QuotaReservation? {
         guard !job.definition.isDryRun else {
             job.end(as: .done)
             return nil
@@ -136,9 +115,11 @@ struct JobStep: Sendable {
     /// Processes the next page.
     ///
     /// - Returns: false if the page was abandoned.
-    private func process(_ job: inout JobRecord, as kind: any JobKind, context: JobContext)
-        async throws(ClusterError) -> Bool
-    {
+    private func process(
+        _ job: inout JobRecord,
+        as kind: any JobKind,
+        context: JobContext
+    ) async throws(ClusterError) -> Bool {
         let control = context.control
         var page = try await self.page(of: job, after: job.position)
         if let earlier = job.page, kind.consumesKeys {
@@ -165,10 +146,7 @@ struct JobStep: Sendable {
         if control.reasonToStop != .abandoned {
             try await self.decide(unknown: control.undecidedKeys, of: begun)
         }
-        assert(
-            page.next?.lexicographicallyPrecedes(job.position ?? []) != true,
-            "No page begins again."
-        )
+        assert(page.next?.lexicographicallyPrecedes(job.position ?? []) != true, "No page begins again.")
         job.position = page.next
         job.page = nil
         if control.hasRenewedTimes { job.hasRenewedTimes = true }

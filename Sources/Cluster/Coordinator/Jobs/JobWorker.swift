@@ -8,15 +8,15 @@ import Synchronization
 
 /// Runs the jobs of this node side by side, and takes over those that stand still.
 ///
-/// Problem: a copy, move or deletion of millions of keys outlasts its client, and any node. Idea:
-/// the job's record has a position, which the runner stores after each page. Another node takes
-/// over when the record stands still. The work on each key (``JobKind``) consists of conditional
-/// writes that can be repeated, so safety never depends on there being one runner.
+/// Problem: a copy, move or deletion of millions of keys outlasts its client, and any node. Idea: the job's record has
+/// a position, which the runner stores after each page. Another node takes over when the record stands still. The work
+/// on each key (``JobKind``) consists of conditional writes that can be repeated, so safety never depends on there
+/// being one runner.
 ///
 /// Each job has a task of its own and a ``JobShare``, so none waits for the page of another one.
 ///
-/// Invariant: once a job has counted its keys and runs, its position only moves forward, and only
-/// behind keys that have had their turn.
+/// Invariant: once a job has counted its keys and runs, its position only moves forward, and only behind keys that have
+/// had their turn.
 ///
 /// Source: docs/protocol/jobs.md.
 struct JobWorker: Worker {
@@ -89,12 +89,7 @@ struct JobWorker: Worker {
                 }
                 let sender = EventSender(principal: job.sender.accessKey)
                 try await sender.acting { () throws(ClusterError) in
-                    try await JobStep(
-                        type: type,
-                        registry: registry,
-                        authority: authority,
-                        share: share
-                    ).advance(job)
+                    try await JobStep(type: type, registry: registry, authority: authority, share: share).advance(job)
                 }
             }
             if case .failure = result {
@@ -126,12 +121,10 @@ struct JobWorker: Worker {
         let before = self.seen
         self.seen = [:]
         for job in others {
-            self.seen[job.id] =
-                before[job.id]?.revision == job.revision ? before[job.id] : (job.revision, now)
+            self.seen[job.id] = before[job.id]?.revision == job.revision ? before[job.id] : (job.revision, now)
         }
         return others.first {
-            now.elapsed(since: self.seen[$0.id]?.since ?? now)
-                >= self.registry.settings.takeoverDelay
+            now.elapsed(since: self.seen[$0.id]?.since ?? now) >= self.registry.settings.takeoverDelay
         }
     }
 }

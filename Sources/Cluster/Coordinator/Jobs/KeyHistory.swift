@@ -28,24 +28,15 @@ struct KeyHistory: Sendable {
     ///
     /// - Returns: nil if there are none.
     /// - Throws: a ``ClusterError``, or ``JobProblem/tooManyVersions`` above `limit` versions.
-    init?(of source: ObjectLocation, job: JobRecord, archive: VersionArchive, limit: Int)
-        async throws
-    {
+    init?(of source: ObjectLocation, job: JobRecord, archive: VersionArchive, limit: Int) async throws {
         let record = try await archive.metadata.record(source)
-        guard let newest = job.definition.includesVersions ? record.newest : record.current else {
-            return nil
-        }
+        guard let newest = job.definition.includesVersions ? record.newest : record.current else { return nil }
         func entry(_ version: Version) -> Entry {
             Entry(name: version.name, mark: job.mark(of: version), modified: version.modified)
         }
         var entries = [entry(newest)]
         if job.definition.includesVersions, record.versions.count > 1 || record.archive != nil {
-            entries += try await archive.versions(
-                of: source,
-                after: newest,
-                limit: limit,
-                as: entry
-            )
+            entries += try await archive.versions(of: source, after: newest, limit: limit, as: entry)
             guard entries.count <= limit else { throw JobProblem.tooManyVersions }
         }
         self.entries = entries.reversed()
@@ -57,8 +48,8 @@ struct KeyHistory: Sendable {
 extension JobRecord {
     /// The last 64 bits of the id of this job's copy of a version.
     ///
-    /// They depend on every field of the version, so any node that continues the job can tell from
-    /// the target whether the source is copied as it is now.
+    /// They depend on every field of the version, so any node that continues the job can tell from the target whether
+    /// the source is copied as it is now.
     func mark(of version: Version) -> UInt64 {
         Idempotency.hash { writer in
             writer.write(self.id.value)

@@ -31,9 +31,7 @@ struct PageRun: Sendable {
             }
             var again: [JobPage.Entry] = []
             for (entry, problem) in await self.attempt(waiting) {
-                if problem == .unavailable,
-                    number < Self.triesMax || self.control.reasonToStop != nil
-                {
+                if problem == .unavailable, number < Self.triesMax || self.control.reasonToStop != nil {
                     again.append(entry)
                 } else {
                     self.record(problem, of: entry, in: &progress)
@@ -45,9 +43,7 @@ struct PageRun: Sendable {
     }
 
     /// Tries each entry once, until the work is stopped; a nil outcome is a success.
-    private func attempt(_ entries: [JobPage.Entry]) async -> [(
-        key: JobPage.Entry, outcome: JobProblem?
-    )] {
+    private func attempt(_ entries: [JobPage.Entry]) async -> [(key: JobPage.Entry, outcome: JobProblem?)] {
         var outcomes: [(key: JobPage.Entry, outcome: JobProblem?)] = []
         var left = entries[...]
         while !left.isEmpty, self.control.reasonToStop == nil {
@@ -63,9 +59,7 @@ struct PageRun: Sendable {
             outcomes += await self.registry.metadata.inBatches(first) { await self.execute($0.key) }
             outcomes += await beside
             if isYielding, !left.isEmpty || self.hasNextPage {
-                await self.time.sleep(
-                    for: self.share.pause(after: self.time.now.elapsed(since: start))
-                )
+                await self.time.sleep(for: self.share.pause(after: self.time.now.elapsed(since: start)))
             }
             if Task.isCancelled { self.control.stop(.abandoned) }
         }
@@ -81,19 +75,13 @@ struct PageRun: Sendable {
             if (error as? ClusterError)?.code == .outcomeUnknown {
                 self.control.recordUnknownOutcome(at: key)
             }
-            let problem =
-                error as? JobProblem ?? (error as? ClusterError).map { JobProblem($0) }
-                ?? .internalError
+            let problem = error as? JobProblem ?? (error as? ClusterError).map { JobProblem($0) } ?? .internalError
             if problem.endsJob { self.control.stop(.failed(problem)) }
             return problem
         }
     }
 
-    private func record(
-        _ problem: JobProblem?,
-        of entry: JobPage.Entry,
-        in progress: inout JobProgress
-    ) {
+    private func record(_ problem: JobProblem?, of entry: JobPage.Entry, in progress: inout JobProgress) {
         guard let problem else { return progress.done += entry.count }
         if problem.isSkip {
             progress.skipped += entry.count
@@ -122,9 +110,8 @@ extension JobProblem {
         case .replicaOnly: self = .accessDenied
         case .snapshotNotFound: self = .noSuchSnapshot
         // After a conflict the next try reads both keys again.
-        case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable,
-            .cancelled, .outcomeUnknown, .notReady, .timeUnconfirmed, .keyUnavailable,
-            .forkInProgress:
+        case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable, .cancelled,
+            .outcomeUnknown, .notReady, .timeUnconfirmed, .keyUnavailable, .forkInProgress:
             self = .unavailable
         default: self = .internalError
         }
@@ -132,10 +119,7 @@ extension JobProblem {
 
     /// Whether the following keys would fail in the same way.
     var endsJob: Bool {
-        [
-            .quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot,
-            .rollbackInProgress,
-        ]
-        .contains(self)
+        [.quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot, .rollbackInProgress]
+            .contains(self)
     }
 }

@@ -7,8 +7,8 @@ import StoreModel
 
 /// Copies, moves or deletes the keys of a prefix, by conditional writes.
 ///
-/// Each call may be repeated, and may run on two nodes at once: the rules JOB-1 to JOB-4 of
-/// docs/protocol/jobs.md depend on the keys alone, not on the record of the job.
+/// Each call may be repeated, and may run on two nodes at once: the rules JOB-1 to JOB-4 of docs/protocol/jobs.md
+/// depend on the keys alone, not on the record of the job.
 final class PrefixJob: JobKind {
     private let context: JobContext
 
@@ -24,16 +24,17 @@ final class PrefixJob: JobKind {
     var consumesKeys: Bool { self.definition.operation != .copy }
     var reportsSkippedKeys: Bool { self.definition.operation == .move }
 
-    static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
-        async throws(ClusterError) -> Result<JobBasis, JobProblem>
-    {
+    static func basis(
+        of job: JobRecord,
+        operations: ClientOperations,
+        authority: any JobAuthority
+    ) async throws(ClusterError) -> Result<JobBasis, JobProblem> {
         let metadata = operations.versions.metadata
         let definition = job.definition
         let sourceName = definition.source.bucket
         let targetName = definition.target?.bucket ?? sourceName
         let source = try await metadata.writableBucket(sourceName)
-        let target =
-            targetName == sourceName ? source : try await metadata.writableBucket(targetName)
+        let target = targetName == sourceName ? source : try await metadata.writableBucket(targetName)
         guard source.id == job.sourceBucket, target.id == job.targetBucket else {
             return .failure(.noSuchBucket)
         }
@@ -95,8 +96,7 @@ final class PrefixJob: JobKind {
         }
 
         guard let targetKey = self.definition.targetKey(of: key) else {
-            throw key.bytes == self.definition.source.bytes
-                ? JobProblem.targetIsBucket : .keyTooLong
+            throw key.bytes == self.definition.source.bytes ? JobProblem.targetIsBucket : .keyTooLong
         }
         let target = self.context.target(targetKey)
         try await self.copy(history, from: source, to: target)
@@ -109,9 +109,7 @@ final class PrefixJob: JobKind {
     // MARK: - Copying
 
     /// Copies the versions that this job has not copied yet, oldest first.
-    private func copy(_ history: KeyHistory, from source: ObjectLocation, to target: ObjectLocation)
-        async throws
-    {
+    private func copy(_ history: KeyHistory, from source: ObjectLocation, to target: ObjectLocation) async throws {
         try await self.checkCopy(of: history.newest, from: source, to: target)
         let record = try await self.metadata.record(target)
         var previous = record.newest
@@ -121,9 +119,7 @@ final class PrefixJob: JobKind {
         let coversHistory = copied == nil && previous != nil && target.bucket.settings.hasObjectLock
 
         for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
-            guard let version = try await self.version(entry, of: history, at: source) else {
-                continue
-            }
+            guard let version = try await self.version(entry, of: history, at: source) else { continue }
             if version.id != history.newest.id {
                 try await self.checkCopy(of: version, from: source, to: target)
             }
@@ -154,11 +150,7 @@ final class PrefixJob: JobKind {
         }
     }
 
-    private func checkCopy(
-        of version: Version,
-        from source: ObjectLocation,
-        to target: ObjectLocation
-    ) async throws {
+    private func checkCopy(of version: Version, from source: ObjectLocation, to target: ObjectLocation) async throws {
         let summary = version.isMarker ? nil : version.summary(in: source.bucket)
         try await self.control.require {
             $0.mayCopy(summary, of: source.name.key, to: target.name.key)
@@ -166,14 +158,9 @@ final class PrefixJob: JobKind {
     }
 
     /// Throws unless the job may write to a target that is not its own copy (rule JOB-2).
-    private func checkReplacing(
-        _ record: ObjectRecord,
-        at target: ObjectLocation,
-        by version: Version
-    ) async throws {
+    private func checkReplacing(_ record: ObjectRecord, at target: ObjectLocation, by version: Version) async throws {
         // A history that ends with a delete marker exists, too.
-        if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil
-        {
+        if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil {
             throw JobProblem.targetExists
         }
         if let old = record.current, self.definition.existing != .replace {
@@ -182,8 +169,7 @@ final class PrefixJob: JobKind {
                 $0.mayCompare(with: old.summary(in: target.bucket), at: target.name.key)
             }
             if old.etag == version.etag, old.size == version.size, old.metadata == version.metadata,
-                old.tags == version.tags,
-                old.storageClass == self.definition.storageClass ?? version.storageClass
+                old.tags == version.tags, old.storageClass == self.definition.storageClass ?? version.storageClass
             {
                 throw JobProblem.targetIdentical
             }
@@ -207,13 +193,7 @@ final class PrefixJob: JobKind {
         mark: UInt64,
         keepsTime: Bool
     ) async throws(ClusterError) -> Bool {
-        var copy = JobCopy(
-            of: version,
-            at: source,
-            to: target,
-            mark: mark,
-            if: .unchanged(previous?.comparable)
-        )
+        var copy = JobCopy(of: version, at: source, to: target, mark: mark, if: .unchanged(previous?.comparable))
         copy.request.storageClass = self.definition.storageClass ?? version.storageClass
         copy.request.access = self.control.rights.access
         if keepsTime { copy.request.keptTime = version.lastModified }
@@ -257,8 +237,8 @@ final class PrefixJob: JobKind {
     /// Deletes what the key had when the job started, oldest first.
     private func delete(_ history: KeyHistory, at source: ObjectLocation) async throws {
         for entry in history.entries {
-            // A renamed object keeps its time, so the time of the key counts. That also grows with
-            // each deleted version, but buckets with versions have no renames.
+            // A renamed object keeps its time, so the time of the key counts. That also grows with each deleted
+            // version, but buckets with versions have no renames.
             let modified = self.definition.includesVersions ? entry.modified : history.modified
             guard modified < self.job.created else { throw JobProblem.sourceChanged }
             try await self.delete(entry, of: history, at: source)
@@ -268,19 +248,14 @@ final class PrefixJob: JobKind {
     /// Deletes the versions of a key, oldest first, as long as the target has their copies.
     ///
     /// - Precondition: this job's copy of the newest one was committed.
-    private func delete(
-        _ history: KeyHistory,
-        at source: ObjectLocation,
-        copiedTo target: ObjectLocation
-    ) async throws {
+    private func delete(_ history: KeyHistory, at source: ObjectLocation, copiedTo target: ObjectLocation) async throws
+    {
         var copies = Set(history.entries.suffix(1).map(\.mark))
         if history.entries.count > 1 {
             copies = Set(
-                try await self.manifests.archive.versions(
-                    of: target,
-                    after: nil,
-                    limit: 2 * history.entries.count
-                ) { $0.id.low }
+                try await self.manifests.archive.versions(of: target, after: nil, limit: 2 * history.entries.count) {
+                    $0.id.low
+                }
             )
         }
         for entry in history.entries {
@@ -295,11 +270,7 @@ final class PrefixJob: JobKind {
     /// Deletes a version if it is unchanged in every field, inside the change (rule JOB-4).
     ///
     /// Unless the job includes versions, a bucket that keeps them gets a delete marker.
-    private func delete(
-        _ entry: KeyHistory.Entry,
-        of history: KeyHistory,
-        at source: ObjectLocation
-    ) async throws {
+    private func delete(_ entry: KeyHistory.Entry, of history: KeyHistory, at source: ObjectLocation) async throws {
         guard let version = try await self.version(entry, of: history, at: source) else { return }
         if version.id != history.newest.id { try await self.checkDeletion(of: version, at: source) }
         var request = DeleteRequest(
@@ -319,8 +290,7 @@ final class PrefixJob: JobKind {
         } catch {
             guard error.code == .preconditionFailed else { throw error }
             // Another runner of this job, or a client, may have deleted the version.
-            let left = try await self.manifests.archive.read(source) {
-                [name = request.version] record, pages in
+            let left = try await self.manifests.archive.read(source) { [name = request.version] record, pages in
                 if let name { pages.version(name, of: record) } else { record.current }
             }
             if left != nil { throw JobProblem.sourceChanged }

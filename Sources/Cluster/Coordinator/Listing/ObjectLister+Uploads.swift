@@ -39,9 +39,7 @@ extension ObjectLister {
             case .commonPrefix(let prefix):
                 entries.append(.commonPrefix(UploadRowName.parts(of: prefix).key))
             case .row(.upload(_, let key, _), let body):
-                entries.append(
-                    .upload(key, UploadSummary(try decoding { try Upload(decoding: body) }))
-                )
+                entries.append(.upload(key, UploadSummary(try decoding { try Upload(decoding: body) })))
             case .row: continue
             }
         }

@@ -7,8 +7,8 @@ import StoreModel
 
 /// Listing versions.
 ///
-/// A key may have more versions than a page has room for, so a page may end, and the next one
-/// begin, within a key. Source: docs/protocol/versions.md, "Listing".
+/// A key may have more versions than a page has room for, so a page may end, and the next one begin, within a key.
+/// Source: docs/protocol/versions.md, "Listing".
 extension ObjectLister {
     func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
         let bucket = try await self.metadata.bucketRecord(request.bucket)
@@ -19,12 +19,7 @@ extension ObjectLister {
         if entries.count > request.limit { return Self.page(entries, cutTo: request.limit) }
         let next: [UInt8]?
         do throws(ClusterError) {
-            next = try await self.appendKeys(
-                after: rest.after,
-                of: request,
-                bucket: bucket,
-                to: &entries
-            )
+            next = try await self.appendKeys(after: rest.after, of: request, bucket: bucket, to: &entries)
         } catch {
             // The page ends before a key that cannot be decoded, and the next one fails.
             guard error.undecodable != nil else { throw error }
@@ -62,11 +57,7 @@ extension ObjectLister {
                 let target = ObjectLocation(name: ObjectName(request.bucket, key), bucket: bucket)
                 entries +=
                     list.hasArchive
-                    ? try await self.versions(
-                        of: target,
-                        after: nil,
-                        limit: request.limit + 1 - entries.count
-                    )
+                    ? try await self.versions(of: target, after: nil, limit: request.limit + 1 - entries.count)
                     : Self.entries(list.versions, of: key, newest: list.versions.first)
             case .row: continue
             }
@@ -81,27 +72,21 @@ extension ObjectLister {
         )
     }
 
-    /// The remaining versions of the key within which the page starts, and the name after which the
-    /// page continues.
+    /// The remaining versions of the key within which the page starts, and the name after which the page continues.
     ///
     /// The marker is a position, also if its version is deleted.
     private func rest(
         of request: ListVersionsRequest,
         _ bucket: BucketRecord
     ) async throws(ClusterError) -> (entries: [VersionPage.Entry], after: [UInt8]?) {
-        guard let after = request.after, let version = after.version,
-            after.name.starts(with: request.prefix),
+        guard let after = request.after, let version = after.version, after.name.starts(with: request.prefix),
             let key = ObjectKey(String(decoding: after.name, as: UTF8.self))
         else { return ([], request.after?.name) }
         let target = ObjectLocation(name: ObjectName(request.bucket, key), bucket: bucket)
         let entries = try await self.versions(of: target, after: version, limit: request.limit + 1)
         guard !entries.isEmpty else { return ([], after.name) }
         if let delimiter = request.delimiter,
-            let group = CommonPrefix.of(
-                after.name,
-                prefix: request.prefix,
-                delimiter: delimiter
-            )
+            let group = CommonPrefix.of(after.name, prefix: request.prefix, delimiter: delimiter)
         {
             return ([.commonPrefix(group)], group)
         }
@@ -120,9 +105,11 @@ extension ObjectLister {
         return listing
     }
 
-    private func versions(of target: ObjectLocation, after marker: VersionMarker?, limit: Int)
-        async throws(ClusterError) -> [VersionPage.Entry]
-    {
+    private func versions(
+        of target: ObjectLocation,
+        after marker: VersionMarker?,
+        limit: Int
+    ) async throws(ClusterError) -> [VersionPage.Entry] {
         do throws(ClusterError) {
             return try await self.archive.read(target) { record, pages in
                 Self.entries(
@@ -134,15 +121,14 @@ extension ObjectLister {
         } catch { throw error.undecodable == nil ? error : error.endingListing(at: target.key) }
     }
 
-    private static func entries(_ versions: [Version], of key: ObjectKey, newest: Version?)
-        -> [VersionPage.Entry]
-    {
+    private static func entries(_ versions: [Version], of key: ObjectKey, newest: Version?) -> [VersionPage.Entry] {
         versions.map { .version(ListedVersion(key, $0, isLatest: $0.id == newest?.id)) }
     }
 
-    private static func marker(between last: VersionPage.Entry, and next: VersionPage.Entry)
-        -> ListVersionsRequest.Marker
-    {
+    private static func marker(
+        between last: VersionPage.Entry,
+        and next: VersionPage.Entry
+    ) -> ListVersionsRequest.Marker {
         switch last {
         case .commonPrefix(let prefix): return .init(prefix)
         case .version(let version):
@@ -150,11 +136,7 @@ extension ObjectLister {
             if case .version(let next) = next, next.key == version.key { older = next.modified }
             return .init(
                 version.key.bytes,
-                version: VersionMarker(
-                    after: version.name,
-                    modified: version.modified,
-                    older: older
-                )
+                version: VersionMarker(after: version.name, modified: version.modified, older: older)
             )
         }
     }

@@ -23,37 +23,27 @@ final class ObjectLister: Sendable {
 
     func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
         if let snapshot = request.snapshot {
-            let bucket = try await self.metadata.snapshots.bucket(
-                request.bucket,
-                withSnapshot: snapshot
-            )
+            let bucket = try await self.metadata.snapshots.bucket(request.bucket, withSnapshot: snapshot)
             await self.metadata.environment.failpoint(.readSnapshot)
             let page = try await self.page(request, of: bucket)
             try await self.metadata.snapshots.check(snapshot, of: request.bucket, id: bucket.id)
             return page
         }
-        let found = try await self.metadata.withCachedBucket(
-            in: request.bucket,
-            revalidate: self.metadata.bucketRecord
-        ) { bucket in
+        let found = try await self.metadata.withCachedBucket(in: request.bucket, revalidate: self.metadata.bucketRecord)
+        { bucket in
             await outcome { () throws(ClusterError) in try await self.page(request, of: bucket) }
         }
         if let result = found.result { return try result.get() }
         return try await self.page(request, of: found.bucket)
     }
 
-    private func page(
-        _ request: ListRequest,
-        of bucket: BucketRecord
-    ) async throws(ClusterError) -> ListPage {
+    private func page(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage {
         if let merged = try await self.mergedPage(request, of: bucket) { return merged }
         return try await self.storedPage(request, of: bucket)
     }
 
     /// A page of the objects that this cluster has.
-    func storedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError)
-        -> ListPage
-    {
+    func storedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage {
         let listing = self.listing(of: bucket, name: request.bucket) {
             $0.version(at: request.snapshot ?? .max)?.withoutContent.encoded
         }

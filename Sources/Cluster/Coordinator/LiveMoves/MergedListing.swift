@@ -6,9 +6,9 @@ import StoreModel
 
 /// One page of a list during a live move: our keys, and those of the source that we do not hide.
 ///
-/// Each round merges a page of both stores up to where the earlier one ends. One scan reports both
-/// the objects and the deletions, so each key has a state that was true during the request. A
-/// common prefix with deletions below it is searched for a key that is left.
+/// Each round merges a page of both stores up to where the earlier one ends. One scan reports both the objects and the
+/// deletions, so each key has a state that was true during the request. A common prefix with deletions below it is
+/// searched for a key that is left.
 ///
 /// Source: docs/protocol/imports.md, rule UP-6.
 struct MergedListing {
@@ -35,9 +35,7 @@ struct MergedListing {
     private let link: UpstreamLink
     private var rounds = 0
 
-    init(of bucket: BucketRecord, named name: BucketName, lister: ObjectLister)
-        async throws(ClusterError)
-    {
+    init(of bucket: BucketRecord, named name: BucketName, lister: ObjectLister) async throws(ClusterError) {
         self.bucket = bucket
         self.lister = lister
         (self.source, self.link) = try await lister.readThrough.connect(bucket, named: name)
@@ -47,11 +45,10 @@ struct MergedListing {
 
     /// - Returns: the entries, and the name after which the next page begins; nil at the end.
     /// - Throws: `needsUpstream` if the source fails, since sync tools delete what a list lacks.
-    mutating func page(_ request: ListRequest, isSearch: Bool = false) async throws(ClusterError)
-        -> (
-            entries: [Entry], next: [UInt8]?
-        )
-    {
+    mutating func page(
+        _ request: ListRequest,
+        isSearch: Bool = false
+    ) async throws(ClusterError) -> (entries: [Entry], next: [UInt8]?) {
         precondition(request.limit > 0, "An empty page needs no source.")
         let time = self.metadata.environment.time
         let end = (round: self.rounds + Self.roundsMax, time: time.now.advanced(by: Self.timeMax))
@@ -85,9 +82,7 @@ struct MergedListing {
     }
 
     /// Searches a common prefix; one that begins with too many deleted keys counts as not empty.
-    private mutating func mayHaveKey(below group: [UInt8], in request: ListRequest)
-        async throws(ClusterError) -> Bool
-    {
+    private mutating func mayHaveKey(below group: [UInt8], in request: ListRequest) async throws(ClusterError) -> Bool {
         let found = try await self.page(
             ListRequest(bucket: request.bucket, prefix: group, after: request.after, limit: 1),
             isSearch: true
@@ -96,9 +91,9 @@ struct MergedListing {
     }
 
     /// The names of both stores in order, up to the horizon; that is nil at the end of both.
-    private mutating func round(_ request: ListRequest) async throws(ClusterError) -> (
-        findings: [(key: [UInt8], value: Finding)], horizon: [UInt8]?
-    ) {
+    private mutating func round(
+        _ request: ListRequest
+    ) async throws(ClusterError) -> (findings: [(key: [UInt8], value: Finding)], horizon: [UInt8]?) {
         // Stores disagree on whether a list that begins inside a common prefix has that one.
         if let group = request.after.flatMap(request.group), group != request.after {
             return ([(group, .doubtfulFolder)], group)
@@ -108,16 +103,14 @@ struct MergedListing {
         await self.metadata.environment.failpoint(.readThrough)
         let ours = try await self.lister.listing(of: self.bucket, name: request.bucket) {
             $0.listedDuringMove
-        }
-        .entries(
+        }.entries(
             .touched(self.bucket.id, prefix: request.prefix, delimiter: request.delimiter),
             after: request.after,
             limit: request.limit
         )
         var findings: [[UInt8]: Finding] = [:]
         for (name, object) in theirs.entries {
-            findings[name] =
-                object.map { .object(Version(describing: $0, in: self.bucket)) } ?? .folder
+            findings[name] = object.map { .object(Version(describing: $0, in: self.bucket)) } ?? .folder
         }
         try await self.overlay(ours.entries, on: &findings, of: request)
         var ourEnd = ours.next
@@ -126,9 +119,9 @@ struct MergedListing {
             findings[group] = .doubtfulFolder
             ourEnd = group
         }
-        let horizon = [ourEnd, theirs.isTruncated ? theirs.entries.last?.name : nil].compactMap(
-            \.self
-        ).min { $0.lexicographicallyPrecedes($1) }
+        let horizon = [ourEnd, theirs.isTruncated ? theirs.entries.last?.name : nil].compactMap(\.self).min {
+            $0.lexicographicallyPrecedes($1)
+        }
         let ordered = findings.sorted { $0.key.lexicographicallyPrecedes($1.key) }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.listPassesSourcePage), ourEnd == nil, horizon != nil {
@@ -154,8 +147,7 @@ struct MergedListing {
         of request: ListRequest
     ) async throws(ClusterError) {
         for case .row(.object(_, let key), let body) in entries {
-            findings[key.bytes] =
-                body.isEmpty ? .deleted : .object(try decoding { try Version(decoding: body) })
+            findings[key.bytes] = body.isEmpty ? .deleted : .object(try decoding { try Version(decoding: body) })
         }
         let groups = entries.compactMap {
             if case .commonPrefix(let group) = $0 { group } else { nil }
@@ -164,8 +156,7 @@ struct MergedListing {
         // An ordinary list shows which of them have an object here, and spares their search.
         let stored = try await self.lister.storedPage(request, of: self.bucket)
         let end = stored.next.map { request.group(of: $0) ?? $0 }
-        for group in groups
-        where findings[group] != nil || end.map(group.lexicographicallyPrecedes) == false {
+        for group in groups where findings[group] != nil || end.map(group.lexicographicallyPrecedes) == false {
             findings[group] = .doubtfulFolder
         }
         for case .commonPrefix(let group) in stored.entries { findings[group] = .folder }
@@ -174,9 +165,7 @@ struct MergedListing {
 
 extension ObjectLister {
     /// The merged page of a live move; nil if the bucket has none, or not any more.
-    func mergedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError)
-        -> ListPage?
-    {
+    func mergedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage? {
         try await self.merge(request, of: bucket).map { entries, next in
             ListPage(
                 entries: entries.map { name, version in
@@ -189,8 +178,7 @@ extension ObjectLister {
     }
 
     /// The same for a list of versions, in which each key has only its null version.
-    func mergedPage(_ request: ListVersionsRequest, of bucket: BucketRecord)
-        async throws(ClusterError) -> VersionPage?
+    func mergedPage(_ request: ListVersionsRequest, of bucket: BucketRecord) async throws(ClusterError) -> VersionPage?
     {
         let list = ListRequest(
             bucket: request.bucket,
@@ -210,12 +198,11 @@ extension ObjectLister {
         }
     }
 
-    private func merge(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError)
-        -> (entries: [MergedListing.Entry], next: [UInt8]?)?
-    {
-        guard bucket.settings.readsThrough, request.snapshot == nil, request.limit > 0 else {
-            return nil
-        }
+    private func merge(
+        _ request: ListRequest,
+        of bucket: BucketRecord
+    ) async throws(ClusterError) -> (entries: [MergedListing.Entry], next: [UInt8]?)? {
+        guard bucket.settings.readsThrough, request.snapshot == nil, request.limit > 0 else { return nil }
         var listing = try await MergedListing(of: bucket, named: request.bucket.name, lister: self)
         let page = try await listing.page(request)
         return try await self.readThrough.isStillLive(bucket, name: request.bucket) ? page : nil

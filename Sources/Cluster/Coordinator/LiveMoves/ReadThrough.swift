@@ -9,13 +9,13 @@ import Synchronization
 
 /// Lets the source of a live move answer for the keys that are still untouched here.
 ///
-/// Problem: clients use a bucket before its objects have arrived, and must not notice that. Idea:
-/// the source has no writers, and a key never becomes untouched again while the move is open. So a
-/// request that depends on a key's past first imports the key, or learns that the source lacks it,
-/// and is then an ordinary request. Lists are merged (``MergedListing``).
+/// Problem: clients use a bucket before its objects have arrived, and must not notice that. Idea: the source has no
+/// writers, and a key never becomes untouched again while the move is open. So a request that depends on a key's past
+/// first imports the key, or learns that the source lacks it, and is then an ordinary request. Lists are merged
+/// (``MergedListing``).
 ///
-/// Invariant: the source answers only for a key that was untouched while the move was open, at some
-/// instant during the request. Only its own "no such key" makes that key absent.
+/// Invariant: the source answers only for a key that was untouched while the move was open, at some instant during the
+/// request. Only its own "no such key" makes that key absent.
 ///
 /// Source: docs/protocol/imports.md, "Live moves".
 final class ReadThrough: Sendable {
@@ -38,9 +38,7 @@ final class ReadThrough: Sendable {
     /// By the names of their remotes.
     private let links = Mutex(BoundedCache<String, UpstreamLink>(countMax: 100))
     /// A new key of a remote takes effect when these have expired.
-    private let sources = Mutex(
-        BoundedCache<BucketID, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1))
-    )
+    private let sources = Mutex(BoundedCache<BucketID, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1)))
 
     init(versions: VersionWriter, connector: (any RemoteConnector)?, logger: Logger) {
         self.versions = versions
@@ -55,8 +53,7 @@ final class ReadThrough: Sendable {
     /// Opens an object whose read has failed with `needsUpstream`.
     ///
     /// - Returns: nil if the key's record answers by now.
-    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject?
-    {
+    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject? {
         guard let object = try await self.object(name, version: version) else { return nil }
         // Without an ETag of the source only the import can compute one.
         guard object.remote.etag != nil else {
@@ -103,9 +100,7 @@ final class ReadThrough: Sendable {
     /// - Returns: whether what was read of that record before may be out of date.
     /// - Throws: the refusal, without an import, if the source's object fails the condition.
     @discardableResult
-    func prepare(for condition: WriteCondition, at target: ObjectLocation)
-        async throws(ClusterError) -> Bool
-    {
+    func prepare(for condition: WriteCondition, at target: ObjectLocation) async throws(ClusterError) -> Bool {
         guard condition != .none, target.bucket.settings.readsThrough else { return false }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.conditionIgnoresSource) { return false }
@@ -113,11 +108,7 @@ final class ReadThrough: Sendable {
         guard case .atSource(let object) = try await self.lookUp(target) else { return true }
         let remote = object.remote
         if let etag = remote.etag,
-            let refusal = condition.refusal(
-                onETag: etag,
-                size: remote.size,
-                modified: remote.modified
-            )
+            let refusal = condition.refusal(onETag: etag, size: remote.size, modified: remote.modified)
         {
             throw ClusterError(refusal)
         }
@@ -145,19 +136,12 @@ final class ReadThrough: Sendable {
             return try await source.find(key)
         }
         guard let remote else { return .nowhere }
-        let transfer = VersionTransfer(
-            source: source,
-            target: target,
-            origin: .untouched,
-            versions: self.versions
-        )
+        let transfer = VersionTransfer(source: source, target: target, origin: .untouched, versions: self.versions)
         return .atSource(await SourceObject(remote, transfer: transfer, link: link))
     }
 
     /// Whether the move is still open, so that rows which were read before have all its deletions.
-    func isStillLive(_ bucket: BucketRecord, name: BucketReference) async throws(ClusterError)
-        -> Bool
-    {
+    func isStillLive(_ bucket: BucketRecord, name: BucketReference) async throws(ClusterError) -> Bool {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.missTrustsOldBucket) { return true }
         #endif
@@ -166,20 +150,17 @@ final class ReadThrough: Sendable {
     }
 
     /// The source of a bucket's move, and the link through which it is to be asked.
-    func connect(_ bucket: BucketRecord, named name: BucketName) async throws(ClusterError) -> (
-        any RemoteStore, UpstreamLink
-    ) {
+    func connect(
+        _ bucket: BucketRecord,
+        named name: BucketName
+    ) async throws(ClusterError) -> (any RemoteStore, UpstreamLink) {
         guard let upstream = bucket.settings.upstream else {
             preconditionFailure("The bucket moves in.")
         }
         let link = self.links.withLock { links in
             let link =
                 links.value(for: upstream.remote)
-                ?? UpstreamLink(
-                    to: upstream.remote,
-                    environment: self.metadata.environment,
-                    logger: self.logger
-                )
+                ?? UpstreamLink(to: upstream.remote, environment: self.metadata.environment, logger: self.logger)
             links.insert(link, for: upstream.remote)
             return link
         }
@@ -199,13 +180,11 @@ final class ReadThrough: Sendable {
     }
 
     /// - Returns: nil if the key's record answers.
-    private func object(_ name: ObjectName, version: VersionName?) async throws(ClusterError)
-        -> SourceObject?
-    {
+    private func object(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject? {
         let bucket =
-            if let cached = self.metadata.freshCachedBucket(of: name.bucket),
-                cached.settings.readsThrough
-            { cached } else {
+            if let cached = self.metadata.freshCachedBucket(of: name.bucket), cached.settings.readsThrough {
+                cached
+            } else {
                 try await self.metadata.bucketRecord(name.bucket)
             }
         switch try await self.lookUp(ObjectLocation(name: name, bucket: bucket)) {

@@ -34,9 +34,7 @@ final class SourceObject: ObjectHandle {
     /// Returns once the key's record answers: after this import, another one, or a client's write.
     ///
     /// - Throws: `busy` if the import goes on after `patience`; `needsUpstream`; as a put does.
-    func bringHere(within patience: Duration, for copy: CopyProgress? = nil)
-        async throws(ClusterError)
-    {
+    func bringHere(within patience: Duration, for copy: CopyProgress? = nil) async throws(ClusterError) {
         do throws(ClusterError) {
             try await self.link.awaitImport(
                 of: .content(self.target.key),
@@ -50,8 +48,7 @@ final class SourceObject: ObjectHandle {
             try copy?.check()
             if (try? await self.isUntouched()) == false { return }
             // Whatever becomes of the import, the client's own request has had no effect.
-            throw [.outcomeUnknown, .cancelled].contains(error.code)
-                ? ClusterError(.busy, cause: error) : error
+            throw [.outcomeUnknown, .cancelled].contains(error.code) ? ClusterError(.busy, cause: error) : error
         }
     }
 
@@ -84,15 +81,8 @@ final class SourceObject: ObjectHandle {
             }
         }
         if known == nil {
-            try await self.link.awaitImport(
-                of: .partSizes(key),
-                isLong: false,
-                patience: UpstreamLink.timeout
-            ) {
-                let sizes = try await self.transfer.source.partSizes(
-                    of: self.remote,
-                    at: self.target.name.key
-                )
+            try await self.link.awaitImport(of: .partSizes(key), isLong: false, patience: UpstreamLink.timeout) {
+                let sizes = try await self.transfer.source.partSizes(of: self.remote, at: self.target.name.key)
                 self.link.partSizes.withLock { $0.insert((self.remote, sizes), for: key) }
             }
         }

@@ -28,9 +28,7 @@ final class UpstreamLink: Sendable {
         /// - Throws: `busy`.
         init(for kind: Kind, at link: UpstreamLink) throws(ClusterError) {
             try link.state.withLock { state throws(ClusterError) in
-                guard state.places[kind, default: 0] < UpstreamLink.placesMax else {
-                    throw UpstreamLink.overload
-                }
+                guard state.places[kind, default: 0] < UpstreamLink.placesMax else { throw UpstreamLink.overload }
                 state.places[kind, default: 0] += 1
             }
             self.link = link
@@ -61,9 +59,7 @@ final class UpstreamLink: Sendable {
     private static let overload = ClusterError(.busy, "too many requests wait for the other store")
 
     /// The part sizes of objects that clients read part by part; each size has cost a request.
-    let partSizes = Mutex(
-        BoundedCache<RegisterKey, (object: RemoteObject, sizes: [UInt64])>(countMax: 64)
-    )
+    let partSizes = Mutex(BoundedCache<RegisterKey, (object: RemoteObject, sizes: [UInt64])>(countMax: 64))
     private let remote: String
     private let environment: Environment
     private let logger: Logger
@@ -82,9 +78,9 @@ final class UpstreamLink: Sendable {
     /// Asks the store, and waits at most for ``timeout``.
     ///
     /// - Throws: `needsUpstream` after any error of the store; `busy`.
-    func ask<Value: Sendable>(_ question: @escaping @Sendable () async throws -> Value)
-        async throws(ClusterError) -> Value
-    {
+    func ask<Value: Sendable>(
+        _ question: @escaping @Sendable () async throws -> Value
+    ) async throws(ClusterError) -> Value {
         let place = try Place(for: .question, at: self)
         defer { withExtendedLifetime(place) {} }
         let answer = await withTaskGroup(of: Result<Value, ClusterError>?.self) { group in
@@ -108,8 +104,8 @@ final class UpstreamLink: Sendable {
 
     /// Runs an import in the background unless it runs already, and waits for its end.
     ///
-    /// - Throws: its error; `busy` if it takes longer than `patience`, and then it goes on. It also
-    ///   goes on after `cancelled`, when `copy` is stopped.
+    /// - Throws: its error; `busy` if it takes longer than `patience`, and then it goes on. It also goes on after
+    ///   `cancelled`, when `copy` is stopped.
     func awaitImport(
         of key: Subject,
         isLong: Bool,
@@ -119,9 +115,7 @@ final class UpstreamLink: Sendable {
     ) async throws(ClusterError) {
         let new = Import(isLong: isLong)
         let running = self.state.withLock { state in
-            if state.imports[key] == nil,
-                state.imports.values.count(where: { $0.isLong == isLong }) < Self.importsMax
-            {
+            if state.imports[key] == nil, state.imports.values.count(where: { $0.isLong == isLong }) < Self.importsMax {
                 state.imports[key] = new
             }
             return state.imports[key]
@@ -142,8 +136,7 @@ final class UpstreamLink: Sendable {
         // A client that gives up leaves nothing behind, as a waiter of a promise would.
         let time = self.environment.time
         let start = time.now
-        while case let waited = time.now.elapsed(since: start), waited < patience, !Task.isCancelled
-        {
+        while case let waited = time.now.elapsed(since: start), waited < patience, !Task.isCancelled {
             await time.sleep(for: min(.milliseconds(1) + waited / 8, .milliseconds(250)))
             try copy?.check()
             if let result = running.result.withLock({ $0 }) { return try result.get() }
@@ -163,9 +156,7 @@ final class UpstreamLink: Sendable {
         if let suppressed = self.warnings.admit() {
             self.logger.warning(
                 "the source of a live move has failed a client's request",
-                metadata: [
-                    "remote": "\(self.remote)", "error": "\(cause)", "suppressed": "\(suppressed)",
-                ]
+                metadata: ["remote": "\(self.remote)", "error": "\(cause)", "suppressed": "\(suppressed)"]
             )
         }
         return ClusterError(.needsUpstream, cause: cause)

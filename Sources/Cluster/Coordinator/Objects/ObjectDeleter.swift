@@ -8,8 +8,7 @@ import StoreModel
 
 /// Deletes objects and versions.
 ///
-/// The content of deleted versions stays in the key's record, as garbage, until the garbage
-/// collector has released it.
+/// The content of deleted versions stays in the key's record, as garbage, until the garbage collector has released it.
 final class ObjectDeleter: Sendable {
     /// Maximum retries per request, after collecting a key's garbage, that delete no version.
     private static let garbageRetries = 10
@@ -26,16 +25,16 @@ final class ObjectDeleter: Sendable {
         self.readThrough = readThrough
     }
 
-    func delete(_ request: DeleteRequest, in bucket: BucketRecord? = nil) async throws(ClusterError)
-        -> DeleteResult
-    {
+    func delete(_ request: DeleteRequest, in bucket: BucketRecord? = nil) async throws(ClusterError) -> DeleteResult {
         let (target, promised) = try await self.metadata.prepare(request.name, in: bucket)
         return try await self.delete(request, at: target, promised: promised)
     }
 
-    func delete(_ request: DeleteRequest, at target: ObjectLocation, promised: SharedBallot?)
-        async throws(ClusterError) -> DeleteResult
-    {
+    func delete(
+        _ request: DeleteRequest,
+        at target: ObjectLocation,
+        promised: SharedBallot?
+    ) async throws(ClusterError) -> DeleteResult {
         var marker = Version(
             marker: self.metadata.newVersion(),
             isNull: false,
@@ -46,18 +45,12 @@ final class ObjectDeleter: Sendable {
             guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
             _ = replica.apply(to: &marker, isLocked: target.bucket.settings.hasObjectLock)
         }
-        let attempt = self.idempotency.attempt(
-            request.token,
-            operation: .delete,
-            name: request.name
-        ) {
+        let attempt = self.idempotency.attempt(request.token, operation: .delete, name: request.name) {
             request.condition.encode(into: &$0)
             $0.writeString(request.version?.description ?? "")
         }
         var promised = promised
-        if request.version ?? .null == .null,
-            try await self.readThrough.prepare(for: request.condition, at: target)
-        {
+        if request.version ?? .null == .null, try await self.readThrough.prepare(for: request.condition, at: target) {
             promised = nil
         }
         let terms = WriteTerms(promised: promised)
@@ -82,23 +75,14 @@ final class ObjectDeleter: Sendable {
             let room = try await self.admitMarker(of: request, at: target)
             outcome = try await room.covering { () throws(ClusterError) in
                 var outcome = try await self.propose(at: target, terms: terms, making: change)
-                if outcome == .absent, try await self.decideWritesOfJobs(at: target.key, in: latest)
-                {
-                    outcome = try await self.propose(
-                        at: target,
-                        terms: WriteTerms(),
-                        making: change
-                    )
+                if outcome == .absent, try await self.decideWritesOfJobs(at: target.key, in: latest) {
+                    outcome = try await self.propose(at: target, terms: WriteTerms(), making: change)
                 }
                 if case .hidden = outcome { room?.markStored() }
                 return outcome
             }
         } catch {
-            let first = try await self.idempotency.firstTry(
-                of: attempt,
-                at: request.name,
-                after: error
-            )
+            let first = try await self.idempotency.firstTry(of: attempt, at: request.name, after: error)
             outcome = .repeated(first.request)
         }
         if case .repeated = outcome { self.idempotency.countRepetition(.delete) }
@@ -110,9 +94,7 @@ final class ObjectDeleter: Sendable {
     /// A deletion of an absent key writes nothing, so that write could still appear after it.
     ///
     /// - Returns: false, without any message, if the bucket has no such writes.
-    private func decideWritesOfJobs(at key: RegisterKey, in bucket: BucketRecord)
-        async throws(ClusterError) -> Bool
-    {
+    private func decideWritesOfJobs(at key: RegisterKey, in bucket: BucketRecord) async throws(ClusterError) -> Bool {
         guard bucket.undecidedBelow != nil else { return false }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.absenceNotCommitted) { return false }
@@ -129,8 +111,7 @@ final class ObjectDeleter: Sendable {
         terms: WriteTerms,
         making change: (BucketRecord) -> DeleteChange
     ) async throws(ClusterError) -> DeleteChange.Outcome {
-        try await self.metadata.makingRoom(at: target) {
-            () throws(ClusterError) -> DeleteChange.Outcome in
+        try await self.metadata.makingRoom(at: target) { () throws(ClusterError) -> DeleteChange.Outcome in
             let outcome = try await self.metadata.change(target, as: .delete, terms, making: change)
             guard outcome == .needsPages else { return outcome }
             return try await self.archive.change(target, terms, making: change)
@@ -140,42 +121,34 @@ final class ObjectDeleter: Sendable {
     }
 
     /// What a deletion may do despite a retention; one without a version id only adds a marker.
-    private func authority(of request: DeleteRequest, in bucket: BucketRecord) async
-        -> LockAuthority
-    {
+    private func authority(of request: DeleteRequest, in bucket: BucketRecord) async -> LockAuthority {
         guard request.version != nil else { return .none }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.deletionIgnoresRetention) {
             return LockAuthority(now: .max)
         }
         #endif
-        return await self.metadata.lockAuthority(
-            in: bucket,
-            bypassingGovernance: request.bypassesGovernance
-        )
+        return await self.metadata.lockAuthority(in: bucket, bypassingGovernance: request.bypassesGovernance)
     }
 
     /// Checks disk space and quota for the delete marker, if the deletion adds one.
     ///
-    /// A marker that hides an object is never refused. A marker on a key without a current object
-    /// only adds data, so it can be refused. So can the deletion that a move has to remember.
-    private func admitMarker(of request: DeleteRequest, at target: ObjectLocation)
-        async throws(ClusterError) -> QuotaReservation?
-    {
+    /// A marker that hides an object is never refused. A marker on a key without a current object only adds data, so it
+    /// can be refused. So can the deletion that a move has to remember.
+    private func admitMarker(
+        of request: DeleteRequest,
+        at target: ObjectLocation
+    ) async throws(ClusterError) -> QuotaReservation? {
         let settings = target.bucket.settings
         let isRemembered = settings.isMovingIn && request.version ?? .null == .null
-        guard isRemembered || request.version == nil && settings.versioning != .never else {
-            return nil
-        }
+        guard isRemembered || request.version == nil && settings.versioning != .never else { return nil }
         do throws(ClusterError) {
             return try await self.metadata.admitVersion(of: 0, at: target)
         } catch {
             // A node that has not read the quotas yet refuses no deletion.
             guard error.code != .notReady else { return nil }
             let record = try await self.metadata.record(target)
-            guard (request.version == nil ? record.current : record.newest) == nil else {
-                return nil
-            }
+            guard (request.version == nil ? record.current : record.newest) == nil else { return nil }
             if settings.readsThrough {
                 // Clients see the source's object, so they must be able to delete it.
                 guard case .nowhere = try await self.readThrough.lookUp(target) else { return nil }
@@ -214,9 +187,10 @@ final class ObjectDeleter: Sendable {
     }
 
     /// Executes one key's deletions in order, batching consecutive ones that name a version.
-    private func delete(ofKey requests: [DeleteRequest], in bucket: BucketRecord?) async -> [Result<
-        DeleteResult, ClusterError
-    >] {
+    private func delete(
+        ofKey requests: [DeleteRequest],
+        in bucket: BucketRecord?
+    ) async -> [Result<DeleteResult, ClusterError>] {
         var results: [Result<DeleteResult, ClusterError>] = []
         var retries = Self.garbageRetries
         while results.count < requests.count {
@@ -226,8 +200,7 @@ final class ObjectDeleter: Sendable {
             let batchesNull =
                 bucket.map {
                     !$0.settings.isMovingIn && $0.undecidedBelow == nil && $0.freeze == nil
-                }
-                ?? false
+                } ?? false
             let versions = left.prefix(DeleteVersionsChange.countMax).prefix {
                 $0.version != nil && ($0.version != .null || batchesNull)
             }
@@ -265,19 +238,13 @@ final class ObjectDeleter: Sendable {
             if self.metadata.settings.injects(.batchIgnoresRetention) { authority.now = .max }
             #endif
             let deletions = requests.map { request in
-                let deletion: Deletion =
-                    if case .id(let id)? = request.version { .version(id) } else { .null }
+                let deletion: Deletion = if case .id(let id)? = request.version { .version(id) } else { .null }
                 var change = DeleteChange(deletion, condition: request.condition, now: now)
                 change.authority = authority
                 change.authority.bypassesGovernance = request.bypassesGovernance
                 return change
             }
-            let outcomes = try await self.change(
-                target,
-                deletions: deletions,
-                promised: promised,
-                retries: &retries
-            )
+            let outcomes = try await self.change(target, deletions: deletions, promised: promised, retries: &retries)
             return zip(requests, outcomes).map { request, outcome in
                 Result { () throws(ClusterError) in
                     let outcome = try outcome.get()
@@ -300,8 +267,7 @@ final class ObjectDeleter: Sendable {
         retries: inout Int
     ) async throws(ClusterError) -> [Result<DeleteChange.Outcome, ClusterError>] {
         let all = DeleteVersionsChange(deletions)
-        let first = try await self.archive.change(target, WriteTerms(promised: promised)) { _ in all
-        }
+        let first = try await self.archive.change(target, WriteTerms(promised: promised)) { _ in all }
         var outcomes = first.map { Result<DeleteChange.Outcome, ClusterError>.success($0) }
         var left = Int.max
         while retries > 0 {
@@ -350,11 +316,7 @@ final class ObjectDeleter: Sendable {
     }
 
     /// Chooses the kind of deletion; if `version` is nil, the bucket's versioning state decides.
-    private static func deletion(
-        of version: VersionName?,
-        in bucket: BucketRecord,
-        _ marker: Version
-    ) -> Deletion {
+    private static func deletion(of version: VersionName?, in bucket: BucketRecord, _ marker: Version) -> Deletion {
         switch (version, bucket.settings.versioning) {
         case (.id(let id)?, _): return .version(id)
         case (.null?, _), (nil, .never): return .null

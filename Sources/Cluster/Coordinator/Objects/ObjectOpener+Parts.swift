@@ -9,24 +9,16 @@ import StoreModel
 
 /// Reading parts of uploads.
 extension ObjectOpener {
-    /// Maximum attempts to read one part; a retry is needed if the upload is completed between the
-    /// read of the upload and the read of the part.
+    /// Maximum attempts to read one part; a retry is needed if the upload is completed between the read of the upload
+    /// and the read of the part.
     private static let attemptsMax = 3
 
-    func openPart(
-        _ number: PartNumber,
-        of upload: UploadName
-    ) async throws(ClusterError) -> FoundPart {
+    func openPart(_ number: PartNumber, of upload: UploadName) async throws(ClusterError) -> FoundPart {
         for _ in 0..<Self.attemptsMax {
             let (target, open) = try await self.metadata.findUpload(upload)
             guard let open else {
                 let record = try await self.metadata.record(target)
-                return try await self.completedPart(
-                    number,
-                    of: upload,
-                    target: target,
-                    record: record
-                )
+                return try await self.completedPart(number, of: upload, target: target, record: record)
             }
             let key = target.part(number, of: open.id).key
             let generation = target.bucket.generation
@@ -43,11 +35,7 @@ extension ObjectOpener {
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
 
-    private func part(
-        _ body: [UInt8],
-        of upload: Upload,
-        target: ObjectLocation
-    ) throws(ClusterError) -> ReadablePart {
+    private func part(_ body: [UInt8], of upload: Upload, target: ObjectLocation) throws(ClusterError) -> ReadablePart {
         let record: PartRecord
         do throws(RecordError) { record = try PartRecord(decoding: body) } catch {
             throw ClusterError(.internalError, cause: error)

@@ -17,10 +17,7 @@ final class ObjectOpener: Sendable {
         self.readThrough = readThrough
     }
 
-    func open(
-        _ name: ObjectName,
-        version: VersionName?
-    ) async throws(ClusterError) -> any ObjectHandle {
+    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle {
         let archive = self.manifests.archive
         do throws(ClusterError) {
             let (target, found) = try await archive.findVersion(name, version: version)

@@ -21,9 +21,7 @@ extension Coordinator {
     /// Computes where a version belongs, the current one for nil; asks no node for its chunks.
     ///
     /// - Throws: as ``open(_:version:)``.
-    package func placement(of name: ObjectName, version: VersionName?) async throws(ClusterError)
-        -> ObjectPlacement
-    {
+    package func placement(of name: ObjectName, version: VersionName?) async throws(ClusterError) -> ObjectPlacement {
         let (target, version) = try await self.manifests.archive.findVersion(name, version: version)
         guard let layout = self.metadata.layouts.layout else { throw ClusterError(.notReady) }
         var placement = ObjectPlacement(record: layout.replicaSet(of: target.key.partition))

@@ -53,10 +53,7 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
         }
         if let encryption = self.version.encryption {
             do throws(ClusterError) {
-                let unwrapped = try self.manifests.metadata.keyring.unwrap(
-                    encryption.key,
-                    with: key
-                )
+                let unwrapped = try self.manifests.metadata.keyring.unwrap(encryption.key, with: key)
                 guard let content = unwrapped.content(inline: bytes, encryption) else {
                     throw ClusterError(.dataUnavailable, "inline content is not authentic")
                 }
@@ -94,8 +91,8 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
 
     /// Returns `versionGone` for missing content of a version that was deleted or overwritten.
     ///
-    /// The key may still have an object, of another version. If the record cannot be read, the
-    /// error is returned as it is.
+    /// The key may still have an object, of another version. If the record cannot be read, the error is returned as it
+    /// is.
     func explain(_ error: ClusterError) async -> ClusterError {
         guard error.code == .dataUnavailable else { return error }
         let isDeleted = try? await self.manifests.archive.read(self.target) { record, pages in

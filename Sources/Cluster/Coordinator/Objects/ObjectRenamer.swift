@@ -9,9 +9,9 @@ import StoreModel
 
 /// Renames objects: a two-phase commit over two keys, which readers see as one step.
 ///
-/// Problem: two keys are two registers, and no change covers both. Idea: the target first records
-/// the incoming version without showing it. One change of the source then decides the rename. If a
-/// coordinator fails in between, the next operation on either key finishes the rename or aborts it.
+/// Problem: two keys are two registers, and no change covers both. Idea: the target first records the incoming version
+/// without showing it. One change of the source then decides the rename. If a coordinator fails in between, the next
+/// operation on either key finishes the rename or aborts it.
 ///
 ///     target: prepare ─► source: commit (the version leaves) ─► target: apply ─► source: forget
 ///
@@ -68,8 +68,8 @@ final class ObjectRenamer: Sendable {
 
     /// The idempotency key and parameter hash that the source key records for a rename.
     ///
-    /// If the client token must not be reused, the idempotency key omits the parameters, so that a
-    /// reuse with other parameters finds the first request and can be rejected.
+    /// If the client token must not be reused, the idempotency key omits the parameters, so that a reuse with other
+    /// parameters finds the first request and can be rejected.
     private func identity(of request: RenameRequest) -> (attempt: RequestTry, parameters: UInt64)? {
         guard let token = request.token else { return nil }
         let parameters = Idempotency.hash {
@@ -84,13 +84,10 @@ final class ObjectRenamer: Sendable {
     }
 
     /// - Throws: `tokenReused` if the first request with the token had other parameters.
-    private func version(
-        repeating first: RecentRequest,
-        _ request: RenameRequest
-    ) throws(ClusterError) -> Version {
-        guard case .renamed(let parameters) = first.effect,
-            parameters == self.identity(of: request)?.parameters
-        else { throw ClusterError(.tokenReused) }
+    private func version(repeating first: RecentRequest, _ request: RenameRequest) throws(ClusterError) -> Version {
+        guard case .renamed(let parameters) = first.effect, parameters == self.identity(of: request)?.parameters else {
+            throw ClusterError(.tokenReused)
+        }
         self.idempotency.countRepetition(.rename)
         return Version(answering: first, like: nil)
     }
@@ -119,8 +116,7 @@ final class ObjectRenamer: Sendable {
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
 
-    /// Reads the source while a ballot is promised at the target: in one round trip if the bucket
-    /// is cached.
+    /// Reads the source while a ballot is promised at the target: in one round trip if the bucket is cached.
     ///
     /// - Returns: also the bucket as it is now, since the plan may have a cached record.
     private func plan(_ request: RenameRequest) async throws(ClusterError) -> (Plan, BucketRecord) {
@@ -143,18 +139,9 @@ final class ObjectRenamer: Sendable {
         return (try await self.plan(request, in: found.bucket), found.bucket)
     }
 
-    private func plan(
-        _ request: RenameRequest,
-        in bucket: BucketRecord
-    ) async throws(ClusterError) -> Plan {
-        let source = ObjectLocation(
-            name: ObjectName(request.bucket, request.source),
-            bucket: bucket
-        )
-        let target = ObjectLocation(
-            name: ObjectName(request.bucket, request.target),
-            bucket: bucket
-        )
+    private func plan(_ request: RenameRequest, in bucket: BucketRecord) async throws(ClusterError) -> Plan {
+        let source = ObjectLocation(name: ObjectName(request.bucket, request.source), bucket: bucket)
+        let target = ObjectLocation(name: ObjectName(request.bucket, request.target), bucket: bucket)
         async let promise = self.metadata.promise(target.key)
         let found = await outcome { () throws(ClusterError) in
             try await self.metadata.record(source)
@@ -173,8 +160,7 @@ final class ObjectRenamer: Sendable {
     }
 
     /// - Returns: nil if the source has changed: it has to be read again.
-    private func rename(_ plan: Plan, in draft: VersionDraft) async throws(ClusterError) -> Version?
-    {
+    private func rename(_ plan: Plan, in draft: VersionDraft) async throws(ClusterError) -> Version? {
         var content = DraftContent(of: plan.version)
         if let source = SharedContent(of: plan.version) {
             guard let shared = try await draft.share(source, as: content) else { return nil }
@@ -184,12 +170,7 @@ final class ObjectRenamer: Sendable {
         // At its new key a replica is the write of a client.
         version.replica = nil
         draft.recordOrigin(plan.source.origin(of: plan.version))
-        let incoming = IncomingVersion(
-            version,
-            from: plan.request.source,
-            plan.version.id,
-            fence: plan.record.fence
-        )
+        let incoming = IncomingVersion(version, from: plan.request.source, plan.version.id, fence: plan.record.fence)
         async let promise = self.metadata.promise(plan.source.key)
         let prepared = try await self.prepare(incoming, plan: plan, in: draft)
         return try await self.commit(prepared, plan: plan, from: await promise)
@@ -197,8 +178,8 @@ final class ObjectRenamer: Sendable {
 
     /// Records the incoming version at the target.
     ///
-    /// The incoming version has no effect until the source is changed. So even if the outcome of
-    /// this step is unknown, the rename has certainly not happened.
+    /// The incoming version has no effect until the source is changed. So even if the outcome of this step is unknown,
+    /// the rename has certainly not happened.
     private func prepare(
         _ incoming: IncomingVersion,
         plan: Plan,
@@ -219,8 +200,7 @@ final class ObjectRenamer: Sendable {
 
     /// Removes the version from the source, which commits the rename, and applies it at the target.
     ///
-    /// - Returns: the version at the target; nil if the source has changed, and the rename has been
-    ///   aborted.
+    /// - Returns: the version at the target; nil if the source has changed, and the rename has been aborted.
     private func commit(
         _ incoming: IncomingVersion,
         plan: Plan,
@@ -237,9 +217,7 @@ final class ObjectRenamer: Sendable {
             let terms = WriteTerms(promised: promised)
             outcome = try await self.metadata.change(plan.source, terms) { bucket in
                 // This change also decides the target, which may have been frozen since the offer.
-                try await self.metadata.checkFreeze(
-                    at: ObjectLocation(name: plan.target.name, bucket: bucket)
-                )
+                try await self.metadata.checkFreeze(at: ObjectLocation(name: plan.target.name, bucket: bucket))
                 var change = CommitRenameChange(
                     plan.version,
                     fence: plan.record.fence,
@@ -278,8 +256,7 @@ final class ObjectRenamer: Sendable {
         }
     }
 
-    /// Finishes a committed rename: applies it at the target, and forgets it at the source in the
-    /// background.
+    /// Finishes a committed rename: applies it at the target, and forgets it at the source in the background.
     ///
     /// This is best effort: if it fails, later operations on the keys resolve the pending rename.
     private func apply(_ versionID: VersionID, plan: Plan) async {

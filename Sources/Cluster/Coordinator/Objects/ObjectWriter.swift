@@ -27,9 +27,7 @@ final class ObjectWriter: Sendable {
         self.readThrough = readThrough
     }
 
-    func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError)
-        -> ObjectSummary
-    {
+    func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
         let began = self.metadata.environment.time.now
         let cached = self.cachedLocation(for: request)
         var (target, promised) =
@@ -47,24 +45,12 @@ final class ObjectWriter: Sendable {
             PutChange.Request(.put, $0, began: self.metadata.ballots.now())
         }
         if try await self.readThrough.prepare(for: request.condition, at: target) { promised = nil }
-        try await self.checkEarly(
-            request.condition,
-            attempt: attempt,
-            target: target,
-            promised: promised
-        )
+        try await self.checkEarly(request.condition, attempt: attempt, target: target, promised: promised)
 
-        let admission = VersionWriter.Admission.quota(
-            bytes: request.announcedBytes,
-            retrying: attempt
-        )
+        let admission = VersionWriter.Admission.quota(bytes: request.announcedBytes, retrying: attempt)
         var received: DraftContent?
         do throws(ClusterError) {
-            return try await self.versions.withDraft(
-                at: target,
-                admission: admission,
-                promised: promised
-            ) {
+            return try await self.versions.withDraft(at: target, admission: admission, promised: promised) {
                 draft throws(ClusterError) in
                 var content = try await draft.store(
                     body,
@@ -75,12 +61,7 @@ final class ObjectWriter: Sendable {
                 let checksums = request.checksums + (await body.checksumsAtEnd())
                 content.checksums = checksums.stored(under: self.metadata.clusterFormat)
                 received = content
-                return try await self.commit(
-                    content,
-                    of: request,
-                    repeatable: repeatable,
-                    in: draft
-                )
+                return try await self.commit(content, of: request, repeatable: repeatable, in: draft)
             }
         } catch {
             guard cached != nil, error.code == .bucketNotFound, let received else { throw error }
@@ -113,11 +94,7 @@ final class ObjectWriter: Sendable {
         } catch {
             // An earlier try may have taken effect before the rollback began.
             guard error.code == .rollbackInProgress else { throw error }
-            let first = try await self.idempotency.firstTry(
-                of: repeatable?.attempt,
-                at: request.name,
-                after: error
-            )
+            let first = try await self.idempotency.firstTry(of: repeatable?.attempt, at: request.name, after: error)
             guard first.version.etag == version.etag else { throw error }
             committed = CommittedVersion(version: first.version, firstTry: first.request)
         }
@@ -127,22 +104,20 @@ final class ObjectWriter: Sendable {
 
     /// The put's location in the cached bucket; nil if the bucket must be revalidated first.
     ///
-    /// An accept is safe with a cached bucket: if it is chosen, the bucket existed, since a
-    /// deletion first fences accepts of its generation. Conditional puts revalidate, because the
-    /// condition could be evaluated in the wrong bucket. So do bodies that may exceed one chunk,
-    /// because they would be sent in vain if the bucket is gone.
+    /// An accept is safe with a cached bucket: if it is chosen, the bucket existed, since a deletion first fences
+    /// accepts of its generation. Conditional puts revalidate, because the condition could be evaluated in the wrong
+    /// bucket. So do bodies that may exceed one chunk, because they would be sent in vain if the bucket is gone.
     private func cachedLocation(for request: PutRequest) -> ObjectLocation? {
-        guard request.condition == .none, request.attributes.lock.isEmpty,
-            let announced = request.announcedBytes, announced <= UInt64(Limit.chunkBytes),
-            let bucket = self.metadata.freshCachedBucket(of: request.name.bucket)
+        guard request.condition == .none, request.attributes.lock.isEmpty, let announced = request.announcedBytes,
+            announced <= UInt64(Limit.chunkBytes), let bucket = self.metadata.freshCachedBucket(of: request.name.bucket)
         else { return nil }
         return ObjectLocation(name: request.name, bucket: bucket)
     }
 
     /// Retries a put whose cached bucket was deleted, since a new bucket may have the same name.
     ///
-    /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, or encrypted, or
-    ///   has taken so long that it was meant for the old bucket: the client has to send it again.
+    /// - Throws: `bucketNotFound`; `busy` if the content was stored in chunks, or encrypted, or has taken so long that
+    ///   it was meant for the old bucket: the client has to send it again.
     private func putAgain(
         _ content: DraftContent,
         of request: PutRequest,
@@ -151,18 +126,13 @@ final class ObjectWriter: Sendable {
         began: MonotonicInstant
     ) async throws(ClusterError) -> ObjectSummary {
         let waited = self.metadata.environment.time.now.elapsed(since: began)
-        guard case .inline = content.stored, content.encryption == nil,
-            waited < self.metadata.settings.bucketCacheAge
+        guard case .inline = content.stored, content.encryption == nil, waited < self.metadata.settings.bucketCacheAge
         else {
             _ = try await self.metadata.writableBucket(request.name.bucket)
             throw ClusterError(.busy, "the bucket was deleted and created again")
         }
         let (target, promised) = try await self.metadata.prepare(request.name)
-        return try await self.versions.withDraft(
-            at: target,
-            admission: admission,
-            promised: promised
-        ) {
+        return try await self.versions.withDraft(at: target, admission: admission, promised: promised) {
             draft throws(ClusterError) in
             guard self.metadata.keyring.encryption(nil, in: target.bucket) == nil else {
                 throw ClusterError(.busy, "the bucket was created again, with encryption")
@@ -173,9 +143,9 @@ final class ObjectWriter: Sendable {
 
     /// Refuses a conditional write before its body is sent, if its condition is already false.
     ///
-    /// The condition is evaluated again inside the change. This early check is skipped if an
-    /// earlier try has taken effect or a rename is pending. It uses the register's value from the
-    /// prepare if that value is known to be current, and reads the register otherwise.
+    /// The condition is evaluated again inside the change. This early check is skipped if an earlier try has taken
+    /// effect or a rename is pending. It uses the register's value from the prepare if that value is known to be
+    /// current, and reads the register otherwise.
     private func checkEarly(
         _ condition: WriteCondition,
         attempt: RequestTry?,
@@ -235,9 +205,7 @@ final class ObjectWriter: Sendable {
     /// Checks that the bucket and the disks allow an edit, and returns its authority over locks.
     ///
     /// Full disks refuse no change of a lock: lifting one may be the only way to free space.
-    private func admit(_ edit: VersionEdit, at target: ObjectLocation) async throws(ClusterError)
-        -> LockAuthority
-    {
+    private func admit(_ edit: VersionEdit, at target: ObjectLocation) async throws(ClusterError) -> LockAuthority {
         switch edit {
         case .key: break
         case .tags, .access:

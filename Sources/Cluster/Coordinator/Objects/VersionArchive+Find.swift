@@ -9,13 +9,9 @@ import StoreModel
 extension VersionArchive {
     /// Reads a version of an object; the newest one if `name` is nil.
     ///
-    /// - Throws: `objectNotFound`, `versionNotFound` or `versionIsMarker`; `internalError` if
-    ///   inline content does not have the size that the version states; `needsUpstream` if the
-    ///   source of a live move answers for the key.
-    func version(
-        _ name: VersionName?,
-        of target: ObjectLocation
-    ) async throws(ClusterError) -> Version {
+    /// - Throws: `objectNotFound`, `versionNotFound` or `versionIsMarker`; `internalError` if inline content does not
+    ///   have the size that the version states; `needsUpstream` if the source of a live move answers for the key.
+    func version(_ name: VersionName?, of target: ObjectLocation) async throws(ClusterError) -> Version {
         if let snapshot = target.name.snapshot {
             return try await self.version(name, of: target, in: snapshot)
         }
@@ -44,16 +40,14 @@ extension VersionArchive {
     }
 
     /// Reads the only version that a snapshot has of a key.
-    private func version(_ name: VersionName?, of target: ObjectLocation, in snapshot: UInt64)
-        async throws(ClusterError) -> Version
-    {
+    private func version(
+        _ name: VersionName?,
+        of target: ObjectLocation,
+        in snapshot: UInt64
+    ) async throws(ClusterError) -> Version {
         await self.metadata.environment.failpoint(.readSnapshot)
         let found = try await self.metadata.record(target).version(at: snapshot)
-        try await self.metadata.snapshots.check(
-            snapshot,
-            of: target.name.bucket,
-            id: target.bucket.id
-        )
+        try await self.metadata.snapshots.check(snapshot, of: target.name.bucket, id: target.bucket.id)
         guard let found, name ?? found.name == found.name else {
             throw ClusterError(name == nil ? .objectNotFound : .versionNotFound)
         }
@@ -63,19 +57,14 @@ extension VersionArchive {
 
     /// Finds a version and its bucket: in one round trip if the bucket is cached.
     ///
-    /// If the object exists, so does its cached bucket, because only empty buckets are deleted. If
-    /// the object is not found, the bucket is revalidated, since it may have been recreated.
+    /// If the object exists, so does its cached bucket, because only empty buckets are deleted. If the object is not
+    /// found, the bucket is revalidated, since it may have been recreated.
     ///
     /// - Throws: as ``version(_:of:)``, and `bucketNotFound`.
-    func findVersion(
-        _ name: ObjectName,
-        version: VersionName?
-    ) async throws(ClusterError) -> (ObjectLocation, Version) {
+    func findVersion(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> (ObjectLocation, Version)
+    {
         if let snapshot = name.snapshot {
-            let bucket = try await self.metadata.snapshots.bucket(
-                name.bucket,
-                withSnapshot: snapshot
-            )
+            let bucket = try await self.metadata.snapshots.bucket(name.bucket, withSnapshot: snapshot)
             let target = ObjectLocation(name: name, bucket: bucket)
             return (target, try await self.version(version, of: target, in: snapshot))
         }
@@ -96,9 +85,10 @@ extension VersionArchive {
     }
 
     /// Reads the version and revalidates its bucket concurrently.
-    private func findRevalidating(_ name: ObjectName, version: VersionName?)
-        async throws(ClusterError) -> (ObjectLocation, Version)
-    {
+    private func findRevalidating(
+        _ name: ObjectName,
+        version: VersionName?
+    ) async throws(ClusterError) -> (ObjectLocation, Version) {
         let (bucket, result) = try await self.metadata.withCachedBucket(
             in: name.bucket,
             revalidate: self.metadata.bucketRecord
@@ -117,18 +107,13 @@ extension ObjectLocation {
     /// A version of this key with its `replicationStatus`.
     fileprivate func addingStatus(to version: Version, of record: ObjectRecord) -> Version {
         var version = version
-        version.replicationStatus = record.replicationStatus(
-            of: version,
-            at: self.name.key,
-            by: self.bucket.settings
-        )
+        version.replicationStatus = record.replicationStatus(of: version, at: self.name.key, by: self.bucket.settings)
         return version
     }
 
     /// Whether the source of a live move answers for the key that has this record.
     fileprivate func isAtSource(_ record: ObjectRecord) -> Bool {
-        record.effectiveOrigin == .untouched && self.bucket.settings.readsThrough
-            && !self.name.skipsUpstream
+        record.effectiveOrigin == .untouched && self.bucket.settings.readsThrough && !self.name.skipsUpstream
     }
 }
 
@@ -178,10 +163,7 @@ extension Version {
     /// Throws for a delete marker, and for inline content of the wrong size.
     fileprivate func checkReadable(isNamed: Bool) throws(ClusterError) {
         if case .inline(let bytes) = self.content, UInt64(bytes.count) != self.size {
-            throw ClusterError(
-                .internalError,
-                facts: ["size": "\(self.size)", "inline": "\(bytes.count)"]
-            )
+            throw ClusterError(.internalError, facts: ["size": "\(self.size)", "inline": "\(bytes.count)"])
         }
         if self.isMarker { throw ClusterError(found: self, isNamed: isNamed) }
     }
@@ -194,10 +176,9 @@ extension Version {
 
 extension BucketRecord {
 
-    /// Maximum size of inline content, in bytes; lower with snapshots, or if versioning has ever
-    /// been configured, because a key may then have many versions.
+    /// Maximum size of inline content, in bytes; lower with snapshots, or if versioning has ever been configured,
+    /// because a key may then have many versions.
     var inlineBytes: Int {
-        self.settings.versioning == .never && self.snapshots.isEmpty
-            ? Limit.inlineBytes : Limit.versionedInlineBytes
+        self.settings.versioning == .never && self.snapshots.isEmpty ? Limit.inlineBytes : Limit.versionedInlineBytes
     }
 }

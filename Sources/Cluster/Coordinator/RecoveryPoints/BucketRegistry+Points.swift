@@ -32,8 +32,7 @@ extension BucketRegistry {
     }
 
     /// Throws `snapshotUnavailable` unless all nodes answer, as a snapshot or a seal needs it.
-    func checkAllNodesAnswer(for bucket: BucketRecord, name: BucketName) async throws(ClusterError)
-    {
+    func checkAllNodesAnswer(for bucket: BucketRecord, name: BucketName) async throws(ClusterError) {
         let barrier = try SnapshotBarrier(of: bucket, name: name, registry: self)
         _ = try await barrier.digests(of: nil, on: barrier.layout.members)
     }

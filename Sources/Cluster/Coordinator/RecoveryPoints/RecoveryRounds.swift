@@ -8,15 +8,14 @@ import Synchronization
 
 /// The source's side of recovery points: it leads a bucket's sender through the phases of a round.
 ///
-/// Problem: keys arrive in any order, so the target never shows a state that the source has had.
-/// Idea: the source takes a snapshot, and sends nothing newer until the target equals it. The
-/// target then takes a snapshot, too.
+/// Problem: keys arrive in any order, so the target never shows a state that the source has had. Idea: the source takes
+/// a snapshot, and sends nothing newer until the target equals it. The target then takes a snapshot, too.
 ///
 ///     source   ─ flowing ─┤ snapshot ├─ draining ─┬─ confirming ─┬─ resting ─┬─ flowing ─
 ///     target   ─ even epoch ──────────────────────┴─ odd epoch ──┴─ point ───┴─ even epoch ─
 ///
-/// Invariant: the target begins each epoch before the source records it, and an odd epoch has at
-/// most one goal. All state is in the bucket's record, so any node can go on, and two may at once.
+/// Invariant: the target begins each epoch before the source records it, and an odd epoch has at most one goal. All
+/// state is in the bucket's record, so any node can go on, and two may at once.
 ///
 /// Source: docs/protocol/recovery-points.md.
 final class RecoveryRounds: Sendable {
@@ -83,9 +82,7 @@ final class RecoveryRounds: Sendable {
             return false
         }
         do { try await self.link.store() } catch {
-            guard self.link.outage >= self.link.interval * Self.outageIntervals else {
-                return false
-            }
+            guard self.link.outage >= self.link.interval * Self.outageIntervals else { return false }
             try await self.giveUp(bucket, because: "the target was away")
             return false
         }
@@ -113,9 +110,7 @@ final class RecoveryRounds: Sendable {
         }
     }
 
-    private func advance(_ bucket: BucketRecord, count: ReplicationBacklog.Count?, isIdle: Bool)
-        async throws -> Bool
-    {
+    private func advance(_ bucket: BucketRecord, count: ReplicationBacklog.Count?, isIdle: Bool) async throws -> Bool {
         let rounds = bucket.settings.rounds(of: self.rules)
         var profile = try await self.link.store().profile
         if profile.points?.target?.epoch != rounds.epoch {
@@ -131,8 +126,8 @@ final class RecoveryRounds: Sendable {
         }
         let phase = bucket.phase(of: self.rules)
         guard phase != .flowing || self.state.withLock({ $0.hasOwnEpoch }) else {
-            // A copy of the disks from before this sender's start is then behind the target. That
-            // needs all nodes there, and changes have to flow without them, too.
+            // A copy of the disks from before this sender's start is then behind the target. That needs all nodes
+            // there, and changes have to flow without them, too.
             try? await self.beginNextEpoch(of: bucket, identity: profile.identity)
             self.state.withLock { $0.hasOwnEpoch = true }
             return true
@@ -146,9 +141,7 @@ final class RecoveryRounds: Sendable {
         case .draining where !isComplete, .confirming where !isComplete:
             try await self.giveUp(bucket, because: "the target has to be compared first")
         case .draining(let snapshot):
-            guard snapshot.isSealed,
-                try await self.isDrained(bucket, for: snapshot, isIdle: isIdle), isIdle
-            else {
+            guard snapshot.isSealed, try await self.isDrained(bucket, for: snapshot, isIdle: isIdle), isIdle else {
                 return false
             }
             try await self.beginNextEpoch(of: bucket, identity: profile.identity)
@@ -183,21 +176,17 @@ final class RecoveryRounds: Sendable {
             throw RemoteError(.sourceInvalid, "the target has no recovery points")
         }
         let rounds = bucket.settings.rounds(of: self.rules)
-        // A sender may have stopped between the target's step and its own. It has then closed an
-        // odd epoch before, or has taken no point after an even one.
+        // A sender may have stopped between the target's step and its own. It has then closed an odd epoch before, or
+        // has taken no point after an even one.
         let isInterrupted =
             points.target?.epoch == rounds.epoch.next
-            && (rounds.epoch.isOdd
-                ? self.isClosed(bucket) : points.newestTicket != rounds.epoch.next.ticket)
-        if isInterrupted
-            || rounds.isNew && points.target?.epoch.incarnation != rounds.epoch.incarnation
-        {
+            && (rounds.epoch.isOdd ? self.isClosed(bucket) : points.newestTicket != rounds.epoch.next.ticket)
+        if isInterrupted || rounds.isNew && points.target?.epoch.incarnation != rounds.epoch.incarnation {
             return try await self.beginNextEpoch(of: bucket, identity: profile.identity)
         }
         let isAhead =
             points.target.map {
-                $0.epoch.incarnation != rounds.epoch.incarnation
-                    || $0.epoch.number > rounds.epoch.number
+                $0.epoch.incarnation != rounds.epoch.incarnation || $0.epoch.number > rounds.epoch.number
             } ?? false
         guard !isAhead else { return try await self.startOver(ifAcceptedBy: points) }
         let now = self.link.wallTime
@@ -222,10 +211,7 @@ final class RecoveryRounds: Sendable {
     /// This cluster has returned to an earlier state, and the target has not (rule POINT-9).
     private func startOver(ifAcceptedBy points: PointProfile) async throws {
         guard points.target?.mayRebind == true else {
-            throw RemoteError(
-                .sourceDenied,
-                PointTarget.recoveredMessage(for: self.rules.target.bucket)
-            )
+            throw RemoteError(.sourceDenied, PointTarget.recoveredMessage(for: self.rules.target.bucket))
         }
         var rules = self.rules
         rules.succeed(nil, at: self.link.wallTime)
@@ -244,9 +230,7 @@ final class RecoveryRounds: Sendable {
         }
         do {
             try await self.perform(self.request(.begin, in: epoch.next, identity: identity))
-        } catch let error as RemoteError
-            where error.problem == .sourceUnavailable && !epoch.isOdd && goal == nil
-        {
+        } catch let error as RemoteError where error.problem == .sourceUnavailable && !epoch.isOdd && goal == nil {
             // An epoch without a goal needs no seal, so a node that is down there holds nothing.
             let profile = try await self.link.store(after: self.link.time.now).profile
             guard profile.points?.target?.epoch == epoch.next else { throw error }
@@ -258,16 +242,8 @@ final class RecoveryRounds: Sendable {
         if epoch.isOdd { self.state.withLock { $0.hasOwnEpoch = true } }
     }
 
-    private func request(_ step: RoundRequest.Step, in epoch: Epoch, identity: UInt64)
-        -> RoundRequest
-    {
-        RoundRequest(
-            step,
-            of: self.link.id,
-            in: epoch,
-            identity: identity,
-            seconds: self.rules.pointSeconds
-        )
+    private func request(_ step: RoundRequest.Step, in epoch: Epoch, identity: UInt64) -> RoundRequest {
+        RoundRequest(step, of: self.link.id, in: epoch, identity: identity, seconds: self.rules.pointSeconds)
     }
 
     private func perform(_ request: RoundRequest) async throws {
@@ -303,9 +279,7 @@ final class RecoveryRounds: Sendable {
 
     private func isDue(_ rounds: RoundState) -> Bool {
         guard self.state.withLock({ self.link.time.now >= $0.notBefore }) else { return false }
-        guard rounds.requested <= rounds.answered, let last = rounds.pointTime?.seconds else {
-            return true
-        }
+        guard rounds.requested <= rounds.answered, let last = rounds.pointTime?.seconds else { return true }
         // A time in the future counts alike, so that one wrong clock cannot stop the rounds.
         let now = self.link.wallTime.seconds
         return max(now, last) - min(now, last) >= self.rules.pointSeconds
@@ -315,14 +289,11 @@ final class RecoveryRounds: Sendable {
         of rounds: RoundState,
         isComplete: Bool,
         count: ReplicationBacklog.Count?
-    )
-        async throws -> Bool
-    {
+    ) async throws -> Bool {
         guard self.isDue(rounds), let count else { return false }
         let obstacle =
             count.firstFailed.map { "the key \($0.description.debugDescription) cannot be sent" }
-            ?? (isComplete && count.comparing == 0
-                ? nil : "the target does not have all objects yet")
+            ?? (isComplete && count.comparing == 0 ? nil : "the target does not have all objects yet")
         guard obstacle == nil else {
             self.state.withLock { $0.obstacle = obstacle }
             return false
@@ -338,24 +309,16 @@ final class RecoveryRounds: Sendable {
     }
 
     /// Whether the ordinary steps have sent all that they may in this round.
-    private func isDrained(_ bucket: BucketRecord, for snapshot: Snapshot, isIdle: Bool)
-        async throws -> Bool
-    {
+    private func isDrained(_ bucket: BucketRecord, for snapshot: Snapshot, isIdle: Bool) async throws -> Bool {
         let waiting = try await self.firstNote { note in
-            RoundPhase.draining(snapshot).admits(note)
-                || note.problem != nil && note.first <= snapshot.generation
+            RoundPhase.draining(snapshot).admits(note) || note.problem != nil && note.first <= snapshot.generation
         }
         guard let waiting else { return true }
-        guard waiting.note.problem != nil || self.isStalled(at: waiting.note, isIdle: isIdle) else {
-            return false
-        }
+        guard waiting.note.problem != nil || self.isStalled(at: waiting.note, isIdle: isIdle) else { return false }
         #if INJECTED_BUGS
         if self.link.metadata.settings.injects(.roundIgnoresFailedKey) { return true }
         #endif
-        try await self.giveUp(
-            bucket,
-            because: "the key \(waiting.key.description.debugDescription) cannot be sent"
-        )
+        try await self.giveUp(bucket, because: "the key \(waiting.key.description.debugDescription) cannot be sent")
         return false
     }
 
@@ -369,9 +332,7 @@ final class RecoveryRounds: Sendable {
                 if state.firstNote?.note != note { state.firstNote = (note, now) }
                 return false
             }
-            guard now.elapsed(since: since) >= self.link.interval * Self.outageIntervals else {
-                return false
-            }
+            guard now.elapsed(since: since) >= self.link.interval * Self.outageIntervals else { return false }
             state.firstNote = nil
             return true
         }
@@ -380,8 +341,7 @@ final class RecoveryRounds: Sendable {
     /// Whether the newest point is still current, by a list of the notes and a probe.
     private func isUnchanged(_ bucket: BucketRecord) async throws -> Bool {
         let profile = try await self.link.store(after: self.link.time.now).profile
-        guard profile.points?.newestTicket == bucket.settings.rounds(of: self.rules).epoch.ticket
-        else { return false }
+        guard profile.points?.newestTicket == bucket.settings.rounds(of: self.rules).epoch.ticket else { return false }
         #if INJECTED_BUGS
         if self.link.metadata.settings.injects(.restingIgnoresNotes) { return true }
         #endif
@@ -392,9 +352,9 @@ final class RecoveryRounds: Sendable {
         }
     }
 
-    private func firstNote(where isWanted: (PendingReplication) -> Bool)
-        async throws -> (key: ObjectKey, note: PendingReplication)?
-    {
+    private func firstNote(
+        where isWanted: (PendingReplication) -> Bool
+    ) async throws -> (key: ObjectKey, note: PendingReplication)? {
         var found: (key: ObjectKey, note: PendingReplication)?
         try await self.forEachPage { notes in
             found = notes.first { isWanted($0.note) }
@@ -404,9 +364,8 @@ final class RecoveryRounds: Sendable {
     }
 
     /// Lists both indexes in the order that misses no note, until `visit` returns false.
-    private func forEachPage(
-        _ visit: ([(key: ObjectKey, note: PendingReplication)]) async throws -> Bool
-    ) async throws {
+    private func forEachPage(_ visit: ([(key: ObjectKey, note: PendingReplication)]) async throws -> Bool) async throws
+    {
         for failed in [false, true] {
             let goesOn = try await self.link.replicator.forEachPage(
                 in: self.link.name,
@@ -433,11 +392,7 @@ final class RecoveryRounds: Sendable {
                     await slots.acquire()
                     defer { slots.release() }
                     do {
-                        try await KeyReplicator(key, link: self.link).confirm(
-                            snapshot,
-                            in: epoch,
-                            from: note
-                        )
+                        try await KeyReplicator(key, link: self.link).confirm(snapshot, in: epoch, from: note)
                         return .success(())
                     } catch { return .failure(error) }
                 }
@@ -445,8 +400,8 @@ final class RecoveryRounds: Sendable {
             for result in results { try (result ?? .failure(ClusterError(.cancelled))).get() }
             // These notes are gone now, and a round that makes progress is not given up.
             if due.contains(where: {
-                $0.note.generation <= snapshot.generation && $0.note.confirms
-                    && $0.note.since == nil && $0.note.edited == nil
+                $0.note.generation <= snapshot.generation && $0.note.confirms && $0.note.since == nil
+                    && $0.note.edited == nil
             }) {
                 self.state.withLock { $0.failures = 0 }
             }
@@ -455,9 +410,7 @@ final class RecoveryRounds: Sendable {
     }
 
     /// Has the target take or renew the point, if the bucket is still in the phase of `bucket`.
-    private func takePoint(of bucket: BucketRecord, at time: HybridTime, answering request: UInt64)
-        async throws
-    {
+    private func takePoint(of bucket: BucketRecord, at time: HybridTime, answering request: UInt64) async throws {
         let epoch = bucket.settings.rounds(of: self.rules).epoch
         let before = bucket.settings.comparison(of: self.rules)
         let present = try await self.link.bucket(isFresh: true)

@@ -8,9 +8,7 @@ package import StoreModel
 ///
 /// Source: docs/protocol/recovery-points.md, rules POINT-1 to POINT-3.
 extension SnapshotRegistry {
-    package func perform(_ request: RoundRequest, in bucket: BucketReference)
-        async throws(ClusterError)
-    {
+    package func perform(_ request: RoundRequest, in bucket: BucketReference) async throws(ClusterError) {
         try await self.buckets.checkFormat()
         let record = try await self.metadata.writableBucket(bucket)
         if let refusal = self.refusal(of: request, by: record, name: bucket.name) { throw refusal }
@@ -26,8 +24,9 @@ extension SnapshotRegistry {
     package func acceptAgain(_ name: BucketName) async throws(ClusterError) -> Snapshot {
         let bucket = try await self.metadata.writableBucket(name)
         let reference = BucketReference(name, id: bucket.id)
-        guard let epoch = bucket.settings.pointTarget?.epoch, bucket.settings.acceptedSource != nil
-        else { throw ClusterError(.snapshotConflict, "\(name) has had no source with points") }
+        guard let epoch = bucket.settings.pointTarget?.epoch, bucket.settings.acceptedSource != nil else {
+            throw ClusterError(.snapshotConflict, "\(name) has had no source with points")
+        }
         let present = try await self.create("undo-", of: reference, isProtected: true)
         let edit = try await self.buckets.edit(reference) { record in
             guard record.settings.pointTarget?.epoch == epoch else { return false }
@@ -53,9 +52,7 @@ extension SnapshotRegistry {
         }
     }
 
-    private func refusal(of request: RoundRequest, by bucket: BucketRecord, name: BucketName)
-        -> ClusterError?
-    {
+    private func refusal(of request: RoundRequest, by bucket: BucketRecord, name: BucketName) -> ClusterError? {
         func refusal(_ reason: String) -> ClusterError { ClusterError(.snapshotConflict, reason) }
         let target = bucket.settings.pointTarget
         guard target?.promotion == nil else { return refusal(PointTarget.promotedMessage) }
@@ -87,9 +84,11 @@ extension SnapshotRegistry {
         return stored
     }
 
-    private func begin(_ request: RoundRequest, in bucket: BucketReference, record: BucketRecord)
-        async throws(ClusterError)
-    {
+    private func begin(
+        _ request: RoundRequest,
+        in bucket: BucketReference,
+        record: BucketRecord
+    ) async throws(ClusterError) {
         let name = bucket.name
         // An odd epoch that cannot be sealed would only refuse the transfers in flight.
         if request.epoch.isOdd {
@@ -97,24 +96,16 @@ extension SnapshotRegistry {
         }
         // The binding refuses clients for a moment, so a bucket with objects must not get it.
         if record.settings.pointTarget == nil,
-            try await !self.jobs.operations.lister.list(ListRequest(bucket: bucket, limit: 1))
-                .entries.isEmpty
+            try await !self.jobs.operations.lister.list(ListRequest(bucket: bucket, limit: 1)).entries.isEmpty
         {
             throw Self.notEmpty
         }
         let now = self.metadata.ballots.now()
         let (begun, isApplied) = try await self.buckets.edit(bucket) { record in
-            guard self.refusal(of: request, by: record, name: name) == nil,
-                record.freeze == nil
-            else { return false }
+            guard self.refusal(of: request, by: record, name: name) == nil, record.freeze == nil else { return false }
             var target = self.target(
                 record.settings.pointTarget
-                    ?? PointTarget(
-                        of: request.source,
-                        epoch: request.epoch,
-                        seconds: request.seconds,
-                        since: now
-                    ),
+                    ?? PointTarget(of: request.source, epoch: request.epoch, seconds: request.seconds, since: now),
                 for: request
             )
             target.begin(request.epoch)
@@ -133,8 +124,7 @@ extension SnapshotRegistry {
         if target.state == .binding {
             isBound = try await self.buckets.hasNoObject(begun)
         } else if target.state == .rebinding || request.epoch.isOdd {
-            try await SnapshotBarrier(of: begun, name: name, registry: self.buckets)
-                .sealEarlierGenerations()
+            try await SnapshotBarrier(of: begun, name: name, registry: self.buckets).sealEarlierGenerations()
         }
         guard target.state != .following else { return }
         let bound = try await self.buckets.edit(bucket) { [isBound] record in
@@ -160,18 +150,12 @@ extension SnapshotRegistry {
         _ request: RoundRequest,
         in bucket: BucketReference,
         record: BucketRecord
-    )
-        async throws(ClusterError)
-    {
+    ) async throws(ClusterError) {
         let now = self.metadata.ballots.now()
         let ticket = request.epoch.ticket
         // No source can make its point look older than the one before.
-        let earliest =
-            record.snapshots.points.last?.point?.time ?? record.settings.pointTarget?.since
-        let time = max(
-            HybridTime(microseconds: now.microseconds.elapsed(since: request.age)),
-            earliest ?? now
-        )
+        let earliest = record.snapshots.points.last?.point?.time ?? record.settings.pointTarget?.since
+        let time = max(HybridTime(microseconds: now.microseconds.elapsed(since: request.age)), earliest ?? now)
         if let earlier = record.snapshots.last(where: { $0.point?.ticket == ticket }) {
             guard !earlier.isSealed else {
                 let renewal = try await self.buckets.edit(bucket) { record in
@@ -190,11 +174,7 @@ extension SnapshotRegistry {
         }
         // A shorter retention may have to make room first.
         try await self.expirePoints(of: bucket)
-        let name = SnapshotName(
-            RecoveryPoint.prefix,
-            at: now.seconds,
-            suffix: "-\(request.epoch.number / 2 % 10_000)"
-        )
+        let name = SnapshotName(RecoveryPoint.prefix, at: now.seconds, suffix: "-\(request.epoch.number / 2 % 10_000)")
         var creation = SnapshotRequest(of: bucket, name: name, isProtected: true)
         creation.point = RecoveryPoint(ticket: ticket, time: time)
         _ = try await self.create(creation)
@@ -217,8 +197,7 @@ extension SnapshotRegistry {
         guard !expired.isEmpty else { return }
         let read = try await self.jobs.jobs().filter {
             $0.state.isActive && $0.sourceBucket == record.id
-        }
-        .compactMap(\.definition.snapshot?.generation)
+        }.compactMap(\.definition.snapshot?.generation)
         // A job, a pin or a promotion that comes after these reads changes its point first.
         for point in expired where !read.contains(point.generation) {
             try await self.buckets.change(.delete(point), of: bucket.name, id: record.id)

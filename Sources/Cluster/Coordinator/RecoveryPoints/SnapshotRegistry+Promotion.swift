@@ -24,9 +24,11 @@ extension SnapshotRegistry {
     ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
     /// - Returns: as ``rollBack(_:isSingleKey:to:keepsUndo:isPromotion:)``; nil without a point.
     /// - Throws: as that function; `snapshotConflict` unless the bucket waits for its promotion.
-    package func promote(_ name: BucketName, to label: String?, keepsUndo: Bool)
-        async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?)?
-    {
+    package func promote(
+        _ name: BucketName,
+        to label: String?,
+        keepsUndo: Bool
+    ) async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?)? {
         try await self.thawIfOver(name)
         let bucket = try await self.metadata.writableBucket(name)
         let reference = BucketReference(name, id: bucket.id)
@@ -57,18 +59,11 @@ extension SnapshotRegistry {
             try await self.open(reference, from: ended)
             return nil
         }
-        return try await self.rollBack(
-            keys,
-            to: point.version,
-            keepsUndo: keepsUndo,
-            isPromotion: true
-        )
+        return try await self.rollBack(keys, to: point.version, keepsUndo: keepsUndo, isPromotion: true)
     }
 
     /// Refuses a promotion that could not roll back, before it has ended the replication.
-    private func checkRollback(of bucket: BucketRecord, name: BucketName, keepsUndo: Bool)
-        async throws(ClusterError)
-    {
+    private func checkRollback(of bucket: BucketRecord, name: BucketName, keepsUndo: Bool) async throws(ClusterError) {
         do throws(ClusterError) { try self.checkRoomForRollback() } catch {
             guard error.code == .storageFull else { throw error }
             throw ClusterError(
@@ -98,26 +93,23 @@ extension SnapshotRegistry {
     /// Opens a bucket whose promotion has restored every key; otherwise it does nothing.
     package func finishPromotion(of name: BucketName) async throws(ClusterError) {
         let bucket = try await self.metadata.writableBucket(name)
-        guard let target = bucket.settings.pointTarget, target.state == .promoting,
-            bucket.freeze == nil, let point = target.promotion?.point,
+        guard let target = bucket.settings.pointTarget, target.state == .promoting, bucket.freeze == nil,
+            let point = target.promotion?.point,
             let job = try await self.jobs.jobs().last(where: {
                 $0.definition.operation == .rollback && $0.targetBucket == bucket.id
-            }),
-            job.definition.snapshot?.generation == point, job.state == .done,
+            }), job.definition.snapshot?.generation == point, job.state == .done,
             job.progress.failed.keys + job.progress.skipped.keys == 0
         else { return }
         try await self.open(BucketReference(name, id: bucket.id), from: bucket)
     }
 
     /// A cached record refuses no write of a client, so the opening needs no fence.
-    private func open(_ bucket: BucketReference, from closed: BucketRecord)
-        async throws(ClusterError)
-    {
+    private func open(_ bucket: BucketReference, from closed: BucketRecord) async throws(ClusterError) {
         let opened = try await self.buckets.edit(bucket) { record in
             // Another promotion or rollback has begun if these differ.
-            guard record.settings[.pointTarget] == closed.settings[.pointTarget],
-                record.freeze == nil
-            else { return false }
+            guard record.settings[.pointTarget] == closed.settings[.pointTarget], record.freeze == nil else {
+                return false
+            }
             record.settings.pointTarget?.state = .promoted
             return true
         }
@@ -135,15 +127,11 @@ extension SnapshotRegistry {
             let point = promotion.point.flatMap(bucket.snapshot(closing:))
         else { return }
         let reference = BucketReference(name, id: bucket.id)
-        try await SnapshotBarrier(of: bucket, name: name, registry: self.buckets)
-            .sealEarlierGenerations()
+        try await SnapshotBarrier(of: bucket, name: name, registry: self.buckets).sealEarlierGenerations()
         let undone = point.generation + 1..<promotion.generation
         var request = ListRequest(bucket: reference)
         repeat {
-            let page = try await self.jobs.operations.lister.changes(
-                since: JobSnapshot(point),
-                request
-            )
+            let page = try await self.jobs.operations.lister.changes(since: JobSnapshot(point), request)
             let outcomes = await self.metadata.inBatches(page.keys.map(\.key)) { key in
                 await outcome { () throws(ClusterError) in
                     let location = ObjectLocation(name: ObjectName(reference, key), bucket: bucket)
@@ -165,9 +153,7 @@ extension SnapshotRegistry {
         _ target: ObjectLocation,
         to point: UInt64,
         ifChangedIn undone: Range<UInt64>
-    )
-        async throws(ClusterError)
-    {
+    ) async throws(ClusterError) {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.promotionNotSettled) { return }
         #endif
@@ -176,11 +162,7 @@ extension SnapshotRegistry {
         let name = target.name
         do throws(ClusterError) {
             guard let version = record.version(at: point) else {
-                try await self.metadata.snapshots.check(
-                    point,
-                    of: name.bucket,
-                    id: target.bucket.id
-                )
+                try await self.metadata.snapshots.check(point, of: name.bucket, id: target.bucket.id)
                 let owner = target.bucket.settings.access.owner
                 _ = try await self.jobs.operations.deleter.delete(
                     DeleteRequest(name: name, condition: .changed(in: undone), owner: owner)
@@ -213,30 +195,19 @@ extension BucketRecord {
     /// Ends the replication, and holds the point with this generation; pure.
     fileprivate mutating func beginPromotion(to point: UInt64?, at now: HybridTime) -> Bool {
         let bound = self.settings.pointTarget
-        guard bound?.state != .promoted, bound != nil || self.settings.acceptedSource != nil,
-            self.freeze == nil
-        else { return false }
+        guard bound?.state != .promoted, bound != nil || self.settings.acceptedSource != nil, self.freeze == nil else {
+            return false
+        }
         var target =
-            bound
-            ?? PointTarget(
-                of: .unstored,
-                epoch: Epoch(incarnation: 0, number: 0),
-                seconds: 0,
-                since: now
-            )
+            bound ?? PointTarget(of: .unstored, epoch: Epoch(incarnation: 0, number: 0), seconds: 0, since: now)
         if let point {
-            guard let index = self.snapshots.firstIndex(where: { $0.generation == point }) else {
-                return false
-            }
+            guard let index = self.snapshots.firstIndex(where: { $0.generation == point }) else { return false }
             // This fails a deletion of the point that is in progress.
             self.snapshots[index].jobStarts &+= 1
         }
         var promotion =
             target.promotion
-            ?? PointTarget.Promotion(
-                user: self.settings.acceptedSource?.user ?? "",
-                generation: self.generation + 1
-            )
+            ?? PointTarget.Promotion(user: self.settings.acceptedSource?.user ?? "", generation: self.generation + 1)
         promotion.point = point
         target.promotion = promotion
         // The clients of a target without points may be writing already.

@@ -7,9 +7,8 @@ import Synchronization
 
 /// Anti-entropy between a bucket and its target: gives a note to each key that may be behind.
 ///
-/// The first copy is a comparison that takes all keys for behind. Only with recovery points does it
-/// also walk the target's keys, and delete. Each page may be repeated, and may run on two nodes at
-/// once.
+/// The first copy is a comparison that takes all keys for behind. Only with recovery points does it also walk the
+/// target's keys, and delete. Each page may be repeated, and may run on two nodes at once.
 final class BucketComparison: Sendable {
     private static let parallelKeys = 16
     /// A sample is the oldest few among this many keys at the start of the bucket.
@@ -39,13 +38,10 @@ final class BucketComparison: Sendable {
         var progress = old
         let witnesses = self.link.witnesses
         let identity: UInt64
-        do { identity = try await self.link.store().profile.identity } catch let error
-            as RemoteError
-        {
+        do { identity = try await self.link.store().profile.identity } catch let error as RemoteError {
             // A store that lacks the bucket or the key, or is long away, may be built anew.
             let isLong = self.link.outage >= self.link.interval * Self.outageIntervals
-            if error.problem == .sourceDenied || isLong && old.finished != nil,
-                old.doubted == nil || old.position != []
+            if error.problem == .sourceDenied || isLong && old.finished != nil, old.doubted == nil || old.position != []
             {
                 self.doubt(&progress)
             }
@@ -96,14 +92,11 @@ final class BucketComparison: Sendable {
         )
         let oldest = try page.rows.map {
             (key: $0.key, time: try Version(decoding: $0.body).modified)
-        }
-        .sorted { $0.time < $1.time }.map(\.key)
+        }.sorted { $0.time < $1.time }.map(\.key)
         var found = 0
         for key in witnesses + oldest where found < witnesses.count + Self.sample.read {
             do {
-                guard let isLost = try await KeyReplicator(key, link: self.link).isLost() else {
-                    continue
-                }
+                guard let isLost = try await KeyReplicator(key, link: self.link).isLost() else { continue }
                 if isLost { return true }
                 found += 1
             } catch let error as RemoteError where error.problem != .sourceUnavailable {
@@ -131,8 +124,7 @@ final class BucketComparison: Sendable {
             let now = self.link.wallTime.seconds
             let last = old.finished?.seconds ?? 0
             // A time in the future counts alike, so that one wrong clock cannot stop comparisons.
-            guard max(now, last) - min(now, last) >= max(1, self.link.rules.comparisonSeconds)
-            else { return false }
+            guard max(now, last) - min(now, last) >= max(1, self.link.rules.comparisonSeconds) else { return false }
             progress.restart()
         }
         try await self.store(progress, in: bucket)
@@ -147,11 +139,8 @@ final class BucketComparison: Sendable {
         // A bucket that was created with its rules has had no such write.
         guard self.link.rules.generation > 1 else { return }
         do {
-            try await SnapshotBarrier(
-                of: bucket,
-                name: self.link.name,
-                registry: self.operations.buckets
-            ).sealEarlierGenerations()
+            try await SnapshotBarrier(of: bucket, name: self.link.name, registry: self.operations.buckets)
+                .sealEarlierGenerations()
         } catch {
             // A cluster that has lost a node needs its second site most, so the keys go ahead.
             var position: [UInt8]? = self.hasWalked ? nil : []
@@ -159,18 +148,17 @@ final class BucketComparison: Sendable {
                 position = try await self.page(after: after, isFirst: true).next
             }
             self.hasWalkedUnsealed.store(true, ordering: .relaxed)
-            throw WorkFailure(
-                at: "the first copy ends only when all nodes are up",
-                reason: "\(error)"
-            )
+            throw WorkFailure(at: "the first copy ends only when all nodes are up", reason: "\(error)")
         }
     }
 
-    /// - Returns: the position of the next page, which is nil after the last one; and whether a
-    ///   target with recovery points has differed.
-    private func page(after position: [UInt8], isFirst: Bool, isDoubted: Bool = false) async throws
-        -> (next: [UInt8]?, differs: Bool)
-    {
+    /// - Returns: the position of the next page, which is nil after the last one; and whether a target with recovery
+    ///   points has differed.
+    private func page(
+        after position: [UInt8],
+        isFirst: Bool,
+        isDoubted: Bool = false
+    ) async throws -> (next: [UInt8]?, differs: Bool) {
         let bucket = try await self.link.bucket()
         let listing = self.operations.lister.listing(of: bucket, name: self.link.name) {
             $0.current == nil ? nil : []

@@ -91,8 +91,7 @@ final class BucketReplicator: Sendable {
             guard !self.link.isStopped else { return backlog }
             backlog.pointObstacle = self.rounds?.progress.obstacle
             backlog.error =
-                self.link.error ?? self.rounds?.progress.error
-                ?? Loop.allCases.compactMap { state.errors[$0] }.first
+                self.link.error ?? self.rounds?.progress.error ?? Loop.allCases.compactMap { state.errors[$0] }.first
             return backlog
         }
     }
@@ -169,13 +168,9 @@ final class BucketReplicator: Sendable {
             return state.sampled.map { now.elapsed(since: $0) >= pause } ?? true
         }
         do {
-            guard try await self.comparison.verify(bucket, readsSample: readsSample) else {
-                return true
-            }
+            guard try await self.comparison.verify(bucket, readsSample: readsSample) else { return true }
             if readsSample { self.state.withLock { $0.sampled = now } }
-        } catch let error as RemoteError
-            where error.problem != .sourceDenied && progress.finished == nil
-        {
+        } catch let error as RemoteError where error.problem != .sourceDenied && progress.finished == nil {
             // The first copy needs no target, and its notes show the lag.
         }
         if progress.position?.isEmpty == true, progress.finished != nil {
@@ -234,19 +229,14 @@ final class BucketReplicator: Sendable {
             state.failed = (count, now, notes)
             state.heldFrom = order.heldFrom
             state.needsDecision = order.isNeeded
-            guard count.failed > 0, now.elapsed(since: state.retry.at) >= state.retry.pause else {
-                return false
-            }
+            guard count.failed > 0, now.elapsed(since: state.retry.at) >= state.retry.pause else { return false }
             let pause = state.retry.pause * 2 + self.link.interval * 4
             state.retry = (now, min(pause, self.link.replicator.settings.retryPauseMax))
             return true
         }
         if isRetryDue { self.open(.failed) }
         guard order.isNeeded else { return }
-        let copies = try await self.link.replicator.unsentCopies.sources(
-            for: self.link,
-            since: waiting.began
-        )
+        let copies = try await self.link.replicator.unsentCopies.sources(for: self.link, since: waiting.began)
         self.state.withLock { [order] in
             $0.gate.update(
                 order,
@@ -280,14 +270,12 @@ final class BucketReplicator: Sendable {
         guard let rounds = self.rounds else {
             return note.confirms || self.state.withLock { $0.gate.isDue(note, of: key) }
         }
-        return self.link.admits(note, in: rounds.phase)
-            && self.state.withLock { $0.gate.isDue(note, of: key) }
+        return self.link.admits(note, in: rounds.phase) && self.state.withLock { $0.gate.isDue(note, of: key) }
     }
 
     /// Starts a pass over the keys of a lane, unless one is running.
     private func open(_ lane: Lane) {
-        guard !self.link.rules.isPaused, self.state.withLock({ $0.lanes.insert(lane).inserted })
-        else { return }
+        guard !self.link.rules.isPaused, self.state.withLock({ $0.lanes.insert(lane).inserted }) else { return }
         self.background.runLong {
             do { try await self.pass(lane) } catch {
                 // The link reports a target that is down, and the count a list that fails.
@@ -332,10 +320,7 @@ final class BucketReplicator: Sendable {
         self.state.withLock { if $0.active[key] != nil { $0.active[key] = .some(task) } }
     }
 
-    private func forEachNote(
-        failed: Bool,
-        visit: (ObjectKey, PendingReplication) async throws -> Void
-    ) async throws {
+    private func forEachNote(failed: Bool, visit: (ObjectKey, PendingReplication) async throws -> Void) async throws {
         try await self.link.replicator.forEachNote(
             in: self.link.name,
             failed: failed,

@@ -87,8 +87,7 @@ struct DeletionGate {
     }
 
     private func copy(holding barrier: HybridTime, of key: ObjectKey) -> UnsentCopies.Hold? {
-        guard barrier > self.released, let hold = self.copies.hold(of: key), barrier < hold.end
-        else { return nil }
+        guard barrier > self.released, let hold = self.copies.hold(of: key), barrier < hold.end else { return nil }
         return hold
     }
 }

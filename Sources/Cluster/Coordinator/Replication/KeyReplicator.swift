@@ -37,9 +37,7 @@ final class KeyReplicator {
     /// Works on the key's note until it is gone, has a problem, or is not due.
     ///
     /// `listed` is the note as a list has shown it; it is due.
-    func run(from listed: PendingReplication, while isDue: (PendingReplication) -> Bool)
-        async throws
-    {
+    func run(from listed: PendingReplication, while isDue: (PendingReplication) -> Bool) async throws {
         guard self.link.rules.rule(for: self.name.key) != nil else {
             try await self.change { .discard(through: $0.generation) }
             return
@@ -54,15 +52,13 @@ final class KeyReplicator {
         }
         for _ in 0..<Self.stepsMax {
             do {
-                guard let note = try await self.step(if: isDue), note.problem == nil, isDue(note)
-                else { return }
+                guard let note = try await self.step(if: isDue), note.problem == nil, isDue(note) else { return }
             } catch let error as RemoteError {
                 guard try await self.mayRetry(after: error) else { return }
             } catch let error as ClusterError
                 where [.dataUnavailable, .keyUnavailable, .internalError].contains(error.code)
             {
-                guard try await self.mayRetry(after: RemoteError(.dataUnavailable, "\(error)"))
-                else { return }
+                guard try await self.mayRetry(after: RemoteError(.dataUnavailable, "\(error)")) else { return }
             }
         }
     }
@@ -72,9 +68,7 @@ final class KeyReplicator {
     /// `listed` is the note as a list has shown it.
     ///
     /// - Throws: if that fails, or if the bucket does not confirm this snapshot any more.
-    func confirm(_ snapshot: Snapshot, in epoch: Epoch, from listed: PendingReplication)
-        async throws
-    {
+    func confirm(_ snapshot: Snapshot, in epoch: Epoch, from listed: PendingReplication) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.roundIgnoresFailedKey), listed.problem != nil { return }
         if self.metadata.settings.injects(.arrivalNotConfirmed), !listed.hasWork {
@@ -89,8 +83,7 @@ final class KeyReplicator {
                 if try await self.confirmationStep(toward: snapshot) { return }
             } catch let error as RemoteError {
                 self.failures += 1
-                guard [.sourceUnavailable, .targetChanged].contains(error.problem),
-                    self.failures < Self.attemptsMax
+                guard [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax
                 else {
                     let key = self.name.key.description.debugDescription
                     throw RemoteError(error.problem, "the key \(key) cannot be sent: \(error)")
@@ -110,13 +103,7 @@ final class KeyReplicator {
         let step = try await self.manifests.archive.read(location) { record, pages in
             situation.target = found.state(beside: record.version(at: snapshot.generation))
             return record.replication.map {
-                ReplicationStep(
-                    confirming: $0,
-                    of: record,
-                    at: snapshot.generation,
-                    in: situation,
-                    pages: &pages
-                )
+                ReplicationStep(confirming: $0, of: record, at: snapshot.generation, in: situation, pages: &pages)
             }
         }
         // The revisions of a deleted snapshot are pruned, which looks like an absence (rule S6).
@@ -149,12 +136,7 @@ final class KeyReplicator {
         }
         #endif
         return try await self.change {
-            .compare(
-                self.link.rules.scope,
-                generation: $0.generation,
-                at: now,
-                edited: stale?.modified
-            )
+            .compare(self.link.rules.scope, generation: $0.generation, at: now, edited: stale?.modified)
         }.new
     }
 
@@ -177,18 +159,10 @@ final class KeyReplicator {
         let store = try await self.link.store()
         do {
             let found = try await self.find(in: store)
-            var probe = PendingReplication(
-                created: .zero,
-                generation: 0,
-                at: self.link.rules.started
-            )
+            var probe = PendingReplication(created: .zero, generation: 0, at: self.link.rules.started)
             probe.compares = true
             // A key that has a note gets the request in any case: its own work may be only an edit.
-            if let step = try await self.plan(
-                for: found,
-                in: store,
-                note: { $0.replication == nil ? probe : nil }
-            ) {
+            if let step = try await self.plan(for: found, in: store, note: { $0.replication == nil ? probe : nil }) {
                 if case .update = step.action {
                     return try await self.execute(step, on: found, in: store)
                 }
@@ -202,8 +176,8 @@ final class KeyReplicator {
 
     /// Whether the target lacks the key's object, or has an older one; nil unless that has arrived.
     ///
-    /// At a target with recovery points any other state counts, also for a key without an object.
-    /// With `judgesEdits` the result is nil for an object with tags or a lock, which are not read.
+    /// At a target with recovery points any other state counts, also for a key without an object. With `judgesEdits`
+    /// the result is nil for an object with tags or a lock, which are not read.
     func isLost(judgesEdits: Bool = false) async throws -> Bool? {
         let isMirror = self.link.rules.hasPoints
         let before = try await self.metadata.record(try await self.location())
@@ -235,18 +209,10 @@ final class KeyReplicator {
     ///
     /// - Returns: false, with nothing changed, unless the key has a problem and keeps it meanwhile.
     func skip() async throws -> Bool {
-        let step = try await self.manifests.archive.read(try await self.location()) {
-            record,
-            pages in
+        let step = try await self.manifests.archive.read(try await self.location()) { record, pages in
             record.replication.flatMap {
                 $0.problem == nil
-                    ? nil
-                    : ReplicationStep(
-                        skipping: $0,
-                        of: record,
-                        in: self.link.rules.scope,
-                        pages: &pages
-                    )
+                    ? nil : ReplicationStep(skipping: $0, of: record, in: self.link.rules.scope, pages: &pages)
             }
         }
         guard let step else { return false }
@@ -261,8 +227,8 @@ final class KeyReplicator {
         }
         let store = try await self.link.store()
         let found = try await self.find(in: store)
-        guard let step = try await self.plan(for: found, in: store, note: { $0.replication }),
-            isDue(step.note), try await self.isAdmitted(step.note)
+        guard let step = try await self.plan(for: found, in: store, note: { $0.replication }), isDue(step.note),
+            try await self.isAdmitted(step.note)
         else { return nil }
         await self.metadata.environment.failpoint(.job)
         self.attempt = step
@@ -274,8 +240,8 @@ final class KeyReplicator {
         #endif
         if step.rest == step.note { return step.note }
         let (old, new) = try await self.acknowledge(step)
-        // Another sender has finished the note meanwhile, and this write may have replaced its own.
-        // With recovery points the next round confirms each key at which that can happen.
+        // Another sender has finished the note meanwhile, and this write may have replaced its own. With recovery
+        // points the next round confirms each key at which that can happen.
         if step.action != nil, old?.created != step.note.created, self.epoch == nil {
             return try await self.requestComparison(repairing: step.written)
         }
@@ -301,9 +267,7 @@ final class KeyReplicator {
         // The end of an epoch is no fault of the key.
         if let epoch = self.epoch, profile.points?.target?.epoch != epoch { return false }
         self.failures += 1
-        if [.sourceUnavailable, .targetChanged].contains(error.problem),
-            self.failures < Self.attemptsMax
-        {
+        if [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax {
             await self.link.time.sleep(for: self.link.interval * (self.failures - 1))
             return true
         }
@@ -324,9 +288,7 @@ final class KeyReplicator {
     }
 
     private func find(in store: any ReplicaStore) async throws -> TargetObject {
-        guard
-            var name = ReplicaName(of: self.name.key, in: self.link.id, at: self.link.rules.target)
-        else {
+        guard var name = ReplicaName(of: self.name.key, in: self.link.id, at: self.link.rules.target) else {
             throw RemoteError(.unsupportedKey, "the key is too long with the target's prefix")
         }
         name.ticket = self.epoch?.ticket ?? 0
@@ -337,9 +299,7 @@ final class KeyReplicator {
         _ found: TargetObject,
         in store: any ReplicaStore,
         at location: ObjectLocation
-    )
-        -> ReplicationStep.Situation
-    {
+    ) -> ReplicationStep.Situation {
         ReplicationStep.Situation(
             of: self.name.key,
             by: self.link.rules,
@@ -360,19 +320,12 @@ final class KeyReplicator {
             var situation = situation
             situation.target = found.state(beside: record.current)
             return note(record).map {
-                ReplicationStep(
-                    for: $0,
-                    of: record,
-                    in: self.injectingBugs(into: situation),
-                    pages: &pages
-                )
+                ReplicationStep(for: $0, of: record, in: self.injectingBugs(into: situation), pages: &pages)
             }
         }
     }
 
-    private func injectingBugs(into situation: consuming ReplicationStep.Situation)
-        -> ReplicationStep.Situation
-    {
+    private func injectingBugs(into situation: consuming ReplicationStep.Situation) -> ReplicationStep.Situation {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.unmarkedObjectReplaced), situation.target == .unmarked {
             situation.target = .deleted
@@ -385,19 +338,12 @@ final class KeyReplicator {
         return situation
     }
 
-    private func execute(
-        _ step: ReplicationStep,
-        on found: TargetObject,
-        in store: any ReplicaStore
-    ) async throws {
+    private func execute(_ step: ReplicationStep, on found: TargetObject, in store: any ReplicaStore) async throws {
         switch step.action {
         case nil: break
         case .send(let version):
             guard self.lastSent != version.id else {
-                throw RemoteError(
-                    .sourceInvalid,
-                    "the target confirms the object, and does not keep it"
-                )
+                throw RemoteError(.sourceInvalid, "the target confirms the object, and does not keep it")
             }
             try self.checkKeepsLock(of: version, in: store)
             let origin = step.note.copy.flatMap { $0.version == version.id ? $0.origin : nil }
@@ -406,11 +352,9 @@ final class KeyReplicator {
             self.link.recordArrival(of: self.name.key, isNew: found.mark == nil)
         case .update(let version, let keepsEdits):
             try self.checkKeepsLock(of: version, in: store)
-            let replica = try await self.search(
-                from: found,
-                like: (version.size, version.lastModified),
-                in: store
-            ) { $0.mark?.version == version.id }
+            let replica = try await self.search(from: found, like: (version.size, version.lastModified), in: store) {
+                $0.mark?.version == version.id
+            }
             if let replica { try await store.update(replica, to: version, keepsEdits: keepsEdits) }
         case .delete(let time): try await store.delete(found, at: time)
         }
@@ -419,13 +363,9 @@ final class KeyReplicator {
     /// Refuses a version whose replica would lose its lock, unless an administrator allows that.
     private func checkKeepsLock(of version: Version, in store: any ReplicaStore) throws {
         guard !store.profile.hasObjectLock, !self.link.rules.dropsLocks,
-            version.lock.legalHold == true
-                || version.lock.retention?.until ?? 0 > self.link.wallTime.seconds
+            version.lock.legalHold == true || version.lock.retention?.until ?? 0 > self.link.wallTime.seconds
         else { return }
-        throw RemoteError(
-            .differs,
-            "the target has no object lock (allow that with: triolet replication add --yes)"
-        )
+        throw RemoteError(.differs, "the target has no object lock (allow that with: triolet replication add --yes)")
     }
 
     private func send(
@@ -448,9 +388,7 @@ final class KeyReplicator {
                     try await store.put(version, content: content, twin: twin, replacing: found)
                     return self.count(version, method: "copy")
                 }
-            } catch let error as RemoteError
-                where ![.sourceUnavailable, .targetChanged].contains(error.problem)
-            {
+            } catch let error as RemoteError where ![.sourceUnavailable, .targetChanged].contains(error.problem) {
                 // The target refuses the copy, and may still take an upload.
             }
         }
@@ -473,9 +411,7 @@ final class KeyReplicator {
     }
 
     /// The replica of a copy's source, if ETag and checksum show the same content (rule REPL-8).
-    private func twin(of origin: CopyOrigin, in store: any ReplicaStore) async throws
-        -> TargetObject?
-    {
+    private func twin(of origin: CopyOrigin, in store: any ReplicaStore) async throws -> TargetObject? {
         let bucket =
             origin.bucket == self.link.name
             ? try await self.link.bucket() : try? await self.metadata.bucketRecord(origin.bucket)
@@ -487,13 +423,8 @@ final class KeyReplicator {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.copyTrustsName), current.mark != nil { return current }
         #endif
-        return try await self.search(
-            from: current,
-            like: (origin.size, origin.lastModified),
-            in: store
-        ) {
-            $0.object?.etag == origin.etag && $0.object?.size == origin.size
-                && $0.object?.checksum == origin.checksum
+        return try await self.search(from: current, like: (origin.size, origin.lastModified), in: store) {
+            $0.object?.etag == origin.etag && $0.object?.size == origin.size && $0.object?.checksum == origin.checksum
         }
     }
 
@@ -513,17 +444,12 @@ final class KeyReplicator {
         let candidates = versions.filter {
             !$0.isMarker && $0.size == model.size
         }
-        for candidate in candidates.sorted(by: { distance($0) < distance($1) }).prefix(
-            Self.candidatesMax
-        ) {
+        for candidate in candidates.sorted(by: { distance($0) < distance($1) }).prefix(Self.candidatesMax) {
             let found = try await store.find(current.name, version: candidate.id)
             if isWanted(found) { return found }
         }
         guard versions.count < Limit.listEntries, candidates.count <= Self.candidatesMax else {
-            throw RemoteError(
-                .tooManyVersions,
-                "the target has too many versions to find an old one"
-            )
+            throw RemoteError(.tooManyVersions, "the target has too many versions to find an old one")
         }
         return nil
     }
@@ -539,13 +465,9 @@ final class KeyReplicator {
 
     /// Changes the note, in a generation in which the bucket has the link's rules.
     @discardableResult
-    private func change(_ make: (BucketRecord) -> ReplicationChange) async throws
-        -> ReplicationChange.Outcome
-    {
-        try await self.metadata.change(
-            try await self.location(),
-            WriteTerms(ignoresFreeze: true, keepsOrigin: true)
-        ) { bucket in
+    private func change(_ make: (BucketRecord) -> ReplicationChange) async throws -> ReplicationChange.Outcome {
+        try await self.metadata.change(try await self.location(), WriteTerms(ignoresFreeze: true, keepsOrigin: true)) {
+            bucket in
             make(try self.link.check(bucket))
         }
     }

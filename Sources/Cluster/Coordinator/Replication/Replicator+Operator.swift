@@ -13,31 +13,24 @@ extension Replicator {
     /// Counts the notes of a bucket now.
     ///
     /// - Returns: `isComplete` is false if there are further notes.
-    package func count(in name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
-        async throws -> (count: ReplicationBacklog.Count, isComplete: Bool)
-    {
+    package func count(
+        in name: BucketName,
+        bucket: BucketRecord,
+        by rules: ReplicationSettings
+    ) async throws -> (count: ReplicationBacklog.Count, isComplete: Bool) {
         var notes: [(key: ObjectKey, note: PendingReplication)] = []
         var isComplete = true
         for failed in [false, true] {
             var position: [UInt8]?
             for _ in 0..<Self.pagesMax {
-                let page = try await self.notes(
-                    in: name,
-                    bucket: bucket,
-                    failed: failed,
-                    after: position
-                )
+                let page = try await self.notes(in: name, bucket: bucket, failed: failed, after: position)
                 notes += page.notes
                 position = page.next
                 if position == nil || page.notes.contains(where: \.note.hasWork) { break }
             }
             if position != nil { isComplete = false }
         }
-        var order = DeletionOrder(
-            by: rules,
-            hasWalked: false,
-            progress: bucket.settings.comparison(of: rules)
-        )
+        var order = DeletionOrder(by: rules, hasWalked: false, progress: bucket.settings.comparison(of: rules))
         for (_, note) in notes { order.add(note) }
         let heldFrom = order.heldFrom
         var count = ReplicationBacklog.Count()
@@ -49,11 +42,8 @@ extension Replicator {
     ///
     /// - Returns: false if that is not known yet; a comparison may have been started.
     /// - Throws: also `RemoteError`.
-    package func verify(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
-        async throws -> Bool
-    {
-        try await BucketComparison(self.link(name, bucket: bucket, by: rules))
-            .verify(bucket, readsSample: true)
+    package func verify(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings) async throws -> Bool {
+        try await BucketComparison(self.link(name, bucket: bucket, by: rules)).verify(bucket, readsSample: true)
     }
 
     /// Asks the sender for a recovery point with all writes that were acknowledged before the call.
@@ -63,11 +53,8 @@ extension Replicator {
         of name: BucketName,
         bucket: BucketRecord,
         by rules: ReplicationSettings
-    )
-        async throws -> UInt64
-    {
-        let edit = try await self.operations.buckets.edit(BucketReference(name, id: bucket.id)) {
-            record in
+    ) async throws -> UInt64 {
+        let edit = try await self.operations.buckets.edit(BucketReference(name, id: bucket.id)) { record in
             var state = record.settings.rounds(of: rules)
             state.requested += 1
             record.settings[.rounds] = state.encoded
@@ -89,9 +76,7 @@ extension Replicator {
         try await KeyReplicator(key, link: self.link(name, bucket: bucket, by: rules)).skip()
     }
 
-    private func link(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings)
-        -> TargetLink
-    {
+    private func link(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings) -> TargetLink {
         TargetLink(of: name, id: bucket.id, by: rules, replicator: self, logsOutages: false)
     }
 }

@@ -24,15 +24,15 @@ package struct ReplicatorSettings: Sendable {
 
 /// Asynchronous replication of buckets to other stores.
 ///
-/// Problem: a second site must get every change, although it may be away for weeks, and although
-/// its own clients may write there after a failover. Idea: each write leaves a note in its key's
-/// record. One node lists the notes of a bucket, and sends the state of those keys.
+/// Problem: a second site must get every change, although it may be away for weeks, and although its own clients may
+/// write there after a failover. Idea: each write leaves a note in its key's record. One node lists the notes of a
+/// bucket, and sends the state of those keys.
 ///
 ///     write ─► note ─► BucketReplicator ─► KeyReplicator ─► target ─► acknowledgement
 ///               └───── BucketComparison
 ///
-/// Invariant: a note is removed only after the target has what it stands for. No rule depends on
-/// there being one sender. Source: docs/protocol/replication.md.
+/// Invariant: a note is removed only after the target has what it stands for. No rule depends on there being one
+/// sender. Source: docs/protocol/replication.md.
 package final class Replicator: Sendable {
     let operations: ClientOperations
     let snapshots: SnapshotRegistry
@@ -54,10 +54,7 @@ package final class Replicator: Sendable {
 
     package var workers: [any Worker] {
         guard self.settings.connector != nil else { return [] }
-        let cleaner = PeriodicWorker(
-            "discard-replication-notes",
-            every: self.settings.interval * 20
-        ) {
+        let cleaner = PeriodicWorker("discard-replication-notes", every: self.settings.interval * 20) {
             try await self.discardNotes(failed: false)
             try await self.discardNotes(failed: true)
         }
@@ -88,17 +85,14 @@ package final class Replicator: Sendable {
     /// Tries a target with the key that its remote has now.
     ///
     /// - Throws: `RemoteError`, or a `ClusterError`.
-    package func open(_ target: ReplicationTarget, throttle: UploadThrottle? = nil) async throws
-        -> any ReplicaStore
-    {
+    package func open(_ target: ReplicationTarget, throttle: UploadThrottle? = nil) async throws -> any ReplicaStore {
         guard let connector = self.settings.connector else { throw ClusterError(.notReady) }
         let remote = try await self.metadata.remote(target.remote)
         do { return try await connector.open(target, at: remote, throttle: throttle) } catch {
-            guard error.problem == .sourceDenied,
-                !error.description.contains(PointTarget.promotedMessage)
-            else { throw error }
-            let cure =
-                "a Triolet needs: triolet replication accept \(target.bucket), for this key's user"
+            guard error.problem == .sourceDenied, !error.description.contains(PointTarget.promotedMessage) else {
+                throw error
+            }
+            let cure = "a Triolet needs: triolet replication accept \(target.bucket), for this key's user"
             throw RemoteError(.sourceDenied, "\(error) (\(cure))")
         }
     }
@@ -176,19 +170,14 @@ package final class Replicator: Sendable {
         skipsDamage: Bool = true
     ) async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?) {
         do throws(ClusterError) {
-            let page = try await listing.entries(
-                subject,
-                after: position,
-                limit: min(limit, self.settings.pageEntries)
-            )
+            let page = try await listing.entries(subject, after: position, limit: min(limit, self.settings.pageEntries))
             var rows: [(key: ObjectKey, body: [UInt8])] = []
             for case .row(.object(_, let key), let body) in page.entries {
                 rows.append((key, body))
             }
             return (rows, page.next)
         } catch {
-            guard skipsDamage, let record = error.undecodable, record.endsListing,
-                case .object(_, let key) = record.key
+            guard skipsDamage, let record = error.undecodable, record.endsListing, case .object(_, let key) = record.key
             else { throw error }
             return ([], key.bytes)
         }
@@ -196,9 +185,9 @@ package final class Replicator: Sendable {
 
     /// Starts and stops the senders of this node.
     ///
-    /// The replicas of the buckets' records share the buckets, and stand in for each other. So a
-    /// cluster without replication reads local rows only. A full node may lack the newest rows, so
-    /// it sends only if all that are up are full.
+    /// The replicas of the buckets' records share the buckets, and stand in for each other. So a cluster without
+    /// replication reads local rows only. A full node may lack the newest rows, so it sends only if all that are up are
+    /// full.
     private struct Election: Worker {
         let name = "replicate-buckets"
         let replicator: Replicator
@@ -210,9 +199,7 @@ package final class Replicator: Sendable {
             var rows = 0
             var after: [UInt8]?
             repeat {
-                let page = try await metadata.local.scan(
-                    ScanRequest(.buckets, after: after, limit: Limit.scanRows)
-                )
+                let page = try await metadata.local.scan(ScanRequest(.buckets, after: after, limit: Limit.scanRows))
                 for row in page.rows {
                     guard case .bucket(let name) = row.key, case .live(let body) = row.content,
                         let record = try? BucketRecord(decoding: body)
@@ -257,19 +244,17 @@ package final class Replicator: Sendable {
         }
         let stopped = self.senders.withLock { $0 }.filter(\.link.isStopped)
         defer { self.senders.withLock { $0.removeAll { old in stopped.contains { $0 === old } } } }
-        let running = Set(self.senders.withLock { $0 }.map(\.link.name))
-            .subtracting(stopped.map(\.link.name))
+        let running = Set(self.senders.withLock { $0 }.map(\.link.name)).subtracting(stopped.map(\.link.name))
         for name in names where !running.contains(name) {
             // The local row may be behind.
-            guard let bucket = try? await self.metadata.bucketRecord(name),
-                bucket.settings.isReplicating, let rules = bucket.settings.replication,
-                !Task.isCancelled
+            guard let bucket = try? await self.metadata.bucketRecord(name), bucket.settings.isReplicating,
+                let rules = bucket.settings.replication, !Task.isCancelled
             else { continue }
             let link = TargetLink(of: name, id: bucket.id, by: rules, replicator: self)
             let sender = self.senders.withLock { senders in
                 let other = senders.first {
-                    $0.link.rules.target.remote == rules.target.remote
-                        && $0.link.rules.bytesPerSecond == 0 && rules.bytesPerSecond == 0
+                    $0.link.rules.target.remote == rules.target.remote && $0.link.rules.bytesPerSecond == 0
+                        && rules.bytesPerSecond == 0
                 }
                 let sender = BucketReplicator(link, slots: other?.slots ?? .init())
                 senders.removeAll { $0.link.name == name }

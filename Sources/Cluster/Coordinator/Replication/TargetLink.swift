@@ -8,8 +8,8 @@ import Synchronization
 
 /// The way from one bucket to its target, for as long as the bucket has these rules.
 ///
-/// It is a circuit breaker: after each failure a probe decides whether the target is down, so that
-/// all keys wait, or has only refused one key.
+/// It is a circuit breaker: after each failure a probe decides whether the target is down, so that all keys wait, or
+/// has only refused one key.
 final class TargetLink: Sendable {
     let name: BucketName
     let rules: ReplicationSettings
@@ -22,9 +22,7 @@ final class TargetLink: Sendable {
     private let sent = Mutex<(created: ObjectKey?, replaced: ObjectKey?)>((nil, nil))
     private let stopped = Atomic(false)
     private let probing = AsyncMutex()
-    private let probe = Mutex<(result: Result<any ReplicaStore, any Error>, at: MonotonicInstant)?>(
-        nil
-    )
+    private let probe = Mutex<(result: Result<any ReplicaStore, any Error>, at: MonotonicInstant)?>(nil)
 
     init(
         of name: BucketName,
@@ -38,10 +36,8 @@ final class TargetLink: Sendable {
         self.rules = rules
         self.replicator = replicator
         self.logsOutages = logsOutages
-        self.throttle = BandwidthLimit(
-            bytesPerSecond: rules.bytesPerSecond,
-            time: replicator.metadata.environment.time
-        ).map(UploadThrottle.init)
+        self.throttle = BandwidthLimit(bytesPerSecond: rules.bytesPerSecond, time: replicator.metadata.environment.time)
+            .map(UploadThrottle.init)
     }
 
     var metadata: MetadataClient { self.replicator.metadata }
@@ -95,9 +91,7 @@ final class TargetLink: Sendable {
     /// Stops the link, and throws `cancelled`, unless the bucket still has its rules.
     @discardableResult
     func check(_ bucket: BucketRecord?) throws(ClusterError) -> BucketRecord {
-        guard let bucket, bucket.id == self.id, bucket.settings.replication == self.rules,
-            !self.isStopped
-        else {
+        guard let bucket, bucket.id == self.id, bucket.settings.replication == self.rules, !self.isStopped else {
             self.stop()
             throw ClusterError(.cancelled)
         }
@@ -122,10 +116,7 @@ final class TargetLink: Sendable {
             self.downSince.withLock { $0 = nil }
             self.probe.withLock { $0 = (.success(store), now) }
             if wasDown {
-                self.replicator.logger.info(
-                    "the target works again",
-                    metadata: ["bucket": "\(self.name)"]
-                )
+                self.replicator.logger.info("the target works again", metadata: ["bucket": "\(self.name)"])
             }
             return store
         } catch {

@@ -6,8 +6,8 @@ import Synchronization
 
 /// The objects whose copies in other buckets have not arrived, so that their deletions wait.
 ///
-/// Another node may send those buckets, so their notes are listed. The senders of one node share a
-/// list. Source: docs/protocol/replication.md, rule REPL-7.
+/// Another node may send those buckets, so their notes are listed. The senders of one node share a list. Source:
+/// docs/protocol/replication.md, rule REPL-7.
 final class UnsentCopies: Sendable {
     /// The effect of the copies of one object.
     struct Hold: Sendable {
@@ -34,10 +34,7 @@ final class UnsentCopies: Sendable {
             guard self.holds.count < Self.countMax else { return }
             let hash = StableHash.value(ofWords: key.bytes)
             let old = self.holds[hash] ?? new
-            self.holds[hash] = Hold(
-                end: max(old.end, new.end),
-                hasFailed: old.hasFailed || new.hasFailed
-            )
+            self.holds[hash] = Hold(end: max(old.end, new.end), hasFailed: old.hasFailed || new.hasFailed)
         }
     }
 
@@ -73,9 +70,10 @@ final class UnsentCopies: Sendable {
         return sources[link.name] ?? Sources()
     }
 
-    private static func list(_ buckets: [ReplicatedBucket], by replicator: Replicator) async throws
-        -> [BucketName: Sources]
-    {
+    private static func list(
+        _ buckets: [ReplicatedBucket],
+        by replicator: Replicator
+    ) async throws -> [BucketName: Sources] {
         var sources: [BucketName: Sources] = [:]
         for replicated in buckets {
             guard let bucket = try await replicator.metadata.bucket(withID: replicated.id),
@@ -85,8 +83,8 @@ final class UnsentCopies: Sendable {
                 try await replicator.forEachNote(in: replicated.name, failed: failed) {
                     bucket
                 } visit: { _, note in
-                    // A copy that has been moved on holds only earlier deletions,
-                    // so that no two notes wait for each other.
+                    // A copy that has been moved on holds only earlier deletions, so that no two notes wait for each
+                    // other.
                     guard let origin = note.copy?.origin, origin.bucket != replicated.name,
                         let end = note.hasVersions ? HybridTime(microseconds: .max) : note.barrier
                     else { return }

@@ -11,9 +11,11 @@ import StoreModel
 extension BucketRegistry {
     /// - Returns: the record after the step; nil if the bucket is not in the state for it.
     @discardableResult
-    func change(_ step: SnapshotChange.Step, of name: BucketName, id: BucketID)
-        async throws(ClusterError) -> BucketRecord?
-    {
+    func change(
+        _ step: SnapshotChange.Step,
+        of name: BucketName,
+        id: BucketID
+    ) async throws(ClusterError) -> BucketRecord? {
         try await self.metadata.writer.change(.bucket(name), SnapshotChange(step, of: id)).outcome
     }
 
@@ -26,11 +28,8 @@ extension BucketRegistry {
     }
 
     /// See ``SnapshotStore/snapshot(behind:)``.
-    func snapshot(behind name: BucketName) async throws(ClusterError) -> (
-        bucket: BucketName, snapshot: Snapshot
-    )? {
-        guard let (bucket, label) = name.asSnapshot,
-            self.metadata.freshCachedBucket(of: name) == nil,
+    func snapshot(behind name: BucketName) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)? {
+        guard let (bucket, label) = name.asSnapshot, self.metadata.freshCachedBucket(of: name) == nil,
             try await self.existingBucket(name) == nil,
             let snapshot = try await self.existingBucket(bucket)?.snapshot(labelled: label)
         else { return nil }
@@ -42,27 +41,18 @@ extension BucketRegistry {
         guard let (bucket, label) = name.asSnapshot else { return }
         let source = try await self.existingBucket(bucket)
         let isForeign = !owner.isEmpty && source.map { $0.settings.access.owner != owner } == true
-        guard
-            isForeign || SnapshotName(label)?.isGenerated == true
-                || source?.snapshot(labelled: label) != nil,
+        guard isForeign || SnapshotName(label)?.isGenerated == true || source?.snapshot(labelled: label) != nil,
             try await self.existingBucket(name) == nil
         else { return }
-        throw ClusterError(
-            .snapshotConflict,
-            "the name \(name) is kept for a snapshot of \(bucket)"
-        )
+        throw ClusterError(.snapshotConflict, "the name \(name) is kept for a snapshot of \(bucket)")
     }
 
     /// Starts the next generation of a bucket by a step, and fences the older ones.
     ///
     /// - Returns: the new generation; nil if the bucket is in another state.
     @discardableResult
-    func advance(_ name: BucketName, id: BucketID, by step: SnapshotChange.Step)
-        async throws(ClusterError) -> UInt64?
-    {
-        guard let record = try await self.change(step, of: name, id: id) else {
-            return nil
-        }
+    func advance(_ name: BucketName, id: BucketID, by step: SnapshotChange.Step) async throws(ClusterError) -> UInt64? {
+        guard let record = try await self.change(step, of: name, id: id) else { return nil }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.jobBeginsWithoutFence) { return record.generation }
         #endif
@@ -78,9 +68,9 @@ extension BucketRegistry {
     func thaw(_ name: BucketName, after job: JobID) async throws(ClusterError) {
         for _ in 0..<Self.attemptsMax {
             let bucket = try await self.metadata.writableBucket(name)
-            guard bucket.freeze?.job == job,
-                try await self.advance(name, id: bucket.id, by: .thaw(job)) == nil
-            else { return }
+            guard bucket.freeze?.job == job, try await self.advance(name, id: bucket.id, by: .thaw(job)) == nil else {
+                return
+            }
         }
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
@@ -89,25 +79,24 @@ extension BucketRegistry {
 
     /// The buckets of a rollback or a fork; the call is idempotent.
     ///
-    /// Before the job's first write it keeps the snapshot from being deleted, and creates the fork.
-    /// The job's record comes first, so a fork without an active job is never filled again.
-    func buckets(of job: JobRecord, _ snapshot: JobSnapshot) async throws(ClusterError) -> Result<
-        (source: BucketRecord, target: BucketRecord), JobProblem
-    > {
+    /// Before the job's first write it keeps the snapshot from being deleted, and creates the fork. The job's record
+    /// comes first, so a fork without an active job is never filled again.
+    func buckets(
+        of job: JobRecord,
+        _ snapshot: JobSnapshot
+    ) async throws(ClusterError) -> Result<(source: BucketRecord, target: BucketRecord), JobProblem> {
         let name = job.definition.source.bucket
         let source = try await self.metadata.writableBucket(name)
         guard source.id == job.sourceBucket else { return .failure(.noSuchBucket) }
         guard source.snapshot(closing: snapshot.generation) != nil else {
             return .failure(.noSuchSnapshot)
         }
-        if job.state == .counting,
-            try await self.change(.startJob(snapshot.generation), of: name, id: source.id) == nil
+        if job.state == .counting, try await self.change(.startJob(snapshot.generation), of: name, id: source.id) == nil
         {
             return .failure(.noSuchSnapshot)
         }
         guard let fork = job.definition.target?.bucket else {
-            return source.freeze?.job == job.id
-                ? .success((source, source)) : .failure(.interrupted)
+            return source.freeze?.job == job.id ? .success((source, source)) : .failure(.interrupted)
         }
         if job.state == .counting {
             var settings = BucketSettings(access: AccessList(owner: source.settings.access.owner))
@@ -140,18 +129,14 @@ extension BucketRegistry {
     ///
     /// A fork that a quota has refused has no object, and its bucket is deleted.
     func finish(_ job: JobRecord) async throws(ClusterError) {
-        guard let snapshot = job.definition.snapshot, let fork = job.definition.target?.bucket
-        else { return }
+        guard let snapshot = job.definition.snapshot, let fork = job.definition.target?.bucket else { return }
         let source = job.definition.source.bucket
-        if snapshot.isTemporary,
-            let own = try await self.existingBucket(source)?.snapshot(closing: snapshot.generation)
+        if snapshot.isTemporary, let own = try await self.existingBucket(source)?.snapshot(closing: snapshot.generation)
         {
             try await self.change(.delete(own), of: source, id: job.sourceBucket)
         }
         try await self.advance(fork, id: job.targetBucket, by: .open)
-        guard job.failure == .quotaExceeded,
-            try await self.existingBucket(fork)?.id == job.targetBucket
-        else { return }
+        guard job.failure == .quotaExceeded, try await self.existingBucket(fork)?.id == job.targetBucket else { return }
         try await self.deleteBucket(job.target)
     }
 }

@@ -35,11 +35,7 @@ struct ForkJob: SnapshotJob {
         let metadata = self.context.metadata
         func attempt() throws(ClusterError) -> QuotaReservation? {
             let bucket = self.context.buckets.target
-            return try metadata.quotaLedger.reserve(
-                .init(total),
-                in: self.context.job.target.name,
-                of: bucket
-            )
+            return try metadata.quotaLedger.reserve(.init(total), in: self.context.job.target.name, of: bucket)
         }
         for _ in 0..<Self.measurementsAwaited {
             do throws(ClusterError) { return try attempt() } catch {

@@ -66,20 +66,14 @@ struct RollbackJob: SnapshotJob {
             return
         }
         // A key has no revision either if its snapshot is deleted, after the end of this job.
-        try await self.metadata.snapshots.check(
-            self.snapshot.generation,
-            of: target.name.bucket,
-            id: target.bucket.id
-        )
+        try await self.metadata.snapshots.check(self.snapshot.generation, of: target.name.bucket, id: target.bucket.id)
         var request = DeleteRequest(name: target.name, owner: target.bucket.settings.access.owner)
         request.condition = condition
         _ = try await self.context.operations.deleter.delete(request, at: target, promised: nil)
     }
 
     /// The condition under which a write replaces nothing that a client has written after the job.
-    private func condition(ofReplacing record: ObjectRecord, in bucket: BucketReference)
-        async throws
-        -> WriteCondition
+    private func condition(ofReplacing record: ObjectRecord, in bucket: BucketReference) async throws -> WriteCondition
     {
         if self.undone.contains(record.since) { return .changed(in: self.undone) }
         // If the freeze has lasted beyond the read of the record, only its lock has changed.
@@ -93,14 +87,14 @@ struct RollbackJob: SnapshotJob {
 
 extension ObjectLister {
     /// A page of the keys that a rollback to a snapshot changes.
-    func changes(since snapshot: JobSnapshot, _ request: ListRequest) async throws(ClusterError)
-        -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?)
-    {
+    func changes(
+        since snapshot: JobSnapshot,
+        _ request: ListRequest
+    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?) {
         let bucket = try await self.metadata.bucketRecord(request.bucket)
         let page = try await self.listing(of: bucket, name: request.bucket) {
             $0.difference(from: snapshot.generation)?.encoded
-        }
-        .entries(
+        }.entries(
             .changed(bucket.id, snapshot.generation, prefix: request.prefix),
             after: request.after,
             limit: request.limit

@@ -26,16 +26,12 @@ extension SnapshotBarrier {
         #endif
         let deadline = self.metadata.environment.time.now.advanced(by: Self.sealTimeout)
         let members = self.layout.members
-        let sums = Dictionary(
-            uniqueKeysWithValues: zip(members, try await self.digests(of: nil, on: members))
-        )
+        let sums = Dictionary(uniqueKeysWithValues: zip(members, try await self.digests(of: nil, on: members)))
         let differing = PartitionID.all.enumerated().filter { index, partition in
             Set(self.replicas(of: partition).map { sums[$0]?[index] }).count > 1
         }
-        try await self.metadata.environment.background.map(
-            differing.map(\.element),
-            width: Self.parallelPartitions
-        ) { partition in
+        try await self.metadata.environment.background.map(differing.map(\.element), width: Self.parallelPartitions) {
+            partition in
             await outcome { () throws(ClusterError) in
                 try await self.decideRows(
                     of: partition,
@@ -48,9 +44,7 @@ extension SnapshotBarrier {
     }
 
     /// The digests of each node: one for each range of a partition, or for each partition.
-    func digests(of partition: PartitionID?, on nodes: [NodeID]) async throws(ClusterError)
-        -> [[RowDigest]]
-    {
+    func digests(of partition: PartitionID?, on nodes: [NodeID]) async throws(ClusterError) -> [[RowDigest]] {
         try await self.replies(of: nodes) { node throws(PeerCallError) in
             let digests = try await self.metadata.caller.digests(
                 of: partition,
@@ -58,8 +52,9 @@ extension SnapshotBarrier {
                 under: self.layout.epoch,
                 within: self.metadata.settings.registerTimeout
             )
-            guard digests.count == (partition == nil ? PartitionID.all.count : RowDigest.ranges)
-            else { throw .invalid(.invalid("number of digests")) }
+            guard digests.count == (partition == nil ? PartitionID.all.count : RowDigest.ranges) else {
+                throw .invalid(.invalid("number of digests"))
+            }
             return digests
         }
     }
@@ -87,10 +82,7 @@ extension SnapshotBarrier {
         }.map { UInt16($0) }[...]
         while !ranges.isEmpty {
             guard self.metadata.environment.time.now < deadline else {
-                throw ClusterError(
-                    .snapshotUnavailable,
-                    "one of \(self.layout.names(of: nodes)) has yet to catch up"
-                )
+                throw ClusterError(.snapshotUnavailable, "one of \(self.layout.names(of: nodes)) has yet to catch up")
             }
             let some = Array(ranges.prefix(Self.rangesAtOnce))
             ranges = ranges.dropFirst(some.count)
@@ -98,8 +90,7 @@ extension SnapshotBarrier {
                 try await self.ballots(in: some, of: partition, on: node, skipsDamage: skipsDamage)
             }
             let keys = Set(rows.flatMap(\.keys)).filter { key in
-                rows.contains { $0[key] != rows[0][key] }
-                    && rows.count { $0[key] != .zero } > rows.count / 2
+                rows.contains { $0[key] != rows[0][key] } && rows.count { $0[key] != .zero } > rows.count / 2
             }.sorted()
             let outcomes = await self.metadata.inParallel(keys) { key in
                 await outcome { () throws(ClusterError) in
@@ -123,9 +114,7 @@ extension SnapshotBarrier {
         of partition: PartitionID,
         on node: NodeID,
         skipsDamage: Bool
-    )
-        async throws(PeerCallError) -> [RegisterKey: Ballot]
-    {
+    ) async throws(PeerCallError) -> [RegisterKey: Ballot] {
         var stream = BallotStream(partition, ranges: ranges) { request throws(PeerCallError) in
             try await self.metadata.caller.ballots(
                 request,
@@ -137,8 +126,7 @@ extension SnapshotBarrier {
         var ballots: [RegisterKey: Ballot] = [:]
         while let row = try await stream.peek() {
             stream.advance()
-            guard let key = try? RegisterKey(row: row.row), case .object(self.bucket.id, _) = key
-            else { continue }
+            guard let key = try? RegisterKey(row: row.row), case .object(self.bucket.id, _) = key else { continue }
             guard row.accepted != nil || skipsDamage else {
                 throw .invalid(.invalid("a damaged row"))
             }
@@ -148,12 +136,8 @@ extension SnapshotBarrier {
     }
 
     /// Returns once a value is chosen at or above a ballot: none below can be chosen then (B3).
-    private func decide(_ key: RegisterKey, atOrAbove highest: Ballot, generation: UInt64)
-        async throws(ClusterError)
-    {
-        guard try await self.metadata.read(key, generation: generation).ballot < highest else {
-            return
-        }
+    private func decide(_ key: RegisterKey, atOrAbove highest: Ballot, generation: UInt64) async throws(ClusterError) {
+        guard try await self.metadata.read(key, generation: generation).ballot < highest else { return }
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.sealTrustsLowerBallot) { return }
         #endif

@@ -9,10 +9,9 @@ import StoreModel
 
 /// Creates one snapshot: ends a generation of its bucket on every node, and seals it.
 ///
-/// Problem: a snapshot must show one instant of a bucket whose keys are spread over all nodes, and
-/// must not copy them. Idea: each write carries the generation of its bucket. Once all nodes refuse
-/// the old generation, the snapshot is what was written up to it, and later changes keep the
-/// versions that it shows as revisions.
+/// Problem: a snapshot must show one instant of a bucket whose keys are spread over all nodes, and must not copy them.
+/// Idea: each write carries the generation of its bucket. Once all nodes refuse the old generation, the snapshot is
+/// what was written up to it, and later changes keep the versions that it shows as revisions.
 ///
 ///     pause ─► fence all ─► resume, listed ─► decide rows ─► visible
 ///     └───── writers wait ─────┘
@@ -37,10 +36,7 @@ struct SnapshotBarrier: Sendable {
     init(of bucket: BucketRecord, name: BucketName, registry: BucketRegistry) throws(ClusterError) {
         guard let layout = registry.metadata.layouts.layout else { throw ClusterError(.notReady) }
         guard !layout.isJoint else {
-            throw ClusterError(
-                .snapshotUnavailable,
-                "the layout is changing, and snapshots wait for its end"
-            )
+            throw ClusterError(.snapshotUnavailable, "the layout is changing, and snapshots wait for its end")
         }
         self.registry = registry
         self.name = name
@@ -49,21 +45,15 @@ struct SnapshotBarrier: Sendable {
     }
 
     /// - Returns: nil, with nothing changed, if the bucket has another generation by now.
-    func run(_ request: SnapshotRequest, key: IdempotencyKey?) async throws(ClusterError)
-        -> CreatedSnapshot?
-    {
+    func run(_ request: SnapshotRequest, key: IdempotencyKey?) async throws(ClusterError) -> CreatedSnapshot? {
         let began = self.metadata.environment.time.now
-        guard let paused = try await self.change(.pause(generation: self.bucket.generation)) else {
-            return nil
-        }
+        guard let paused = try await self.change(.pause(generation: self.bucket.generation)) else { return nil }
         do throws(ClusterError) { try await self.fence(paused) } catch {
             // Best effort: the next writer ends the pause if this fails.
             _ = try? await self.change(.resume(generation: paused.generation, nil))
             throw error
         }
-        let earliest = HybridTime(
-            microseconds: (self.bucket.snapshots.last?.created.microseconds ?? 0) &+ 1
-        )
+        let earliest = HybridTime(microseconds: (self.bucket.snapshots.last?.created.microseconds ?? 0) &+ 1)
         var snapshot = Snapshot(
             closing: self.bucket.generation,
             created: max(earliest, self.metadata.ballots.now()),
@@ -74,11 +64,7 @@ struct SnapshotBarrier: Sendable {
         snapshot.isRound = request.isRound
         snapshot.point = request.point
         await self.metadata.environment.failpoint(.snapshot)
-        let resume = SnapshotChange.Step.resume(
-            generation: paused.generation,
-            snapshot,
-            freeze: request.freeze
-        )
+        let resume = SnapshotChange.Step.resume(generation: paused.generation, snapshot, freeze: request.freeze)
         guard let active = try await self.change(resume) else {
             throw ClusterError(.snapshotUnavailable, "the nodes were too slow, and writes went on")
         }
@@ -87,17 +73,9 @@ struct SnapshotBarrier: Sendable {
             // Best effort: a snapshot that is not sealed is deleted after a minute.
             _ = try? await self.change(.delete(snapshot))
             throw error.code == .snapshotUnavailable
-                ? error
-                : ClusterError(
-                    .snapshotUnavailable,
-                    "writes in flight could not be decided",
-                    cause: error
-                )
+                ? error : ClusterError(.snapshotUnavailable, "writes in flight could not be decided", cause: error)
         }
-        guard
-            let sealed = try await self.change(.seal(snapshot.generation))?.snapshot(
-                closing: snapshot.generation
-            )
+        guard let sealed = try await self.change(.seal(snapshot.generation))?.snapshot(closing: snapshot.generation)
         else {
             throw ClusterError(.snapshotUnavailable, "the snapshot was given up meanwhile")
         }
@@ -152,8 +130,8 @@ struct SnapshotBarrier: Sendable {
         of nodes: [NodeID],
         to request: @escaping @Sendable (NodeID) async throws(PeerCallError) -> Reply
     ) async throws(ClusterError) -> [Reply] {
-        let replies = await self.metadata.environment.background.map(nodes, width: nodes.count) {
-            node in try? await request(node)
+        let replies = await self.metadata.environment.background.map(nodes, width: nodes.count) { node in
+            try? await request(node)
         }.map { $0 ?? nil }
         let missing = zip(nodes, replies).filter { $1 == nil }.map(\.0)
         guard missing.isEmpty else {
@@ -162,8 +140,7 @@ struct SnapshotBarrier: Sendable {
                 .snapshotUnavailable,
                 isStale
                     ? "the layout has changed meanwhile"
-                    : "this needs all nodes, and no reply came from "
-                        + self.layout.names(of: missing)
+                    : "this needs all nodes, and no reply came from " + self.layout.names(of: missing)
             )
         }
         return replies.compactMap { $0 }

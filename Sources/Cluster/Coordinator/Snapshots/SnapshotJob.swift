@@ -4,16 +4,18 @@ import StoreModel
 
 /// A job that restores keys from a snapshot, by conditional writes.
 ///
-/// No quota refuses a single key: a fork has reserved the room of all, and a rollback is exempt.
-/// Source: docs/protocol/snapshots.md, rules RESTORE-1 to RESTORE-5.
+/// No quota refuses a single key: a fork has reserved the room of all, and a rollback is exempt. Source:
+/// docs/protocol/snapshots.md, rules RESTORE-1 to RESTORE-5.
 protocol SnapshotJob: JobKind {
     var context: JobContext { get }
 }
 
 extension SnapshotJob {
-    static func basis(of job: JobRecord, operations: ClientOperations, authority: any JobAuthority)
-        async throws(ClusterError) -> Result<JobBasis, JobProblem>
-    {
+    static func basis(
+        of job: JobRecord,
+        operations: ClientOperations,
+        authority: any JobAuthority
+    ) async throws(ClusterError) -> Result<JobBasis, JobProblem> {
         // Rollbacks and forks are authorized once, when they start, but end with their key.
         if job.sender != .administrator, try await !authority.accepts(job.sender) {
             return .failure(.accessKeyDeleted)

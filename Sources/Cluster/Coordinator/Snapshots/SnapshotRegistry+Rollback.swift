@@ -18,10 +18,10 @@ extension SnapshotRegistry {
     /// `request` has the bucket, the prefix and the position; `label` names the snapshot.
     ///
     /// - Throws: `bucketNotFound`, `snapshotNotFound`.
-    package func differences(from label: String, among request: ListRequest)
-        async throws(ClusterError)
-        -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?)
-    {
+    package func differences(
+        from label: String,
+        among request: ListRequest
+    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?) {
         let bucket = try await self.metadata.bucketRecord(request.bucket)
         try bucket.checkHasAllKeys()
         let snapshot = try bucket.sealedSnapshot(label)
@@ -37,8 +37,7 @@ extension SnapshotRegistry {
     ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
     ///   - isPromotion: Whether the rollback is that of a promotion.
     /// - Returns: the job, and that snapshot.
-    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as
-    ///   ``create(_:)``.
+    /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as ``create(_:)``.
     package func rollBack(
         _ keys: KeyPrefix,
         isSingleKey: Bool = false,
@@ -61,28 +60,17 @@ extension SnapshotRegistry {
         try self.checkRoomForRollback()
 
         let id = JobID(value: self.metadata.environment.random.next())
-        let freeze = WriteFreeze(
-            of: keys,
-            isSingleKey: isSingleKey,
-            for: id,
-            at: self.metadata.ballots.now()
-        )
+        let freeze = WriteFreeze(of: keys, isSingleKey: isSingleKey, for: id, at: self.metadata.ballots.now())
         do throws(ClusterError) {
             let undo = keepsUndo ? try await self.createUndo(beginning: freeze, in: bucket.id) : nil
-            let through =
-                if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
+            let through = if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
             await self.metadata.environment.failpoint(.snapshot)
             // The bucket may have been opened before the freeze, and cannot be opened under it.
             if isPromotion { try await self.checkIsPromoting(keys.bucket, to: snapshot) }
             var definition = JobDefinition(.rollback, keys)
             definition.isSingleKey = isSingleKey
             definition.snapshot = JobSnapshot(snapshot, through: through)
-            let job = try await self.start(
-                definition,
-                as: id,
-                for: .administrator,
-                buckets: (bucket.id, bucket.id)
-            )
+            let job = try await self.start(definition, as: id, for: .administrator, buckets: (bucket.id, bucket.id))
             return (job, undo)
         } catch {
             // After an unknown outcome the job may run. The scheduler ends a freeze that is left.
@@ -100,8 +88,7 @@ extension SnapshotRegistry {
 
     /// Ends the freeze of a bucket if its job has ended, is cancelled, or was never created.
     package func thawIfOver(_ name: BucketName) async throws(ClusterError) {
-        guard let bucket = try await self.buckets.existingBucket(name), let freeze = bucket.freeze
-        else { return }
+        guard let bucket = try await self.buckets.existingBucket(name), let freeze = bucket.freeze else { return }
         if let job = try await self.jobs.jobs().first(where: { $0.id == freeze.job }) {
             guard !job.state.isActive || job.isCancelling else { return }
             // Clients do not wait until a runner has decided the page (rule JOB-8).
@@ -116,9 +103,7 @@ extension SnapshotRegistry {
         try await self.buckets.thaw(name, after: freeze.job)
     }
 
-    private func createUndo(beginning freeze: WriteFreeze, in id: BucketID)
-        async throws(ClusterError) -> Snapshot
-    {
+    private func createUndo(beginning freeze: WriteFreeze, in id: BucketID) async throws(ClusterError) -> Snapshot {
         do throws(ClusterError) {
             return try await self.create(
                 "undo-",
@@ -127,27 +112,21 @@ extension SnapshotRegistry {
                 freeze: freeze
             )
         } catch {
-            guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else {
-                throw error
-            }
+            guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else { throw error }
             throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
         }
     }
 
     /// Freezes keys without a snapshot, and returns the last generation before the freeze.
-    private func begin(_ freeze: WriteFreeze, in id: BucketID) async throws(ClusterError) -> UInt64
-    {
+    private func begin(_ freeze: WriteFreeze, in id: BucketID) async throws(ClusterError) -> UInt64 {
         let name = freeze.keys.bucket
         for _ in 0..<BucketRegistry.attemptsMax {
             let bucket = try await self.metadata.writableBucket(name)
             try bucket.checkHasNoRollback()
-            guard let frozen = try await self.buckets.advance(name, id: id, by: .freeze(freeze))
-            else { continue }
-            // A write that only one replica has could surface after the job. Deciding it needs all
-            // nodes, and this rollback must work without them (rule RESTORE-3).
-            try? await SnapshotBarrier(of: bucket, name: name, registry: self.buckets).decideRows(
-                generation: frozen
-            )
+            guard let frozen = try await self.buckets.advance(name, id: id, by: .freeze(freeze)) else { continue }
+            // A write that only one replica has could surface after the job. Deciding it needs all nodes, and this
+            // rollback must work without them (rule RESTORE-3).
+            try? await SnapshotBarrier(of: bucket, name: name, registry: self.buckets).decideRows(generation: frozen)
             return frozen - 1
         }
         throw ClusterError(.busy, "the bucket is paused again and again")

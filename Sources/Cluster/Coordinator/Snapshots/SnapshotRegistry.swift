@@ -30,9 +30,9 @@ package final class SnapshotRegistry: SnapshotStore {
 
     var metadata: MetadataClient { self.buckets.metadata }
 
-    package func snapshot(behind name: BucketName) async throws(ClusterError) -> (
-        bucket: BucketName, snapshot: Snapshot
-    )? {
+    package func snapshot(
+        behind name: BucketName
+    ) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)? {
         try await self.buckets.snapshot(behind: name)
     }
 
@@ -55,44 +55,28 @@ package final class SnapshotRegistry: SnapshotStore {
     private func execute(_ request: SnapshotRequest) async throws(ClusterError) -> CreatedSnapshot {
         try await self.buckets.checkFormat()
         let attempt = ObjectKey("snapshot").flatMap { key in
-            self.idempotency.attempt(
-                request.token,
-                operation: .createSnapshot,
-                name: ObjectName(request.bucket, key)
-            ) { $0.writeString(request.name?.text ?? "") }
+            self.idempotency.attempt(request.token, operation: .createSnapshot, name: ObjectName(request.bucket, key)) {
+                $0.writeString(request.name?.text ?? "")
+            }
         }
-        for number
-            in 0..<(request.isProtected ? Self.protectedAttemptsMax : BucketRegistry.attemptsMax)
-        {
-            // An administrator's further attempts overtake those of access keys, so that a stolen
-            // key cannot keep a snapshot from being created.
+        for number in 0..<(request.isProtected ? Self.protectedAttemptsMax : BucketRegistry.attemptsMax) {
+            // An administrator's further attempts overtake those of access keys, so that a stolen key cannot keep a
+            // snapshot from being created.
             let hurries = request.isProtected && number > 0
             let bucket = try await self.metadata.writableBucket(request.bucket)
             try await request.bucket.confirmRights()
-            if let key = attempt?.retriedKey,
-                let first = bucket.snapshots.last(where: { $0.request == key })
-            {
+            if let key = attempt?.retriedKey, let first = bucket.snapshots.last(where: { $0.request == key }) {
                 if first.isSealed { return CreatedSnapshot(first, pause: .zero) }
-                try await self.buckets.change(
-                    .delete(first),
-                    of: request.bucket.name,
-                    id: bucket.id
-                )
+                try await self.buckets.change(.delete(first), of: request.bucket.name, id: bucket.id)
                 continue
             }
             try await self.check(request, in: bucket, readsAlias: !hurries)
             let last = bucket.snapshots.last?.created.microseconds ?? 0
-            let elapsed = Duration.microseconds(
-                self.metadata.ballots.now().microseconds.elapsed(since: last)
-            )
+            let elapsed = Duration.microseconds(self.metadata.ballots.now().microseconds.elapsed(since: last))
             if elapsed < Self.spacing, !hurries {
                 await self.metadata.environment.time.sleep(for: Self.spacing - elapsed)
             }
-            let barrier = try SnapshotBarrier(
-                of: bucket,
-                name: request.bucket.name,
-                registry: self.buckets
-            )
+            let barrier = try SnapshotBarrier(of: bucket, name: request.bucket.name, registry: self.buckets)
             // This also has nodes compute their digests while no writer waits.
             if !hurries { _ = try await barrier.digests(of: nil, on: barrier.layout.members) }
             if let created = try await barrier.run(request, key: attempt?.key) { return created }
@@ -101,8 +85,7 @@ package final class SnapshotRegistry: SnapshotStore {
     }
 
     /// Throws unless the bucket has room for the snapshot, and its name is free.
-    private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool)
-        async throws(ClusterError)
+    private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool) async throws(ClusterError)
     {
         try bucket.checkHasAllKeys()
         if request.freeze != nil || request.isRound { try bucket.checkHasNoRollback() }
@@ -112,10 +95,7 @@ package final class SnapshotRegistry: SnapshotStore {
         guard let name = request.name else { return }
         if let other = bucket.snapshots.first(where: { $0.name == name }) {
             guard other.isSealed else {
-                throw ClusterError(
-                    .snapshotUnavailable,
-                    "an earlier try to create \(name) has yet to end"
-                )
+                throw ClusterError(.snapshotUnavailable, "an earlier try to create \(name) has yet to end")
             }
             throw ClusterError(.snapshotConflict, "the bucket has a snapshot \(name) already")
         }
@@ -125,9 +105,11 @@ package final class SnapshotRegistry: SnapshotStore {
         throw ClusterError(.snapshotConflict, "a bucket has the name \(alias)")
     }
 
-    package func delete(_ label: String, of selector: some BucketSelector, asAdministrator: Bool)
-        async throws(ClusterError)
-    {
+    package func delete(
+        _ label: String,
+        of selector: some BucketSelector,
+        asAdministrator: Bool
+    ) async throws(ClusterError) {
         let name = selector.reference.name
         for _ in 0..<BucketRegistry.attemptsMax {
             let bucket = try await self.metadata.bucketRecord(selector)
@@ -182,13 +164,9 @@ package final class SnapshotRegistry: SnapshotStore {
         if let existing = try await self.buckets.existingBucket(target) {
             let now = self.metadata.ballots.now().seconds
             let first = try await self.jobs.jobs().first { job in
-                job.targetBucket == existing.id && job.sourceBucket == source.id
-                    && job.definition.operation == .fork
-                    && named?.generation
-                        == job.definition.snapshot.flatMap { $0.isTemporary ? nil : $0.generation }
-                    && (job.state.isActive
-                        || sender != .administrator
-                            && now < job.updated.seconds + Self.retrySeconds)
+                job.targetBucket == existing.id && job.sourceBucket == source.id && job.definition.operation == .fork
+                    && named?.generation == job.definition.snapshot.flatMap { $0.isTemporary ? nil : $0.generation }
+                    && (job.state.isActive || sender != .administrator && now < job.updated.seconds + Self.retrySeconds)
             }
             guard let first else { throw ClusterError(.bucketAlreadyOwned, bucket: target) }
             return first
@@ -233,15 +211,9 @@ package final class SnapshotRegistry: SnapshotStore {
         of bucket: BucketReference,
         isProtected: Bool,
         freeze: WriteFreeze? = nil
-    )
-        async throws(ClusterError) -> Snapshot
-    {
+    ) async throws(ClusterError) -> Snapshot {
         let number = String(self.metadata.environment.random.next() % 9_000 + 1_000)
-        let label = SnapshotName(
-            prefix,
-            at: self.metadata.ballots.now().seconds,
-            suffix: "-" + number
-        )
+        let label = SnapshotName(prefix, at: self.metadata.ballots.now().seconds, suffix: "-" + number)
         var request = SnapshotRequest(of: bucket, name: label, isProtected: isProtected)
         request.freeze = freeze
         return try await self.create(request).snapshot
@@ -263,11 +235,13 @@ package final class SnapshotRegistry: SnapshotStore {
 
     /// Refuses a fork that may not fit into its quotas, before anything is created for it.
     ///
-    /// The size of a snapshot is not known; it is at most that of the source with its old versions.
-    /// The job counts the exact size, and reserves that (rule RESTORE-5).
-    private func checkQuotas(ofFork name: BucketName, _ source: BucketRecord, isPresent: Bool)
-        async throws(ClusterError)
-    {
+    /// The size of a snapshot is not known; it is at most that of the source with its old versions. The job counts the
+    /// exact size, and reserves that (rule RESTORE-5).
+    private func checkQuotas(
+        ofFork name: BucketName,
+        _ source: BucketRecord,
+        isPresent: Bool
+    ) async throws(ClusterError) {
         let owner = source.settings.access.owner
         for quota in try await self.metadata.quotas()
         where [.bucket(name), .user(owner)].contains(quota.subject) && quota.limitsSizes {
@@ -282,12 +256,7 @@ package final class SnapshotRegistry: SnapshotStore {
                 !jobs.contains(where: { job in
                     job.state.isActive && owned.contains { $0.id == job.sourceBucket }
                 })
-            else {
-                throw ClusterError(
-                    .snapshotUnavailable,
-                    "a user with a quota has one fork at a time"
-                )
-            }
+            else { throw ClusterError(.snapshotUnavailable, "a user with a quota has one fork at a time") }
             let sizes = try await self.metadata.usage(of: [source.id] + owned.map(\.id)).buckets
             var used = sizes.dropFirst().reduce(Usage.zero, +)
             if !isPresent {
@@ -295,16 +264,10 @@ package final class SnapshotRegistry: SnapshotStore {
                 used.oldVersions &+= sizes[0].oldVersions
             }
             guard
-                UInt64(clamping: sizes[0].bytes &+ used.bytes &+ used.oldBytes &+ used.uploadBytes)
-                    <= quota.bytes ?? .max,
-                UInt64(clamping: sizes[0].objects &+ used.objects &+ used.oldVersions) <= quota
-                    .objects ?? .max
-            else {
-                throw ClusterError(
-                    .quotaExceeded,
-                    "the source of the fork does not fit into a quota"
-                )
-            }
+                UInt64(clamping: sizes[0].bytes &+ used.bytes &+ used.oldBytes &+ used.uploadBytes) <= quota.bytes
+                    ?? .max,
+                UInt64(clamping: sizes[0].objects &+ used.objects &+ used.oldVersions) <= quota.objects ?? .max
+            else { throw ClusterError(.quotaExceeded, "the source of the fork does not fit into a quota") }
         }
     }
 }

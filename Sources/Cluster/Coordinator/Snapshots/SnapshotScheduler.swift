@@ -10,8 +10,8 @@ import StoreModel
 
 /// Follows the snapshot schedules of buckets, and cleans up after coordinators that have crashed.
 ///
-/// It reads the node's own rows, and sends messages only for a bucket that needs something. Every
-/// step may run on several nodes at once. Source: docs/protocol/snapshots.md, "Schedules".
+/// It reads the node's own rows, and sends messages only for a bucket that needs something. Every step may run on
+/// several nodes at once. Source: docs/protocol/snapshots.md, "Schedules".
 struct SnapshotScheduler: Worker {
     /// Age at which a snapshot that is not sealed is deleted, in seconds.
     private static let unsealedSeconds: UInt64 = 60
@@ -43,20 +43,13 @@ struct SnapshotScheduler: Worker {
         var failure: (any Error)?
         var marked: [BucketName] = []
         repeat {
-            let page = try await self.local.scan(
-                ScanRequest(.buckets, after: after, limit: Limit.scanRows)
-            )
+            let page = try await self.local.scan(ScanRequest(.buckets, after: after, limit: Limit.scanRows))
             for row in page.rows {
                 guard case .bucket(let name) = row.key, case .live(let body) = row.content,
-                    let own = self.local.suspects.decoding(
-                        row.key,
-                        { try BucketRecord(decoding: body) }
-                    )
+                    let own = self.local.suspects.decoding(row.key, { try BucketRecord(decoding: body) })
                 else { continue }
                 // This work needs all nodes, so the first replica alone can do it.
-                if own.undecidedBelow != nil || own.needsSettling,
-                    self.metadata.turn(of: row.key) == 0
-                {
+                if own.undecidedBelow != nil || own.needsSettling, self.metadata.turn(of: row.key) == 0 {
                     marked.append(name)
                 }
                 guard self.hasWork(own, name) else { continue }
@@ -91,17 +84,13 @@ struct SnapshotScheduler: Worker {
 
     private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
         if bucket.state == .paused || bucket.state == .filling || bucket.freeze != nil
-            || !self.abandoned(in: bucket).isEmpty
-            || bucket.settings.pointTarget?.state == .promoting
+            || !self.abandoned(in: bucket).isEmpty || bucket.settings.pointTarget?.state == .promoting
         {
             return true
         }
-        guard let schedule = bucket.settings.snapshotSchedule, !bucket.settings.readsThrough else {
-            return false
-        }
+        guard let schedule = bucket.settings.snapshotSchedule, !bucket.settings.readsThrough else { return false }
         let turn = UInt64(self.metadata.turn(of: .bucket(name)))
-        let isDue =
-            schedule.dueTime(among: bucket.snapshots, at: self.metadata.ballots.now()) != nil
+        let isDue = schedule.dueTime(among: bucket.snapshots, at: self.metadata.ballots.now()) != nil
         return isDue && self.overdueSeconds(of: bucket) >= turn * Self.turnSeconds
             || turn == 0 && !schedule.expired(among: bucket.snapshots).isEmpty
     }
@@ -122,9 +111,7 @@ struct SnapshotScheduler: Worker {
     private func abandoned(in bucket: BucketRecord) -> [Snapshot] {
         let now = self.metadata.ballots.now().seconds
         return bucket.snapshots.filter {
-            !$0.isSealed
-                && max(now, $0.created.seconds) - min(now, $0.created.seconds)
-                    > Self.unsealedSeconds
+            !$0.isSealed && max(now, $0.created.seconds) - min(now, $0.created.seconds) > Self.unsealedSeconds
         }
     }
 
@@ -159,11 +146,7 @@ struct SnapshotScheduler: Worker {
                 try await self.metadata.confirmedTime().begunSecond + Self.skewSecondsMax
                     >= self.metadata.ballots.now().seconds
             else { throw ClusterError(.timeUnconfirmed) }
-            let request = SnapshotRequest(
-                of: name,
-                name: SnapshotSchedule.name(dueAt: due),
-                isProtected: true
-            )
+            let request = SnapshotRequest(of: name, name: SnapshotSchedule.name(dueAt: due), isProtected: true)
             snapshots.append(try await self.registry.create(request).snapshot)
         }
         for snapshot in schedule.expired(among: snapshots) {
@@ -171,9 +154,7 @@ struct SnapshotScheduler: Worker {
                 try await self.registry.delete(snapshot.version, of: name, asAdministrator: true)
             } catch {
                 // Skip a snapshot that a job still reads, or that another node has already deleted.
-                guard error.code == .snapshotConflict || error.code == .snapshotNotFound else {
-                    throw error
-                }
+                guard error.code == .snapshotConflict || error.code == .snapshotNotFound else { throw error }
             }
         }
     }

@@ -7,12 +7,12 @@ import StoreModel
 extension ManifestStore {
     /// Generations of manifests that borrow from one another, at most.
     ///
-    /// An object that is copied in ranges and then deleted, again and again, gets chunks of its own
-    /// after this many copies.
+    /// An object that is copied in ranges and then deleted, again and again, gets chunks of its own after this many
+    /// copies.
     private static let generationsMax = 32
 
-    /// Content that each source keeps on disk: its own chunks, and those of all manifests that it
-    /// borrows from, directly or not.
+    /// Content that each source keeps on disk: its own chunks, and those of all manifests that it borrows from,
+    /// directly or not.
     ///
     /// Sealed manifests never change, so each completion of an upload gets the same result.
     ///
@@ -27,8 +27,8 @@ extension ManifestStore {
                     try await self.metadata.read(key).body
                 }
             }
-            // A cancelled task does not wait for all records. Without them it would seal a list
-            // that no other completion can repeat.
+            // A cancelled task does not wait for all records. Without them it would seal a list that no other
+            // completion can repeat.
             guard found.count == keys.count else { throw ClusterError(.cancelled) }
             unread = []
             for (key, outcome) in found {

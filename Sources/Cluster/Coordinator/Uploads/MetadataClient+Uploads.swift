@@ -36,18 +36,10 @@ extension MetadataClient {
     }
 
     /// The location of the upload's object, and the upload if it is open.
-    func findUpload(_ name: UploadName) async throws(ClusterError) -> (
-        target: ObjectLocation, upload: Upload?
-    ) {
-        let found = try await self.withCachedBucket(
-            in: name.object.bucket,
-            revalidate: self.bucketRecord
-        ) { bucket in
+    func findUpload(_ name: UploadName) async throws(ClusterError) -> (target: ObjectLocation, upload: Upload?) {
+        let found = try await self.withCachedBucket(in: name.object.bucket, revalidate: self.bucketRecord) { bucket in
             await outcome { () throws(ClusterError) in
-                try await self.uploads.find(
-                    name.id,
-                    of: ObjectLocation(name: name.object, bucket: bucket)
-                )
+                try await self.uploads.find(name.id, of: ObjectLocation(name: name.object, bucket: bucket))
             }
         }
         let target = ObjectLocation(name: name.object, bucket: found.bucket)

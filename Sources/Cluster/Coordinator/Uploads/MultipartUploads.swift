@@ -36,18 +36,9 @@ final class MultipartUploads: Sendable {
         self.lifecycleDay = lifecycleDay
     }
 
-    func createUpload(
-        _ request: CreateUploadRequest
-    ) async throws(ClusterError) -> UploadSummary {
-        let attempt = self.idempotency.attempt(
-            request.token,
-            operation: .createUpload,
-            name: request.name
-        )
-        let drawn = UploadID(
-            at: self.metadata.ballots.now(),
-            random: self.metadata.environment.random.next()
-        )
+    func createUpload(_ request: CreateUploadRequest) async throws(ClusterError) -> UploadSummary {
+        let attempt = self.idempotency.attempt(request.token, operation: .createUpload, name: request.name)
+        let drawn = UploadID(at: self.metadata.ballots.now(), random: self.metadata.environment.random.next())
         async let staging = self.stageInCachedBucket(drawn, for: request, attempt: attempt)
         let located = await outcome { () throws(ClusterError) in
             try await self.locate(request.name, prepares: attempt != nil)
@@ -56,13 +47,9 @@ final class MultipartUploads: Sendable {
         defer { if let early { self.end(early, discarding: true) } }
         let (target, promised) = try located.get()
         try await self.metadata.checkFreeze(at: target, ticketOnly: true)
-        func open(_ id: UploadID) async throws(ClusterError) -> (
-            summary: UploadSummary, isNew: Bool
-        ) {
+        func open(_ id: UploadID) async throws(ClusterError) -> (summary: UploadSummary, isNew: Bool) {
             try target.bucket.checkAccepts(request.attributes.lock)
-            if let staged = early, staged.upload.id == id,
-                staged.target.bucket.isSameGeneration(as: target.bucket)
-            {
+            if let staged = early, staged.upload.id == id, staged.target.bucket.isSameGeneration(as: target.bucket) {
                 early = nil
                 return try await self.open(staged, for: request, at: target)
             }
@@ -93,9 +80,10 @@ final class MultipartUploads: Sendable {
     }
 
     /// Reads the bucket, and prepares a ballot at the key meanwhile if that is to be changed.
-    private func locate(_ name: ObjectName, prepares: Bool) async throws(ClusterError) -> (
-        ObjectLocation, SharedBallot?
-    ) {
+    private func locate(
+        _ name: ObjectName,
+        prepares: Bool
+    ) async throws(ClusterError) -> (ObjectLocation, SharedBallot?) {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.uploadTrustsCachedBucket),
             let cached = self.metadata.buckets.value(for: name.bucket)
@@ -116,10 +104,8 @@ final class MultipartUploads: Sendable {
         for request: CreateUploadRequest,
         attempt: RequestTry?
     ) async -> StagedUpload? {
-        guard attempt?.retriedKey == nil,
-            let bucket = self.metadata.buckets.value(for: request.name.bucket),
-            bucket.state == .active,
-            (try? bucket.checkAccepts(request.attributes.lock)) != nil
+        guard attempt?.retriedKey == nil, let bucket = self.metadata.buckets.value(for: request.name.bucket),
+            bucket.state == .active, (try? bucket.checkAccepts(request.attributes.lock)) != nil
         else { return nil }
         let target = ObjectLocation(name: request.name, bucket: bucket)
         guard self.metadata.wouldAdmit(.init(uploads: 1), at: target) else { return nil }
@@ -155,10 +141,7 @@ final class MultipartUploads: Sendable {
     private func end(_ staged: StagedUpload, discarding: Bool) {
         self.manifests.end([.manifest(staged.upload.manifest)])
         guard discarding else { return }
-        self.manifests.discard(
-            ManifestReference(staged.upload, of: staged.target),
-            of: staged.target
-        )
+        self.manifests.discard(ManifestReference(staged.upload, of: staged.target), of: staged.target)
     }
 
     /// Creates the register of an upload (rule U1), unless another try of the request has done so.
@@ -166,9 +149,7 @@ final class MultipartUploads: Sendable {
         _ staged: StagedUpload,
         for request: CreateUploadRequest,
         at target: ObjectLocation
-    )
-        async throws(ClusterError) -> (summary: UploadSummary, isNew: Bool)
-    {
+    ) async throws(ClusterError) -> (summary: UploadSummary, isNew: Bool) {
         var upload = staged.upload
         let terms = WriteTerms(
             promised: staged.promised,
@@ -205,12 +186,8 @@ final class MultipartUploads: Sendable {
     }
 
     /// The id that an earlier try of the request has chosen; nil unless it has an open upload.
-    private func firstTry(of attempt: RequestTry, at target: ObjectLocation)
-        async throws(ClusterError) -> UploadID?
-    {
-        guard let open = try await self.openUpload(retriedBy: attempt, at: target) else {
-            return nil
-        }
+    private func firstTry(of attempt: RequestTry, at target: ObjectLocation) async throws(ClusterError) -> UploadID? {
+        guard let open = try await self.openUpload(retriedBy: attempt, at: target) else { return nil }
         // Of two requests with one id the later one counts, even if its upload is not open.
         let value = try await self.metadata.state(target).value
         let now = self.metadata.ballots.now()
@@ -218,24 +195,18 @@ final class MultipartUploads: Sendable {
     }
 
     /// The newest open upload that an earlier try has created; the key may have forgotten that try.
-    private func openUpload(retriedBy attempt: RequestTry, at target: ObjectLocation)
-        async throws(ClusterError) -> UploadID?
-    {
+    private func openUpload(
+        retriedBy attempt: RequestTry,
+        at target: ObjectLocation
+    ) async throws(ClusterError) -> UploadID? {
         guard let key = attempt.retriedKey else { return nil }
         let name = target.name
-        let oldest = try await self.metadata.uploadListing(
-            of: target.bucket,
-            name.bucket,
-            in: target.key.partition
-        ).entries(
-            .uploads(
-                target.bucket.id,
-                prefix: UploadRowName.shifted(name.key.bytes) + [0],
-                delimiter: nil
-            ),
-            after: nil,
-            limit: Self.searchedMax
-        )
+        let oldest = try await self.metadata.uploadListing(of: target.bucket, name.bucket, in: target.key.partition)
+            .entries(
+                .uploads(target.bucket.id, prefix: UploadRowName.shifted(name.key.bytes) + [0], delimiter: nil),
+                after: nil,
+                limit: Self.searchedMax
+            )
         for case .row(_, let body) in oldest.entries.reversed() {
             let upload = try decoding { try Upload(decoding: body) }
             if upload.idempotencyKey == key { return upload.id }
@@ -261,9 +232,7 @@ final class MultipartUploads: Sendable {
         )
     }
 
-    private func createManifest(of upload: Upload, at target: ObjectLocation)
-        async throws(ClusterError)
-    {
+    private func createManifest(of upload: Upload, at target: ObjectLocation) async throws(ClusterError) {
         let reference = ManifestReference(upload, of: target)
         @Sendable func create() async throws(ClusterError) {
             try await self.manifests.create(

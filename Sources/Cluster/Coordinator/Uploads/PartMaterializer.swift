@@ -30,12 +30,7 @@ final class PartMaterializer: Sendable {
     private let shortPartBytes: UInt64
 
     /// `shortPartBytes`: see ``CoordinatorSettings/shortPartBytes``.
-    init(
-        manifests: ManifestStore,
-        cleaner: UploadCleaner,
-        table: CopyTable,
-        shortPartBytes: UInt64
-    ) {
+    init(manifests: ManifestStore, cleaner: UploadCleaner, table: CopyTable, shortPartBytes: UInt64) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.cleaner = cleaner
@@ -45,25 +40,19 @@ final class PartMaterializer: Sendable {
 
     /// Copies chunks of parts by reference, and changes their records to name the copies.
     ///
-    /// A concurrent completion finds the same records, so both seal the same list. Returns without
-    /// an error if the upload has been closed meanwhile.
+    /// A concurrent completion finds the same records, so both seal the same list. Returns without an error if the
+    /// upload has been closed meanwhile.
     ///
-    /// - Throws: `uploadConflict` if another list is sealed, and the errors of an independent copy.
-    ///   Parts recorded by then are not copied again; other chunks are deleted with the upload.
-    func materialize(
-        _ assembly: UploadAssembly,
-        of upload: Upload,
-        target: ObjectLocation
-    ) async throws(ClusterError) {
+    /// - Throws: `uploadConflict` if another list is sealed, and the errors of an independent copy. Parts recorded by
+    ///   then are not copied again; other chunks are deleted with the upload.
+    func materialize(_ assembly: UploadAssembly, of upload: Upload, target: ObjectLocation) async throws(ClusterError) {
         let progress = self.table.begin(target.name, to: target.name)
         var pulls: [ChunkPulls] = []
         var due = assembly.parts.indices.filter { !assembly.plan.copies[$0].isEmpty }[...]
         do throws(ClusterError) {
             // The sealed list names parts as they are recorded now: copies would change them.
             let manifest = try await self.metadata.read(.manifest(upload.manifest)).body
-            if let manifest, let record = try? ManifestRecord(decoding: manifest),
-                record.state == .sealed
-            {
+            if let manifest, let record = try? ManifestRecord(decoding: manifest), record.state == .sealed {
                 throw ClusterError(.uploadConflict)
             }
             while !due.isEmpty {
@@ -94,10 +83,7 @@ final class PartMaterializer: Sendable {
         }
     }
 
-    private func isOpen(
-        _ upload: Upload,
-        target: ObjectLocation
-    ) async throws(ClusterError) -> Bool {
+    private func isOpen(_ upload: Upload, target: ObjectLocation) async throws(ClusterError) -> Bool {
         try await self.metadata.uploads.find(upload.id, of: target) != nil
     }
 
@@ -138,11 +124,7 @@ final class PartMaterializer: Sendable {
         let moved = try await pulls.run().bytesMoved
         self.manifests.chunks.instruments.pulled(storedBytes: moved)
         let own = pulls.targets
-        let replicated = try await self.manifests.ensureReplicated(
-            own,
-            as: upload.storageClass,
-            since: epoch
-        )
+        let replicated = try await self.manifests.ensureReplicated(own, as: upload.storageClass, since: epoch)
         let outcomes = await self.metadata.inParallel(changes.keys.sorted()) { [changes] key in
             await outcome { () throws(ClusterError) in
                 guard let (place, change) = changes[key] else { return }
@@ -156,11 +138,7 @@ final class PartMaterializer: Sendable {
     }
 
     /// The record of a part after some of its pieces have become chunks of the upload's manifest.
-    private func copy(
-        _ pieces: ReferencePlan.Pieces,
-        of part: PartRecord,
-        pulls: inout ChunkPulls
-    ) -> PartRecord {
+    private func copy(_ pieces: ReferencePlan.Pieces, of part: PartRecord, pulls: inout ChunkPulls) -> PartRecord {
         var copied = part
         guard part.extents.isEmpty else {
             // Encrypted chunks are never cut, so the extents stay as they are.
@@ -171,11 +149,7 @@ final class PartMaterializer: Sendable {
         }
         let ranges = PartPieces(part.segments, part.content)
         if pieces == .all {
-            let short = ChunkPiece.ofShortPart(
-                part.segments,
-                range: part.content,
-                bytesMax: self.shortPartBytes
-            )
+            let short = ChunkPiece.ofShortPart(part.segments, range: part.content, bytesMax: self.shortPartBytes)
             copied.segments =
                 if let short { [pulls.compose(short)] } else {
                     pulls.copy(ranges, of: part.segments)

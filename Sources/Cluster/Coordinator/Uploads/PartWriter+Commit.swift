@@ -17,9 +17,8 @@ extension PartWriter {
     ///
     /// With `keepsChunks` an existing part with the same bytes keeps its chunks.
     ///
-    /// - Throws: `uploadNotFound` if the upload is closed by now: the part is not used, unless a
-    ///   completion has read it before. `outcomeUnknown` also if the part is stored, but its upload
-    ///   cannot be read.
+    /// - Throws: `uploadNotFound` if the upload is closed by now: the part is not used, unless a completion has read it
+    ///   before. `outcomeUnknown` also if the part is stored, but its upload cannot be read.
     func commit(
         _ part: PartRecord,
         at place: ObjectLocation,
@@ -56,10 +55,7 @@ extension PartWriter {
         terms: WriteTerms,
         keepsChunks: Bool
     ) async throws(ClusterError) -> PartRecord {
-        let change = PartChange(
-            part,
-            keepsChunks: keepsChunks
-        )
+        let change = PartChange(part, keepsChunks: keepsChunks)
         for _ in 0..<Self.crowdedRetriesMax {
             switch try await self.metadata.change(place, change, terms) {
             case .stored(let record): return record
@@ -76,9 +72,9 @@ extension PartWriter {
 
     /// Drops the chunks of a part that was not stored, in the background.
     ///
-    /// Otherwise they would stay until the upload is closed, beside those that the client sends
-    /// again. No record will ever name them: their names belong to this attempt, which has ended.
-    /// Copies on nodes that are down are deleted with the upload.
+    /// Otherwise they would stay until the upload is closed, beside those that the client sends again. No record will
+    /// ever name them: their names belong to this attempt, which has ended. Copies on nodes that are down are deleted
+    /// with the upload.
     ///
     /// - Precondition: no chosen record of the part has named them, nor ever can.
     func drop(_ writes: ChunkWrites) {
@@ -96,12 +92,10 @@ extension ManifestStore {
 
     /// Where the chunks of one more attempt to store a part go.
     ///
-    /// Attempts, even concurrent ones through other nodes, must not use the same names. They are
-    /// drawn at random: the attempt and the higher bits of the index, 52 bits in all, or 44
-    /// in coded names. Only attempts at the same part could collide.
-    func place(ofNewAttemptAt number: PartNumber, of upload: Upload, in bucket: BucketRecord)
-        -> ChunkPlace
-    {
+    /// Attempts, even concurrent ones through other nodes, must not use the same names. They are drawn at random: the
+    /// attempt and the higher bits of the index, 52 bits in all, or 44 in coded names. Only attempts at the same part
+    /// could collide.
+    func place(ofNewAttemptAt number: PartNumber, of upload: Upload, in bucket: BucketRecord) -> ChunkPlace {
         let random = self.metadata.environment.random.next()
         // A copied part of many short runs skips names, so the highest indices stay free.
         let first = min(UInt32(truncatingIfNeeded: random), 0xFFF0_0000)
@@ -117,8 +111,7 @@ extension ManifestStore {
 }
 
 extension ChunkWrites {
-    /// For the change that names the chunks: records, before an accept is sent, that they may be
-    /// named.
+    /// For the change that names the chunks: records, before an accept is sent, that they may be named.
     var reference: ReferenceGuard {
         ReferenceGuard(ceiling: .zero) { _ in self.markProposed() }
     }

@@ -26,14 +26,8 @@ final class PartWriter: Sendable {
         self.hints = hints
     }
 
-    func putPart(
-        _ request: PutPartRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> PartSummary {
-        let (target, upload) = try await self.metadata.openUpload(
-            request.upload,
-            records: request.records
-        )
+    func putPart(_ request: PutPartRequest, body: any BodySource) async throws(ClusterError) -> PartSummary {
+        let (target, upload) = try await self.metadata.openUpload(request.upload, records: request.records)
         let place = target.part(request.number, of: upload.id)
         let room = try await self.metadata.admitPart(of: request.announcedBytes, at: place)
         return try await room.covering { () throws(ClusterError) in
@@ -52,12 +46,7 @@ final class PartWriter: Sendable {
         let body = room.metering(body, announced: request.announcedBytes)
         // The promise travels while the body arrives.
         async let promise = self.metadata.promise(place.key)
-        let (part, writes, epoch) = try await self.receive(
-            request,
-            body: body,
-            of: upload,
-            in: target.bucket
-        )
+        let (part, writes, epoch) = try await self.receive(request, body: body, of: upload, in: target.bucket)
         var stored: PartRecord
         do throws(ClusterError) {
             stored = try await self.commit(
@@ -84,11 +73,7 @@ final class PartWriter: Sendable {
                 let terms = WriteTerms()
                 stored = try await self.commit(part, at: place, of: upload, target, terms)
             }
-            try await self.manifests.ensureReplicated(
-                part.segments,
-                as: upload.storageClass,
-                since: epoch
-            )
+            try await self.manifests.ensureReplicated(part.segments, as: upload.storageClass, since: epoch)
             return PartSummary(request.number, stored)
         } catch { throw error.afterWrite }
     }
@@ -96,8 +81,8 @@ final class PartWriter: Sendable {
     /// Stores the body of a part that no record names yet.
     ///
     /// - Returns: the part, its chunks, and the layout by which enough nodes have them.
-    /// - Throws: the error of the body or of a chunk, and `cancelled` if the client has
-    ///   disconnected. The chunks are dropped.
+    /// - Throws: the error of the body or of a chunk, and `cancelled` if the client has disconnected. The chunks are
+    ///   dropped.
     private func receive(
         _ request: PutPartRequest,
         body: any BodySource,
@@ -107,12 +92,7 @@ final class PartWriter: Sendable {
         let epoch = self.manifests.chunks.placementEpoch
         let place = self.manifests.place(ofNewAttemptAt: request.number, of: upload, in: bucket)
         let key = try self.metadata.keyring.key(of: upload, with: request.key)
-        let content = try await self.store(
-            body,
-            announced: request.announcedBytes,
-            at: place,
-            key: key
-        )
+        let content = try await self.store(body, announced: request.announcedBytes, at: place, key: key)
         do throws(ClusterError) {
             let replicated = try await self.manifests.ensureReplicated(
                 content.segments,
@@ -137,15 +117,10 @@ final class PartWriter: Sendable {
         }
     }
 
-    /// Whether enough nodes have verified copies of chunks, before others with the same bytes are
-    /// dropped.
+    /// Whether enough nodes have verified copies of chunks, before others with the same bytes are dropped.
     ///
-    /// The request that stored them may have failed before they were replicated, and copies may
-    /// have been lost since.
-    private func isReplicated(
-        _ segments: [SegmentRun],
-        as storageClass: StorageClass
-    ) async -> Bool {
+    /// The request that stored them may have failed before they were replicated, and copies may have been lost since.
+    private func isReplicated(_ segments: [SegmentRun], as storageClass: StorageClass) async -> Bool {
         do throws(ClusterError) {
             try await self.manifests.ensureReplicated(segments, as: storageClass, since: 0)
             return true

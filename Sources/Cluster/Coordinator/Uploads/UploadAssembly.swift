@@ -35,13 +35,12 @@ struct UploadAssembly: Hashable, Sendable {
         keptBytes: [ManifestID: UInt64] = [:]
     ) throws(PartRefusal) {
         guard let last = request.parts.last else { throw .noParts }
-        guard zip(request.parts, request.parts.dropFirst()).allSatisfy({ $0.number < $1.number })
-        else { throw .notAscending }
+        guard zip(request.parts, request.parts.dropFirst()).allSatisfy({ $0.number < $1.number }) else {
+            throw .notAscending
+        }
         var found: [(claim: PartClaim, part: PartRecord)] = []
         for claim in request.parts {
-            guard let part = stored[claim.number], claim.matches(part) else {
-                throw .invalid(claim)
-            }
+            guard let part = stored[claim.number], claim.matches(part) else { throw .invalid(claim) }
             found.append((claim, part))
         }
         for (claim, part) in found {
@@ -68,12 +67,10 @@ struct UploadAssembly: Hashable, Sendable {
         for part in parts where part.size > 0 {
             let own =
                 part.extents.isEmpty
-                ? [Extent(key: nil, storedOffset: part.content.lowerBound, length: part.size)]
-                : part.extents
+                ? [Extent(key: nil, storedOffset: part.content.lowerBound, length: part.size)] : part.extents
             // The chunk in which the last part has ended is listed, perhaps under another name.
             let isListed =
-                own[0].storedOffset > 0
-                && (part.extents.isEmpty || extents.last?.isContinued(by: own[0]) == true)
+                own[0].storedOffset > 0 && (part.extents.isEmpty || extents.last?.isContinued(by: own[0]) == true)
             let added = isListed ? part.segments.droppingFirstChunk() : part.segments
             if part.range == nil { segments += added } else { segments.join(added) }
             stored &+= added.bytes ?? 0
@@ -96,10 +93,7 @@ struct UploadAssembly: Hashable, Sendable {
     /// The encryption of the object; nil if it needs neither a key nor extents.
     func encryption(of upload: Upload) -> VersionEncryption? {
         guard let key = upload.key, upload.isEncrypted || !self.extents.isEmpty else { return nil }
-        var encryption = VersionEncryption(
-            key,
-            extent: self.extents.count == 1 ? self.extents[0] : nil
-        )
+        var encryption = VersionEncryption(key, extent: self.extents.count == 1 ? self.extents[0] : nil)
         encryption.isPartial = self.extents.contains { $0.key == nil }
         return encryption
     }

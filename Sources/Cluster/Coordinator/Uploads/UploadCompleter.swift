@@ -12,9 +12,9 @@ import StoreModel
 
 /// Completes multipart uploads: creates an object of their parts.
 ///
-/// Problem: parts arrive through any node and can be replaced at any time, while completions and
-/// aborts race. Idea: the upload's manifest is sealed with one list of parts, and one change of the
-/// key both adds the version and closes the upload.
+/// Problem: parts arrive through any node and can be replaced at any time, while completions and aborts race. Idea: the
+/// upload's manifest is sealed with one list of parts, and one change of the key both adds the version and closes the
+/// upload.
 ///
 ///     read the parts ─► copy what the object cannot share ─► seal the manifest ─► commit
 ///
@@ -49,8 +49,8 @@ final class UploadCompleter: Sendable {
         let manifestChange: UInt64
     }
 
-    /// Attempts of one completion: one to copy what the object cannot share, one to create it, and
-    /// some for parts that are replaced meanwhile.
+    /// Attempts of one completion: one to copy what the object cannot share, one to create it, and some for parts that
+    /// are replaced meanwhile.
     private static let attemptsMax = 8
 
     let metadata: MetadataClient
@@ -86,15 +86,9 @@ final class UploadCompleter: Sendable {
         self.readThrough = readThrough
     }
 
-    func completeUpload(
-        _ request: CompleteUploadRequest
-    ) async throws(ClusterError) -> CompleteUploadOutcome {
+    func completeUpload(_ request: CompleteUploadRequest) async throws(ClusterError) -> CompleteUploadOutcome {
         let name = request.upload.object
-        let attempt = self.idempotency.attempt(
-            request.token,
-            operation: .completeUpload,
-            name: name
-        ) {
+        let attempt = self.idempotency.attempt(request.token, operation: .completeUpload, name: name) {
             request.condition.encode(into: &$0)
             request.upload.id.encode(into: &$0)
             $0.writeList(request.parts) { $0.writeString($1.etag) }
@@ -103,11 +97,8 @@ final class UploadCompleter: Sendable {
             // Nothing changes the manifest of most uploads between its creation and its seal.
             var manifestChange: UInt64 = 1
             for _ in 0..<Self.attemptsMax {
-                if let outcome = try await self.completeOnce(
-                    request,
-                    attempt: attempt,
-                    manifestChange: &manifestChange
-                ) {
+                if let outcome = try await self.completeOnce(request, attempt: attempt, manifestChange: &manifestChange)
+                {
                     return outcome
                 }
             }
@@ -119,8 +110,8 @@ final class UploadCompleter: Sendable {
         throw ClusterError(.busy, facts: ["attempts": "\(Self.attemptsMax)"])
     }
 
-    /// - Returns: nil if the upload has to be read again: content was copied, or another request
-    ///   has preempted this one.
+    /// - Returns: nil if the upload has to be read again: content was copied, or another request has preempted this
+    ///   one.
     private func completeOnce(
         _ request: CompleteUploadRequest,
         attempt: RequestTry?,
@@ -128,9 +119,7 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
-        if plan.upload != nil,
-            try await self.readThrough.prepare(for: request.condition, at: plan.target)
-        {
+        if plan.upload != nil, try await self.readThrough.prepare(for: request.condition, at: plan.target) {
             plan = try await self.plan(request)
         }
         plan.attempt = attempt
@@ -147,12 +136,7 @@ final class UploadCompleter: Sendable {
         let keptBytes = try await self.keptBytes(bySourcesOf: plan)
         let assembly: UploadAssembly
         do throws(PartRefusal) {
-            assembly = try UploadAssembly(
-                request,
-                of: plan.parts,
-                least: self.partBytesMin,
-                keptBytes: keptBytes
-            )
+            assembly = try UploadAssembly(request, of: plan.parts, least: self.partBytesMin, keptBytes: keptBytes)
         } catch {
             // An earlier try may have closed the upload between the reads of record and parts.
             if try await self.metadata.uploads.find(upload.id, of: plan.target) == nil {
@@ -163,8 +147,7 @@ final class UploadCompleter: Sendable {
         guard assembly.fits(self.metadata.clusterFormat) else {
             throw ClusterError(.tooFragmented, facts: ["runs": "\(assembly.segments.count)"])
         }
-        // A sealed list is final, so a false condition is found before. It is evaluated again
-        // inside the change.
+        // A sealed list is final, so a false condition is found before. It is evaluated again inside the change.
         if let refusal = request.condition.refusal(on: plan.record.current) {
             throw ClusterError(refusal)
         }
@@ -186,11 +169,7 @@ final class UploadCompleter: Sendable {
                 promised: plan.promised
             ) { draft throws(ClusterError) -> CompleteUploadOutcome? in
                 guard assembly.plan.isEmpty else {
-                    try await self.materializer.materialize(
-                        assembly,
-                        of: upload,
-                        target: plan.target
-                    )
+                    try await self.materializer.materialize(assembly, of: upload, target: plan.target)
                     return nil
                 }
                 let content = DraftContent(
@@ -201,13 +180,7 @@ final class UploadCompleter: Sendable {
                     stored: .inline([]),
                     encryption: assembly.encryption(of: upload)
                 )
-                let stored = try await self.commit(
-                    content,
-                    of: upload,
-                    assembly: assembly,
-                    plan: plan,
-                    in: draft
-                )
+                let stored = try await self.commit(content, of: upload, assembly: assembly, plan: plan, in: draft)
                 return .completed(stored.summary(asCurrentOf: plan.target, self.lifecycleDay))
             }
         } catch {
@@ -215,17 +188,13 @@ final class UploadCompleter: Sendable {
                 manifestChange = outdated.manifestChange
                 return nil
             }
-            guard error.code == .uploadNotFound || error.cause is UploadRegisters.Preempted else {
-                throw error
-            }
+            guard error.code == .uploadNotFound || error.cause is UploadRegisters.Preempted else { throw error }
             return nil
         }
     }
 
     /// The bytes that each source of the parts keeps on disk, read unless the plan has them.
-    private func keptBytes(bySourcesOf plan: Plan) async throws(ClusterError) -> [ManifestID:
-        UInt64]
-    {
+    private func keptBytes(bySourcesOf plan: Plan) async throws(ClusterError) -> [ManifestID: UInt64] {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.completionTrustsHint) { return plan.keptBytes }
         #endif
@@ -238,11 +207,9 @@ final class UploadCompleter: Sendable {
     ///
     /// It sends no message unless a loss is known that may concern the upload.
     ///
-    /// - Throws: `quorumUnavailable` if a node that does not respond, or a disk that is being
-    ///   scanned, may have such a chunk.
-    private func firstLostPart(of request: CompleteUploadRequest, plan: Plan)
-        async throws(ClusterError) -> PartClaim?
-    {
+    /// - Throws: `quorumUnavailable` if a node that does not respond, or a disk that is being scanned, may have such a
+    ///   chunk.
+    private func firstLostPart(of request: CompleteUploadRequest, plan: Plan) async throws(ClusterError) -> PartClaim? {
         let contents = request.parts.map { plan.parts[$0.number]?.segments ?? [] }
         guard self.redundancy.mayHaveLost(contents.lazy.joined().map(\.manifest)),
             let members = self.metadata.layouts.layout?.members
@@ -258,14 +225,11 @@ final class UploadCompleter: Sendable {
         return lost.first.map { request.parts[$0] }
     }
 
-    /// Reads the upload and its parts while a ballot is promised: in one round trip if the bucket
-    /// is cached.
+    /// Reads the upload and its parts while a ballot is promised: in one round trip if the bucket is cached.
     private func plan(_ request: CompleteUploadRequest) async throws(ClusterError) -> Plan {
         let name = request.upload.object
-        let found = try await self.metadata.withCachedBucket(
-            in: name.bucket,
-            revalidate: self.metadata.writableBucket
-        ) { bucket in
+        let found = try await self.metadata.withCachedBucket(in: name.bucket, revalidate: self.metadata.writableBucket)
+        { bucket in
             await outcome { () throws(ClusterError) in try await self.plan(request, in: bucket) }
         }
         guard var plan = try found.result?.get() else {
@@ -275,10 +239,7 @@ final class UploadCompleter: Sendable {
         return plan
     }
 
-    private func plan(
-        _ request: CompleteUploadRequest,
-        in bucket: BucketRecord
-    ) async throws(ClusterError) -> Plan {
+    private func plan(_ request: CompleteUploadRequest, in bucket: BucketRecord) async throws(ClusterError) -> Plan {
         let target = ObjectLocation(name: request.upload.object, bucket: bucket)
         async let promise = self.metadata.promise(target.key)
         async let keptBytes = self.prefetch(request.upload.id, at: target)
@@ -286,12 +247,7 @@ final class UploadCompleter: Sendable {
             try await self.read(request.upload.id, of: target)
         }
         let parts = await outcome { () throws(ClusterError) in
-            try await self.metadata.parts(
-                request.parts.map(\.number),
-                of: request.upload.id,
-                target.key,
-                bucket
-            )
+            try await self.metadata.parts(request.parts.map(\.number), of: request.upload.id, target.key, bucket)
         }
         let (promised, (record, upload)) = (await promise, try await read.get())
         return Plan(
@@ -307,8 +263,8 @@ final class UploadCompleter: Sendable {
 
     /// Prepares the ballots of the seal and the entry, and reads the sources, if there is a hint.
     ///
-    /// The two changes find their ballots in the cache, where these count as no read. So a fence of
-    /// replaced parts that follows the prepare still stops the seal (trap H6).
+    /// The two changes find their ballots in the cache, where these count as no read. So a fence of replaced parts that
+    /// follows the prepare still stops the seal (trap H6).
     ///
     /// - Returns: the bytes that the hinted sources keep on disk; nothing after an error.
     private func prefetch(_ id: UploadID, at target: ObjectLocation) async -> [ManifestID: UInt64] {
@@ -321,9 +277,7 @@ final class UploadCompleter: Sendable {
     }
 
     /// The key's record, and the upload if it is open; otherwise the record is from a later time.
-    private func read(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) -> (
-        ObjectRecord, Upload?
-    ) {
+    private func read(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) -> (ObjectRecord, Upload?) {
         async let registered = outcome { () throws(ClusterError) in
             try await self.metadata.uploads.find(id, of: target)
         }
@@ -336,10 +290,7 @@ final class UploadCompleter: Sendable {
     }
 
     /// The object that an earlier attempt of the same completion has created.
-    private func completedObject(
-        _ request: CompleteUploadRequest,
-        plan: Plan
-    ) throws(ClusterError) -> ObjectSummary {
+    private func completedObject(_ request: CompleteUploadRequest, plan: Plan) throws(ClusterError) -> ObjectSummary {
         let etag = UploadAssembly.etag(of: request.parts.map(\.etag))
         let object = plan.record.versions.first {
             $0.upload == request.upload.id && $0.etag == etag
@@ -368,13 +319,7 @@ final class UploadCompleter: Sendable {
         if assembly.size > 0 {
             let algorithm = content.checksums.first?.algorithm
             let parts = assembly.list(with: algorithm, format: self.metadata.clusterFormat)
-            let reference = try await self.seal(
-                upload,
-                for: id,
-                parts: parts,
-                assembly: assembly,
-                plan: plan
-            )
+            let reference = try await self.seal(upload, for: id, parts: parts, assembly: assembly, plan: plan)
             content = draft.keep(content, in: assembly.segments, by: reference)
         }
         try await self.ensureReplacedPartsAreReplicated(assembly, of: upload, plan: plan)
@@ -407,18 +352,11 @@ final class UploadCompleter: Sendable {
     }
 
     /// Enters the completion in the upload's register (rule U2).
-    private func enter(_ version: VersionID, in upload: Upload, plan: Plan)
-        async throws(ClusterError) -> ReferenceGuard
+    private func enter(_ version: VersionID, in upload: Upload, plan: Plan) async throws(ClusterError) -> ReferenceGuard
     {
         let ceiling = plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
         let completion = UploadRecord.Completion(version: version, ceiling: ceiling)
-        guard
-            let entry = try await self.metadata.uploads.enter(
-                completion,
-                upload.id,
-                of: plan.target
-            )
-        else {
+        guard let entry = try await self.metadata.uploads.enter(completion, upload.id, of: plan.target) else {
             throw ClusterError(.uploadNotFound)
         }
         return entry
@@ -428,11 +366,7 @@ final class UploadCompleter: Sendable {
     private func close(_ upload: Upload, of target: ObjectLocation) {
         self.metadata.environment.background.run {
             // Best effort: garbage collection closes it otherwise.
-            try? await self.metadata.uploads.close(
-                upload.id,
-                of: target.key,
-                generation: target.bucket.generation
-            )
+            try? await self.metadata.uploads.close(upload.id, of: target.key, generation: target.bucket.generation)
         }
     }
 
@@ -486,8 +420,8 @@ final class UploadCompleter: Sendable {
 
     /// Replicates parts again that were replaced since they were read, if the layout has changed.
     ///
-    /// The layout change may have seen neither the records that named their chunks before, nor the
-    /// sealed list that names them now.
+    /// The layout change may have seen neither the records that named their chunks before, nor the sealed list that
+    /// names them now.
     private func ensureReplacedPartsAreReplicated(
         _ assembly: UploadAssembly,
         of upload: Upload,
@@ -495,12 +429,7 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) {
         guard plan.stableEpoch != self.metadata.layouts.epoch else { return }
         let numbers = assembly.parts.map(\.number)
-        let now = try await self.metadata.parts(
-            numbers,
-            of: upload.id,
-            plan.target.key,
-            plan.target.bucket
-        )
+        let now = try await self.metadata.parts(numbers, of: upload.id, plan.target.key, plan.target.bucket)
         let replaced = numbers.filter { plan.parts[$0] != now[$0] }
         let segments = replaced.flatMap { plan.parts[$0]?.segments ?? [] }
         guard !segments.isEmpty else { return }

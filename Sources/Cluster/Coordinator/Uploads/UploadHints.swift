@@ -5,9 +5,8 @@ import Synchronization
 
 /// The manifests that the completion of an upload will probably need, as its parts have shown them.
 ///
-/// A completion through this node prepares and reads them in its first round, before it has the
-/// records that name them. A hint decides nothing: it may be missing or incomplete (rule U10).
-/// Source: docs/protocol/uploads.md.
+/// A completion through this node prepares and reads them in its first round, before it has the records that name them.
+/// A hint decides nothing: it may be missing or incomplete (rule U10). Source: docs/protocol/uploads.md.
 final class UploadHints: Sendable {
     struct Hint: Sendable {
         let manifest: ManifestID

@@ -6,8 +6,7 @@ import StoreModel
 
 /// The content of a new version, with all that describes its bytes.
 ///
-/// The stored bytes and their encryption are one value, so that no writer can commit one without
-/// the other.
+/// The stored bytes and their encryption are one value, so that no writer can commit one without the other.
 struct DraftContent: Sendable {
     /// The bytes that clients read.
     let size: UInt64

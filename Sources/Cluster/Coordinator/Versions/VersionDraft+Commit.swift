@@ -19,9 +19,8 @@ struct CommittedVersion {
 
 /// The changes that add a draft's version to its key; a draft proposes one of them, once.
 ///
-/// Each is built anew for every generation of the bucket, so it follows the settings under which it
-/// is accepted. After `outcomeUnknown` the version may be added, now or later; after any other
-/// error nothing was written.
+/// Each is built anew for every generation of the bucket, so it follows the settings under which it is accepted. After
+/// `outcomeUnknown` the version may be added, now or later; after any other error nothing was written.
 extension VersionDraft {
     /// The version that consists of this content.
     ///
@@ -46,8 +45,7 @@ extension VersionDraft {
         version.hasOpaqueETag = content.hasOpaqueETag
         guard let replica else { return version }
         guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
-        guard replica.apply(to: &version, isLocked: self.target.bucket.settings.hasObjectLock)
-        else {
+        guard replica.apply(to: &version, isLocked: self.target.bucket.settings.hasObjectLock) else {
             throw ClusterError(.preconditionFailed, "the replica has another checksum")
         }
         #if INJECTED_BUGS
@@ -70,17 +68,14 @@ extension VersionDraft {
     /// Makes the version the newest one of its key: the null version unless the bucket keeps them.
     ///
     /// - Returns: the version as it was committed, by this try of `request` or by an earlier one.
-    /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target),
-    ///   `tooManyVersions`, `bucketNotFound`, `busy`, `quorumUnavailable`, `lockNotEnabled`,
-    ///   `timeUnconfirmed`, `outcomeUnknown`.
+    /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target), `tooManyVersions`,
+    ///   `bucketNotFound`, `busy`, `quorumUnavailable`, `lockNotEnabled`, `timeUnconfirmed`, `outcomeUnknown`.
     func commit(
         _ version: Version,
         if condition: WriteCondition,
         request: PutChange.Request? = nil,
         isCopy: Bool = false
-    )
-        async throws(ClusterError) -> CommittedVersion
-    {
+    ) async throws(ClusterError) -> CommittedVersion {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
             var terms = terms
             terms.isCopy = isCopy
@@ -117,24 +112,16 @@ extension VersionDraft {
     ) async throws(ClusterError) -> CompleteUploadChange.Outcome {
         var version = version
         version.upload = upload.id
-        guard
-            var change = CompleteUploadChange(
-                version,
-                manifest: upload.manifest,
-                condition: condition
-            )
-        else { preconditionFailure("The version names its upload.") }
+        guard var change = CompleteUploadChange(version, manifest: upload.manifest, condition: condition) else {
+            preconditionFailure("The version names its upload.")
+        }
         change.attempt = attempt
         change.base = upload.base
         return try await self.propose(version, entry: entry) { terms throws(ClusterError) in
             try await self.metadata.change(self.target, terms) { bucket in
                 try self.checkEncryption(of: version, in: bucket)
                 var change = change
-                change.condition = try await self.refuseBackdating(
-                    &change.version,
-                    if: condition,
-                    in: bucket
-                )
+                change.condition = try await self.refuseBackdating(&change.version, if: condition, in: bucket)
                 try await self.metadata.applySettings(of: bucket, to: &change.version)
                 return change
             }
@@ -159,8 +146,8 @@ extension VersionDraft {
         return condition
     }
 
-    /// Records the version of a rename at its target, where it has no effect until the source's
-    /// change decides the rename.
+    /// Records the version of a rename at its target, where it has no effect until the source's change decides the
+    /// rename.
     ///
     /// `check` gets the object that the target has, and may refuse to replace it.
     func offer(
@@ -183,9 +170,7 @@ extension VersionDraft {
     /// Adds a version of another cluster as it was there, if the key's newest one is `previous`.
     ///
     /// - Returns: the version as stored; nil if the key has another newest version.
-    func restore(_ version: Version, after previous: VersionID?) async throws(ClusterError)
-        -> Version?
-    {
+    func restore(_ version: Version, after previous: VersionID?) async throws(ClusterError) -> Version? {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
             try await self.metadata.change(self.target, terms) { _ in
                 var version = version
@@ -206,9 +191,11 @@ extension VersionDraft {
     /// It gets no default retention. `isNull` is nil if the bucket's versioning decides that.
     ///
     /// - Throws: `cancelled` if the move is closed, and as ``commit(_:if:request:isCopy:)``.
-    func commit(imported version: Version, isNull: Bool?, after origin: KeyOrigin)
-        async throws(ClusterError) -> ImportChange.Outcome
-    {
+    func commit(
+        imported version: Version,
+        isNull: Bool?,
+        after origin: KeyOrigin
+    ) async throws(ClusterError) -> ImportChange.Outcome {
         try await self.propose(version) { terms throws(ClusterError) in
             var terms = terms
             terms.keepsOrigin = true
@@ -228,13 +215,11 @@ extension VersionDraft {
     ///
     /// - Returns: false if the key no longer has the version with that manifest.
     /// - Throws: as ``commit(imported:isNull:after:)``.
-    func replaceContent(_ lost: ManifestID, by version: Version) async throws(ClusterError) -> Bool
-    {
+    func replaceContent(_ lost: ManifestID, by version: Version) async throws(ClusterError) -> Bool {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
             var terms = terms
             terms.keepsOrigin = true
-            return try await self.manifests.archive.change(self.target, terms) {
-                bucket throws(ClusterError) in
+            return try await self.manifests.archive.change(self.target, terms) { bucket throws(ClusterError) in
                 try bucket.checkAcceptsImports()
                 return ReplaceContentChange(of: lost, by: version)
             }
@@ -243,8 +228,8 @@ extension VersionDraft {
         return outcome != .overtaken
     }
 
-    /// Runs the change of the key, again after a compaction if its record is full, and records
-    /// whether the version was added.
+    /// Runs the change of the key, again after a compaction if its record is full, and records whether the version was
+    /// added.
     private func propose<Outcome: AdditionOutcome>(
         _ version: Version,
         entry: ReferenceGuard? = nil,
@@ -264,8 +249,7 @@ extension VersionDraft {
         if let origin = self.origin { terms.origin = { origin } }
         if let entry { terms.reference = ReferenceGuard(all: [entry, own].compactMap { $0 }) }
         do throws(ClusterError) {
-            let outcome = try await self.metadata.makingRoom(at: self.target) {
-                () throws(ClusterError) in
+            let outcome = try await self.metadata.makingRoom(at: self.target) { () throws(ClusterError) in
                 try await change(terms)
             } refusal: {
                 $0.refusal
@@ -283,10 +267,8 @@ extension VersionDraft {
     }
 
     /// Refuses SSE-C where it is blocked; rollbacks and forks restore objects as they were.
-    private func checkEncryption(of version: Version, in bucket: BucketRecord) throws(ClusterError)
-    {
-        guard version.encryption?.key.kind == .customer, self.target.job?.rollback == nil,
-            bucket.state != .filling
+    private func checkEncryption(of version: Version, in bucket: BucketRecord) throws(ClusterError) {
+        guard version.encryption?.key.kind == .customer, self.target.job?.rollback == nil, bucket.state != .filling
         else { return }
         try bucket.checkAcceptsCustomerKeys()
     }
@@ -299,9 +281,7 @@ extension VersionDraft {
             throw ClusterError(.cancelled, "the job of the fork has ended")
         }
         let isPlain = version.encryption == nil && !version.isMarker
-        if isPlain, bucket.settings.encryption?.hasDefault == true,
-            before.settings.encryption?.hasDefault != true
-        {
+        if isPlain, bucket.settings.encryption?.hasDefault == true, before.settings.encryption?.hasDefault != true {
             // The client sends the content again, and the new default then applies.
             throw ClusterError(.busy, "the bucket has got a default encryption")
         }

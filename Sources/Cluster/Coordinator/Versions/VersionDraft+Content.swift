@@ -14,8 +14,8 @@ import Wire
 extension VersionDraft {
     /// Stores a body: inline if it is short, otherwise in chunks of a manifest of its own.
     ///
-    /// `announced` is its length in bytes, if that is known. `key` encrypts it, and the manifest
-    /// lists what `parts` returns once the body has ended.
+    /// `announced` is its length in bytes, if that is known. `key` encrypts it, and the manifest lists what `parts`
+    /// returns once the body has ended.
     func store(
         _ body: any BodySource,
         announced: UInt64?,
@@ -69,17 +69,12 @@ extension VersionDraft {
     /// Takes over the inline content of another version: as a chunk if ``needsChunk(for:)``.
     ///
     /// Encrypted content stays as it is, so this needs no key.
-    func store(inline source: DraftContent, as storageClass: StorageClass)
-        async throws(ClusterError) -> DraftContent
-    {
-        guard self.needsChunk(for: source), case .inline(let bytes) = source.stored else {
-            return source
-        }
+    func store(inline source: DraftContent, as storageClass: StorageClass) async throws(ClusterError) -> DraftContent {
+        guard self.needsChunk(for: source), case .inline(let bytes) = source.stored else { return source }
         var content = source
         guard let encryption = source.encryption else {
             let body = InlineBody(ByteBuffer(bytes: bytes))
-            content.stored = try await self.store(body, announced: source.size, as: storageClass)
-                .stored
+            content.stored = try await self.store(body, announced: source.size, as: storageClass).stored
             return content
         }
 
@@ -103,9 +98,7 @@ extension VersionDraft {
     /// Adds a reference to the manifest of `source`, or to a child of it; no content moves.
     ///
     /// - Returns: `content` in that manifest; nil if the manifest has been deleted.
-    func share(_ source: SharedContent, as content: DraftContent) async throws(ClusterError)
-        -> DraftContent?
-    {
+    func share(_ source: SharedContent, as content: DraftContent) async throws(ClusterError) -> DraftContent? {
         let wanted = ReferenceRequest(
             key: self.target.key,
             versionID: self.id,
@@ -132,11 +125,7 @@ extension VersionDraft {
     ) async throws(ClusterError) -> CopiedContent {
         let chunks = self.manifests.chunks
         let writer = self.newManifest(as: storageClass)
-        var planned = ChunkPulls(
-            into: self.manifests.place(of: writer),
-            chunks: chunks,
-            progress: progress
-        )
+        var planned = ChunkPulls(into: self.manifests.place(of: writer), chunks: chunks, progress: progress)
         let segments = planned.pull(source.segments)
         let pulls = planned
         self.beforeDiscarding { await pulls.awaitStragglers() }
@@ -148,12 +137,7 @@ extension VersionDraft {
             if isOpen { try await self.manifests.open(writer) }
             let moved = try await pulls.run().bytesMoved
             chunks.instruments.pulled(storedBytes: moved)
-            let reference = try await self.manifests.finish(
-                writer,
-                segments,
-                isOpen ? .open : .absent,
-                parts: parts
-            )
+            let reference = try await self.manifests.finish(writer, segments, isOpen ? .open : .absent, parts: parts)
             try await self.manifests.ensureReplicated(segments, as: storageClass, since: epoch)
             return CopiedContent(
                 content: self.keep(content, in: segments, by: reference),

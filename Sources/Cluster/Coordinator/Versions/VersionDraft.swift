@@ -6,18 +6,18 @@ import StoreModel
 
 /// A version that is being written: the only way to give a key a new object.
 ///
-/// Problem: puts, copies, completions, renames, jobs and recoveries all add versions. Each must be
-/// admitted, must keep the orphan search away from its content, must be committed under the
-/// bucket's present settings, and must clean up after an error. Idea: a writer says only where the
-/// content comes from and what the version looks like, and the draft does all the rest. Only the
-/// delete markers of deletions and of lifecycle rules need no draft, since they have no content.
+/// Problem: puts, copies, completions, renames, jobs and recoveries all add versions. Each must be admitted, must keep
+/// the orphan search away from its content, must be committed under the bucket's present settings, and must clean up
+/// after an error. Idea: a writer says only where the content comes from and what the version looks like, and the draft
+/// does all the rest. Only the delete markers of deletions and of lifecycle rules need no draft, since they have no
+/// content.
 ///
 ///     withDraft ─► store, share or pull the content ─► commit ─► close
 ///     admits        the key's ballot is prepared meanwhile        releases what was not committed
 ///
-/// Invariant: a version is proposed only with content that its own reference keeps (rule R1), and
-/// that reference is released only if no change can have added the version. After a crash nothing
-/// is released here; the orphan search then decides. Source: docs/protocol/content.md.
+/// Invariant: a version is proposed only with content that its own reference keeps (rule R1), and that reference is
+/// released only if no change can have added the version. After a crash nothing is released here; the orphan search
+/// then decides. Source: docs/protocol/content.md.
 ///
 /// A draft belongs to one task, and is valid only within ``VersionWriter/withDraft``.
 final class VersionDraft {
@@ -57,13 +57,7 @@ final class VersionDraft {
 
     var metadata: MetadataClient { self.manifests.metadata }
 
-    init(
-        id: VersionID,
-        at target: ObjectLocation,
-        room: Room,
-        promised: SharedBallot?,
-        manifests: ManifestStore
-    ) {
+    init(id: VersionID, at target: ObjectLocation, room: Room, promised: SharedBallot?, manifests: ManifestStore) {
         self.id = id
         self.target = target
         self.room = room
@@ -91,9 +85,7 @@ final class VersionDraft {
     }
 
     /// Runs `work` while a ballot is prepared at the key, which saves the commit a round trip.
-    func preparingBallot<Value>(_ work: () async throws(ClusterError) -> Value)
-        async throws(ClusterError) -> Value
-    {
+    func preparingBallot<Value>(_ work: () async throws(ClusterError) -> Value) async throws(ClusterError) -> Value {
         guard self.promised == nil else { return try await work() }
         let metadata = self.metadata
         let key = self.target.key
@@ -149,9 +141,7 @@ final class VersionDraft {
     }
 
     /// Takes over a reference, and returns the content as that of the referenced manifest.
-    func keep(_ content: DraftContent, in segments: [SegmentRun], by reference: ManifestReference)
-        -> DraftContent
-    {
+    func keep(_ content: DraftContent, in segments: [SegmentRun], by reference: ManifestReference) -> DraftContent {
         self.keep(reference)
         var content = content
         content.stored = reference.content(segments)

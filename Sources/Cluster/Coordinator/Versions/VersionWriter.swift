@@ -10,8 +10,8 @@ final class VersionWriter: Sendable {
     enum Admission: Sendable {
         /// The quotas count it with this size in bytes; with nil they count the body as it arrives.
         ///
-        /// If an earlier try of the request `retrying` has used up the quota, the draft is admitted
-        /// all the same, but can only commit content with the ETag of that try.
+        /// If an earlier try of the request `retrying` has used up the quota, the draft is admitted all the same, but
+        /// can only commit content with the ETag of that try.
         case quota(bytes: UInt64?, retrying: RequestTry? = nil)
         /// No quota counts it.
         case diskOnly
@@ -36,8 +36,7 @@ final class VersionWriter: Sendable {
     ///   - promised: A ballot that a majority has promised for the key already.
     ///   - write: Gives the draft its content, and commits it at most once.
     /// - Returns: the result of `write`.
-    /// - Throws: `rollbackInProgress`, `storageFull`, `quotaExceeded` or `notReady` before `write`
-    ///   runs; or its error.
+    /// - Throws: `rollbackInProgress`, `storageFull`, `quotaExceeded` or `notReady` before `write` runs; or its error.
     func withDraft<Value>(
         at target: ObjectLocation,
         admission: Admission,
@@ -59,9 +58,10 @@ final class VersionWriter: Sendable {
         }
     }
 
-    private func admit(_ admission: Admission, at target: ObjectLocation)
-        async throws(ClusterError) -> VersionDraft.Room
-    {
+    private func admit(
+        _ admission: Admission,
+        at target: ObjectLocation
+    ) async throws(ClusterError) -> VersionDraft.Room {
         guard case .quota(let bytes, let attempt) = admission else {
             try await self.metadata.checkFreeze(at: target)
             try self.metadata.checkRoom(in: target.key.partition)
@@ -72,11 +72,7 @@ final class VersionWriter: Sendable {
             let reservation = try await self.metadata.admitVersion(of: bytes, at: target)
             return VersionDraft.Room(reservation: reservation)
         } catch {
-            let first = try await self.idempotency.firstTry(
-                of: attempt,
-                at: target.name,
-                after: error
-            )
+            let first = try await self.idempotency.firstTry(of: attempt, at: target.name, after: error)
             return VersionDraft.Room(onlyForRetry: (etag: first.version.etag, refusal: error))
         }
     }

@@ -17,16 +17,15 @@ extension AntiEntropy {
 
     /// Replaces a damaged row by what the other replicas commit at a new ballot.
     ///
-    /// The damaged row counts in none of their majorities. The ballot must be above all that the
-    /// own replica may have promised, or another one is tried.
+    /// The damaged row counts in none of their majorities. The ballot must be above all that the own replica may have
+    /// promised, or another one is tried.
     ///
     /// - Returns: false if the row is still damaged.
     func repair(_ key: RegisterKey) async throws -> Bool {
         var above = Ballot.zero
         for _ in 0..<Self.repairsMax {
             let lowest = above
-            let state = try await self.metadata.completing(key) {
-                generation throws(RegisterError) in
+            let state = try await self.metadata.completing(key) { generation throws(RegisterError) in
                 try await self.metadata.proposer.recommit(
                     key,
                     generation: generation,
@@ -55,8 +54,7 @@ extension AntiEntropy {
 
     /// Scrubber of rows: reads all rows of the local node, and repairs the damaged ones.
     ///
-    /// The node remembers a bounded number of damaged rows, so a pass that repairs many is followed
-    /// by another one.
+    /// The node remembers a bounded number of damaged rows, so a pass that repairs many is followed by another one.
     package func scrub() async -> AntiEntropySummary {
         var summary = AntiEntropySummary()
         var repairedBefore: Int

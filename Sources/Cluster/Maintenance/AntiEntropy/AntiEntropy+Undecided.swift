@@ -9,9 +9,9 @@ import StoreModel
 
 /// Writes that only a minority has accepted.
 ///
-/// A majority without that replica reads the older value, and any later read with it may still
-/// choose the write. Until then the replica's own row misleads its lifecycle rules, and a rotation
-/// of keys misses the value. Source: docs/protocol/registers.md, "Anti-entropy".
+/// A majority without that replica reads the older value, and any later read with it may still choose the write. Until
+/// then the replica's own row misleads its lifecycle rules, and a rotation of keys misses the value. Source:
+/// docs/protocol/registers.md, "Anti-entropy".
 extension AntiEntropy {
     /// A row whose ballot was above the chosen one.
     struct UndecidedRow: Sendable {
@@ -28,9 +28,7 @@ extension AntiEntropy {
         guard !rows.isEmpty, !layout.isJoint else { return }
         let chosen = Set(await self.chosen(among: rows, by: layout).map(\.row))
         for row in rows where !chosen.contains(row.row) {
-            guard let key = try? RegisterKey(row: row.row), let ballot = row.accepted else {
-                continue
-            }
+            guard let key = try? RegisterKey(row: row.row), let ballot = row.accepted else { continue }
             pass.note(UndecidedRow(ballot: ballot, holder: self.local.id), of: key)
         }
     }

@@ -7,17 +7,16 @@ import Register
 package import Runtime
 import StoreModel
 
-/// Anti-entropy: compares the rows of the local node with those of the other replicas, and fetches
-/// what it has missed.
+/// Anti-entropy: compares the rows of the local node with those of the other replicas, and fetches what it has missed.
 ///
-/// Problem: a write needs only a majority, so each replica misses some, and reads repair only the
-/// keys that are read. Idea: replicas compare digests, and narrow each difference down to its rows.
-/// Each node fetches only for itself, and decides the writes of a minority on either side.
+/// Problem: a write needs only a majority, so each replica misses some, and reads repair only the keys that are read.
+/// Idea: replicas compare digests, and narrow each difference down to its rows. Each node fetches only for itself, and
+/// decides the writes of a minority on either side.
 ///
 ///     digest of each partition ─► of each range ─► ballot of each row ─► chosen value
 ///
-/// Invariant: a replica takes over only chosen values, never the row of one other replica. The
-/// simulation checks that no value changes by it.
+/// Invariant: a replica takes over only chosen values, never the row of one other replica. The simulation checks that
+/// no value changes by it.
 ///
 /// Source: docs/protocol/registers.md, "Anti-entropy".
 package final class AntiEntropy: MaintenancePart, WakeableWorker {
@@ -110,9 +109,7 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
     /// Compares the local rows with those of all other replicas, and fetches what is newer there.
     package func compare() async -> AntiEntropySummary {
         let refusals = self.local.condition.refusedRows
-        guard let members = self.metadata.layouts.layout?.members else {
-            return AntiEntropySummary()
-        }
+        guard let members = self.metadata.layouts.layout?.members else { return AntiEntropySummary() }
         let summary = await self.run(Pass(), with: members)
         if summary.postponed == 0 { self.repairState.update { $0.refusalsFetched = refusals } }
         self.instruments.recordComparison(isComplete: summary.postponed == 0)
@@ -144,8 +141,7 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
         self.logger.info(
             "anti-entropy has repaired rows of this node",
             metadata: [
-                "rows.missed": "\(total.rows)", "rows.damaged": "\(total.repaired)",
-                "rows.decided": "\(total.decided)",
+                "rows.missed": "\(total.rows)", "rows.damaged": "\(total.repaired)", "rows.decided": "\(total.decided)",
             ]
         )
     }
@@ -154,32 +150,22 @@ package final class AntiEntropy: MaintenancePart, WakeableWorker {
 // MARK: - Comparison
 
 extension AntiEntropy {
-    private func compare(
-        with peer: NodeID,
-        _ layout: Layout,
-        into pass: inout Pass
-    ) async {
-        guard let (ours, theirs) = await self.digests(of: nil, on: peer),
-            ours.count == PartitionID.all.count
-        else {
+    private func compare(with peer: NodeID, _ layout: Layout, into pass: inout Pass) async {
+        guard let (ours, theirs) = await self.digests(of: nil, on: peer), ours.count == PartitionID.all.count else {
             pass.summary.postponed += 1
             return
         }
-        for (index, partition) in PartitionID.all.enumerated()
-        where ours[index] != theirs[index] && !Task.isCancelled {
+        for (index, partition) in PartitionID.all.enumerated() where ours[index] != theirs[index] && !Task.isCancelled {
             let replicas = layout.replicaSet(of: partition)
-            guard replicas.contains(self.local.id), replicas.contains(peer),
-                pass.content?.contains(partition) ?? true
+            guard replicas.contains(self.local.id), replicas.contains(peer), pass.content?.contains(partition) ?? true
             else { continue }
             await self.compare(partition, with: peer, into: &pass)
         }
     }
 
     /// The digests of both nodes, equally many; nil if one of them does not send any.
-    private func digests(
-        of partition: PartitionID?,
-        on peer: NodeID
-    ) async -> (ours: [RowDigest], theirs: [RowDigest])? {
+    private func digests(of partition: PartitionID?, on peer: NodeID) async -> (ours: [RowDigest], theirs: [RowDigest])?
+    {
         await self.logger.attempt("compare rows with \(peer.short)") {
             let theirs = try await self.metadata.caller.digests(
                 of: partition,
@@ -194,15 +180,9 @@ extension AntiEntropy {
         }
     }
 
-    private func compare(
-        _ partition: PartitionID,
-        with peer: NodeID,
-        into pass: inout Pass
-    ) async {
+    private func compare(_ partition: PartitionID, with peer: NodeID, into pass: inout Pass) async {
         pass.summary.partitions += 1
-        guard let (ours, theirs) = await self.digests(of: partition, on: peer),
-            ours.count == RowDigest.ranges
-        else {
+        guard let (ours, theirs) = await self.digests(of: partition, on: peer), ours.count == RowDigest.ranges else {
             pass.summary.postponed += 1
             return
         }
@@ -211,10 +191,7 @@ extension AntiEntropy {
         do throws(PeerCallError) {
             try await self.merge(partition, ranges: ranges, with: peer, into: &pass)
         } catch {
-            self.logger.debug(
-                "anti-entropy postponed",
-                metadata: ["peer": "\(peer.short)", "error": "\(error)"]
-            )
+            self.logger.debug("anti-entropy postponed", metadata: ["peer": "\(peer.short)", "error": "\(error)"])
             pass.summary.postponed += 1
         }
     }
@@ -290,8 +267,7 @@ extension AntiEntropy {
         case fetched, repaired, notNeeded
     }
 
-    private func resolve(_ differences: Differences, with peer: NodeID, into pass: inout Pass) async
-    {
+    private func resolve(_ differences: Differences, with peer: NodeID, into pass: inout Pass) async {
         let outcomes =
             await self.metadata.inParallel(differences.behind.keys.sorted()) {
                 await self.fetch($0, isIndexDamaged: false)
@@ -306,8 +282,7 @@ extension AntiEntropy {
             case .notNeeded?: break
             case nil: pass.summary.postpone(key)
             }
-            guard let chosen = result?.ballot, let ballot = differences.behind[key], chosen < ballot
-            else { continue }
+            guard let chosen = result?.ballot, let ballot = differences.behind[key], chosen < ballot else { continue }
             pass.note(UndecidedRow(ballot: ballot, holder: peer), of: key)
         }
         if let layout = self.metadata.layouts.layout {
@@ -317,9 +292,7 @@ extension AntiEntropy {
     }
 
     /// - Returns: the outcome with the chosen ballot; nil if the row has to be postponed.
-    private func fetch(_ key: RegisterKey, isIndexDamaged: Bool) async -> (
-        outcome: FetchOutcome, ballot: Ballot
-    )? {
+    private func fetch(_ key: RegisterKey, isIndexDamaged: Bool) async -> (outcome: FetchOutcome, ballot: Ballot)? {
         await self.logger.attempt("fetch \(key)") {
             let state = try await self.chosenState(of: key)
             return try await self.accept(state, of: key, isIndexDamaged: isIndexDamaged).map {
@@ -331,14 +304,10 @@ extension AntiEntropy {
     /// Has the local replica accept the chosen value; returns nil if its row stays damaged.
     ///
     /// Repeats an accept that a majority has executed, so no fence forbids it.
-    private func accept(_ state: RegisterState, of key: RegisterKey, isIndexDamaged: Bool)
-        async throws -> FetchOutcome?
+    private func accept(_ state: RegisterState, of key: RegisterKey, isIndexDamaged: Bool) async throws -> FetchOutcome?
     {
         guard let value = state.value else { return .notNeeded }
-        switch try await self.local.register(
-            key,
-            .accept(state.ballot, value, generation: .max)
-        ) {
+        switch try await self.local.register(key, .accept(state.ballot, value, generation: .max)) {
         case .accepted:
             // The row may have been intact: only a repair writes its index entry again.
             if isIndexDamaged {

@@ -7,8 +7,7 @@ package import StoreModel
 /// Reads page by page: at most one page is in memory.
 package struct BallotStream {
     /// Requests a page of the replica.
-    package typealias Fetch =
-        @Sendable (BallotRequest) async throws(PeerCallError) -> BallotPage
+    package typealias Fetch = @Sendable (BallotRequest) async throws(PeerCallError) -> BallotPage
 
     private let fetch: Fetch
     private let partition: PartitionID
@@ -35,12 +34,7 @@ package struct BallotStream {
 
     private mutating func fetchPage() async throws(PeerCallError) {
         let page = try await self.fetch(
-            BallotRequest(
-                partition: self.partition,
-                ranges: self.ranges,
-                after: self.after,
-                limit: BallotPage.rowsMax
-            )
+            BallotRequest(partition: self.partition, ranges: self.ranges, after: self.after, limit: BallotPage.rowsMax)
         )
         self.page = page.rows[...]
         guard page.isTruncated, let last = page.rows.last else {

@@ -39,8 +39,7 @@ package final class RecordCheck: MaintenancePart, Worker {
         let keys = damaged.union(self.local.suspects.keys)
         let now = self.environment.time.now
         let last = self.state.withLock { $0.checked }
-        if last.map({ $0.keys != keys || now.elapsed(since: $0.at) >= Self.repeatInterval }) ?? true
-        {
+        if last.map({ $0.keys != keys || now.elapsed(since: $0.at) >= Self.repeatInterval }) ?? true {
             await self.check(keys.sorted(), damaged: damaged)
             self.state.withLock { $0.checked = (keys, now) }
         }

@@ -15,11 +15,7 @@ extension ArchiveCompactor {
     }
 
     /// Breaks rule V9.
-    func releaseVersionsOfReplacedPages(
-        _ plan: CompactionPlan,
-        pages: [PageReference],
-        of key: RegisterKey
-    ) async {
+    func releaseVersionsOfReplacedPages(_ plan: CompactionPlan, pages: [PageReference], of key: RegisterKey) async {
         guard self.settings.injects(.replacedPageReleasesVersions) else { return }
         for page in plan.base where !pages.contains(page) {
             let entries = try? await self.manifests.archive.withPages(of: key) {
@@ -27,9 +23,7 @@ extension ArchiveCompactor {
             }
             guard case .versions(let versions)? = entries else { continue }
             for version in versions {
-                guard case .manifest(let manifest, _, _, let ceiling) = version.content else {
-                    continue
-                }
+                guard case .manifest(let manifest, _, _, let ceiling) = version.content else { continue }
                 _ = try? await self.manifests.release(
                     manifest,
                     .version(key, version.id),

@@ -11,14 +11,13 @@ package import StoreModel
 
 /// Compaction of versions: moves the old ones of a key from its record to archive pages.
 ///
-/// Problem: a key may have millions of versions, but each write sends its whole record. Idea: old
-/// versions move to pages that never change, and the record only names those. A compaction that
-/// fails needs no repair: the next change of the key, or the orphan search, starts another.
+/// Problem: a key may have millions of versions, but each write sends its whole record. Idea: old versions move to
+/// pages that never change, and the record only names those. A compaction that fails needs no repair: the next change
+/// of the key, or the orphan search, starts another.
 ///
 ///     plan ─► confirm references ─► write pages ─► one change of the record
 ///
-/// Invariant: the newest version and the null version stay in the record, so that a write needs no
-/// page (rule V3).
+/// Invariant: the newest version and the null version stay in the record, so that a write needs no page (rule V3).
 ///
 /// Source: docs/protocol/archive.md, "Compaction".
 package final class ArchiveCompactor: MaintenancePart {
@@ -42,10 +41,9 @@ package final class ArchiveCompactor: MaintenancePart {
 
     /// Compacts a key as far as it needs, or waits for the compaction in flight.
     ///
-    /// `generation` is the last known one of its bucket. With `isThorough` all pages with deleted
-    /// versions are rewritten.
-    package func compact(_ key: RegisterKey, generation: UInt64 = 0, isThorough: Bool = false) async
-    {
+    /// `generation` is the last known one of its bucket. With `isThorough` all pages with deleted versions are
+    /// rewritten.
+    package func compact(_ key: RegisterKey, generation: UInt64 = 0, isThorough: Bool = false) async {
         await self.flights.run(key) {
             for _ in 0..<Self.roundsMax {
                 let plan = await self.logger.attempt("plan a compaction of \(key)") {
@@ -63,9 +61,7 @@ package final class ArchiveCompactor: MaintenancePart {
         }
     }
 
-    private func plan(_ key: RegisterKey, generation: UInt64, isThorough: Bool) async throws
-        -> CompactionPlan?
-    {
+    private func plan(_ key: RegisterKey, generation: UInt64, isThorough: Bool) async throws -> CompactionPlan? {
         let state = try await self.metadata.read(key, generation: generation)
         var record = try ObjectRecord(state.value)
         #if INJECTED_BUGS
@@ -77,9 +73,11 @@ package final class ArchiveCompactor: MaintenancePart {
     }
 
     /// - Returns: false if the record has changed too much.
-    private func execute(_ plan: CompactionPlan, of key: RegisterKey, generation: UInt64)
-        async throws(ClusterError) -> Bool
-    {
+    private func execute(
+        _ plan: CompactionPlan,
+        of key: RegisterKey,
+        generation: UInt64
+    ) async throws(ClusterError) -> Bool {
         assert(!plan.moved.contains(where: \.isNull), "The null version stays in the record.")
         try await self.confirm(plan.moved, of: key)
         let writer = PageWriter(self.context, of: key)
@@ -108,10 +106,7 @@ package final class ArchiveCompactor: MaintenancePart {
         if self.settings.injects(.versionMovedUnconfirmed) { return }
         #endif
         let references = versions.compactMap { ManifestReference(of: $0, at: key, ceiling: .zero) }
-        try await self.environment.background.map(
-            references,
-            width: GarbageCollector.parallelReleases
-        ) { reference in
+        try await self.environment.background.map(references, width: GarbageCollector.parallelReleases) { reference in
             await outcome { () throws(ClusterError) in
                 try await self.manifests.confirm(reference.manifest, owners: [reference.owner])
             }

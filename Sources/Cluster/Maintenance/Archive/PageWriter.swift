@@ -49,9 +49,7 @@ final class PageWriter: MaintenancePart {
         let new = self.begun.withLock { $0 }.filter { pages.contains($0) }
         return ReferenceGuard(
             all: new.map { page in
-                self.manifests.referenceGuard(
-                    page.reference(of: .version(self.key, page.id), page.ceiling)
-                )
+                self.manifests.referenceGuard(page.reference(of: .version(self.key, page.id), page.ceiling))
             }
         )
     }
@@ -66,11 +64,7 @@ final class PageWriter: MaintenancePart {
             self.environment.background.run {
                 let fence = Ballot(round: Ballot.highestRound, node: 0, incarnation: 0, sequence: 0)
                 _ = await self.logger.attempt("release page \(page.id)") {
-                    try await self.manifests.release(
-                        page.segment.manifest,
-                        .version(self.key, page.id),
-                        fence: fence
-                    )
+                    try await self.manifests.release(page.segment.manifest, .version(self.key, page.id), fence: fence)
                 }
             }
         }
@@ -97,9 +91,7 @@ final class PageWriter: MaintenancePart {
             storageClass: .standard,
             segments: [segment],
             borrows: page.children.map(\.segment.manifest).sorted(),
-            references: [
-                Reference(owner: .version(self.key, reference.id), ceiling: reference.ceiling)
-            ]
+            references: [Reference(owner: .version(self.key, reference.id), ceiling: reference.ceiling)]
         )
         async let borrowed = outcome { () throws(ClusterError) in
             try await self.reference(page.children, from: manifest)
@@ -127,18 +119,13 @@ final class PageWriter: MaintenancePart {
     }
 
     /// Adds the references of an index page to the pages below it (rule V9).
-    private func reference(_ pages: [PageReference], from index: ManifestID)
-        async throws(ClusterError)
-    {
+    private func reference(_ pages: [PageReference], from index: ManifestID) async throws(ClusterError) {
         #if INJECTED_BUGS
         if self.settings.injects(.pageBelowWithoutReference) { return }
         #endif
-        let outcomes = try await self.environment.background.map(pages, width: Self.parallelPages) {
-            page in
+        let outcomes = try await self.environment.background.map(pages, width: Self.parallelPages) { page in
             await outcome { () throws(ClusterError) in
-                try await self.manifests.addReference(
-                    page.reference(of: .manifest(index), Reference.childCeiling)
-                )
+                try await self.manifests.addReference(page.reference(of: .manifest(index), Reference.childCeiling))
             }
         }.values()
         guard outcomes.allSatisfy({ $0 == .added }) else {
@@ -153,11 +140,6 @@ extension PageReference {
     }
 
     fileprivate func reference(of owner: ReferenceOwner, _ ceiling: Ballot) -> ManifestReference {
-        ManifestReference(
-            manifest: self.segment.manifest,
-            owner: owner,
-            digest: self.digest,
-            ceiling: ceiling
-        )
+        ManifestReference(manifest: self.segment.manifest, owner: owner, digest: self.digest, ceiling: ceiling)
     }
 }

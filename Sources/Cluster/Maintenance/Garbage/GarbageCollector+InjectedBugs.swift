@@ -16,12 +16,8 @@ extension GarbageCollector {
     }
 
     /// Erases a tombstone that a replica may not have, or during a layout change.
-    func eraseTooEarly(
-        _ key: RegisterKey,
-        generation: UInt64
-    ) async throws(RegisterError) -> EraseOutcome? {
-        if self.settings.injectedBugs.isDisjoint(with: [.eraseOnMajority, .eraseDuringLayoutChange])
-        {
+    func eraseTooEarly(_ key: RegisterKey, generation: UInt64) async throws(RegisterError) -> EraseOutcome? {
+        if self.settings.injectedBugs.isDisjoint(with: [.eraseOnMajority, .eraseDuringLayoutChange]) {
             return nil
         }
         return try await self.metadata.proposer.erase(

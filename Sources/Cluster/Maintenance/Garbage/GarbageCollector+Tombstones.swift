@@ -12,8 +12,8 @@ extension GarbageCollector {
 
     /// Erases the rows of registers that were deleted longer than `tombstoneAge` ago.
     ///
-    /// A replica that does not respond postpones all its partitions, since a tombstone may go only
-    /// when all replicas have it. Source: docs/protocol/registers.md, "Erasing tombstones".
+    /// A replica that does not respond postpones all its partitions, since a tombstone may go only when all replicas
+    /// have it. Source: docs/protocol/registers.md, "Erasing tombstones".
     func eraseTombstones(into summary: inout GarbageSummary) async {
         let age = self.metadata.settings.tombstoneAge
         let now = self.environment.time.wallMicroseconds
@@ -31,8 +31,7 @@ extension GarbageCollector {
             guard let page = await self.ownRows(scan) else { break }
             rows += page.rows.count
             let due = page.rows.filter {
-                !postponed.contains($0.key.partition)
-                    && self.isDue($0.accepted.round, key: $0.key, after: age)
+                !postponed.contains($0.key.partition) && self.isDue($0.accepted.round, key: $0.key, after: age)
             }
             let outcomes = await self.metadata.inBatches(due.map(\.key)) {
                 await self.erase($0, unusedSince: old)

@@ -11,21 +11,19 @@ import Synchronization
 
 /// Garbage collector: deletes what committed changes have dropped, and erases tombstones.
 ///
-/// Problem: content is shared between versions, and a change of one key cannot also change a
-/// manifest. Idea: the change that drops a version lists its reference as garbage in the same
-/// record. The collector releases it later, and the last release deletes the manifest.
+/// Problem: content is shared between versions, and a change of one key cannot also change a manifest. Idea: the change
+/// that drops a version lists its reference as garbage in the same record. The collector releases it later, and the
+/// last release deletes the manifest.
 ///
 ///     garbage in a record ─► reference released ─► manifest deleted ─► chunks deleted
 ///                                                                            │
 ///                                                 row erased ◄─ tombstone ◄──┘
 ///
-/// Invariant: the collector releases a reference only if a chosen record lists it as garbage (rule
-/// R4).
+/// Invariant: the collector releases a reference only if a chosen record lists it as garbage (rule R4).
 ///
 /// Source: docs/protocol/content.md, "Garbage collection".
 package final class GarbageCollector: MaintenancePart {
-    /// Additional delay of each further replica of a register, which works only if the ones before
-    /// it do not.
+    /// Additional delay of each further replica of a register, which works only if the ones before it do not.
     private static let turnDelay = Duration.seconds(20)
     /// With more garbage than this a key's is released at once, without ``releaseGrace``.
     private static let keyGarbageMax = 100
@@ -60,8 +58,8 @@ package final class GarbageCollector: MaintenancePart {
 
     /// One pass over the local rows with garbage, over expired tombstones, and over damaged rows.
     ///
-    /// The first replica of a row collects its garbage; the others follow after ``turnDelay`` each.
-    /// Repeating it is harmless.
+    /// The first replica of a row collects its garbage; the others follow after ``turnDelay`` each. Repeating it is
+    /// harmless.
     package func collect() async -> GarbageSummary {
         var summary = GarbageSummary()
         await self.collectRows(into: &summary)
@@ -125,9 +123,7 @@ package final class GarbageCollector: MaintenancePart {
     /// Collects the garbage of several rows at the same time.
     ///
     /// In a backlog the replicas would all work on the same manifests, so each takes its own.
-    private func collect(_ keys: [RegisterKey], isBacklog: Bool, into summary: inout GarbageSummary)
-        async
-    {
+    private func collect(_ keys: [RegisterKey], isBacklog: Bool, into summary: inout GarbageSummary) async {
         let own = keys.filter { $0.bucket != nil || self.metadata.turn(of: $0) == 0 }
         let due = isBacklog && (!own.isEmpty || summary.manifestsDeleted > 0) ? own : keys
         assert(keys.count <= RequestBatcher.requestsMax, "A page of garbage fits into one batch.")
@@ -145,9 +141,7 @@ package final class GarbageCollector: MaintenancePart {
     }
 
     /// `generation` is that of the bucket if a change waits for the collection, otherwise nil.
-    private func collect(_ key: RegisterKey, urgentIn generation: UInt64? = nil) async
-        -> GarbageSummary
-    {
+    private func collect(_ key: RegisterKey, urgentIn generation: UInt64? = nil) async -> GarbageSummary {
         var summary = GarbageSummary()
         await self.flights.run(key) {
             await self.collect(key, urgentIn: generation, into: &summary)
@@ -155,11 +149,7 @@ package final class GarbageCollector: MaintenancePart {
         return summary
     }
 
-    private func collect(
-        _ key: RegisterKey,
-        urgentIn generation: UInt64?,
-        into summary: inout GarbageSummary
-    ) async {
+    private func collect(_ key: RegisterKey, urgentIn generation: UInt64?, into summary: inout GarbageSummary) async {
         do throws(ClusterError) {
             switch key {
             case .object: try await self.collectObject(key, urgentIn: generation, into: &summary)
@@ -167,15 +157,10 @@ package final class GarbageCollector: MaintenancePart {
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key: key, into: &summary)
             case .part: try await self.collectPart(key, into: &summary)
-            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
-                .clusterKeys:
-                return
+            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return
             }
         } catch {
-            self.logger.debug(
-                "garbage collection postponed",
-                metadata: ["register": "\(key)", "error": "\(error)"]
-            )
+            self.logger.debug("garbage collection postponed", metadata: ["register": "\(key)", "error": "\(error)"])
             summary.postponed += 1
             if error.code != .busy {
                 summary.failure = self.metadata.records.failure(at: key, error)
@@ -208,8 +193,8 @@ extension GarbageCollector {
         key: RegisterKey,
         into summary: inout GarbageSummary
     ) async throws(ClusterError) {
-        // A ballot ahead of the clock is no time of creation; and the first replica may not have
-        // the row that says that the manifest is deleted.
+        // A ballot ahead of the clock is no time of creation; and the first replica may not have the row that says that
+        // the manifest is deleted.
         let created = manifest.creationBallot.round
         guard
             self.metadata.turn(of: key) == 0 || self.isDue(created, key: key)
@@ -229,8 +214,7 @@ extension GarbageCollector {
 // MARK: - Objects
 
 extension GarbageCollector {
-    /// Finishes a pending rename, releases what the object's record lists as garbage, and removes
-    /// it from the record.
+    /// Finishes a pending rename, releases what the object's record lists as garbage, and removes it from the record.
     private func collectObject(
         _ key: RegisterKey,
         urgentIn generation: UInt64?,
@@ -284,19 +268,13 @@ extension GarbageCollector {
             summary.postponed += 1
             return
         }
-        let outcomes = await self.environment.background.map(due, width: Self.parallelReleases) {
-            garbage in
+        let outcomes = await self.environment.background.map(due, width: Self.parallelReleases) { garbage in
             await outcome { () throws(ClusterError) in
                 try await self.collect(garbage, of: key, leavingChunks: isCrowded)
             }
         }
-        let released =
-            zip(due, outcomes).compactMap { if case .success? = $1 { $0 } else { nil } }
-            as [Garbage]
-        assert(
-            released.allSatisfy(record.garbage.contains),
-            "Only garbage of the record is released."
-        )
+        let released = zip(due, outcomes).compactMap { if case .success? = $1 { $0 } else { nil } } as [Garbage]
+        assert(released.allSatisfy(record.garbage.contains), "Only garbage of the record is released.")
         summary.released += released.count
         try await self.metadata.changeDespiteFence(
             key,
@@ -314,9 +292,7 @@ extension GarbageCollector {
             && now.elapsed(since: record.modified.microseconds) < Self.writerTurn.wholeMicroseconds
     }
 
-    private func collect(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool)
-        async throws(ClusterError)
-    {
+    private func collect(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool) async throws(ClusterError) {
         if let upload = garbage.entry.upload {
             // The garbage is then in the upload's register (rule U4).
             return try await self.metadata.uploads.close(upload, of: key, generation: 0)
@@ -325,9 +301,7 @@ extension GarbageCollector {
     }
 
     /// Releases the reference of a closed upload, and removes its parts and its record.
-    private func collectUpload(_ key: RegisterKey, into summary: inout GarbageSummary)
-        async throws(ClusterError)
-    {
+    private func collectUpload(_ key: RegisterKey, into summary: inout GarbageSummary) async throws(ClusterError) {
         let state = try await self.metadata.completed(key)
         guard case .upload(let bucket, let object, let id) = key,
             let record = try self.metadata.records.decoding(key, { try UploadRecord(state.value) }),
@@ -345,24 +319,14 @@ extension GarbageCollector {
             leavingChunks: false
         )
         try await self.uploads.clear(id, of: manifest, key: .object(bucket, object))
-        try await self.metadata.changeDespiteFence(
-            key,
-            change: UploadRegisterChange.remove,
-            generation: 0
-        )
+        try await self.metadata.changeDespiteFence(key, change: UploadRegisterChange.remove, generation: 0)
         summary.released += 1
     }
 
     /// Frees the chunks of earlier uploads of a part.
-    private func collectPart(_ key: RegisterKey, into summary: inout GarbageSummary)
-        async throws(ClusterError)
-    {
+    private func collectPart(_ key: RegisterKey, into summary: inout GarbageSummary) async throws(ClusterError) {
         let state = try await self.metadata.completed(key)
-        guard
-            let part = try self.metadata.records.decoding(
-                key,
-                { try state.body.map(PartRecord.init(decoding:)) }
-            ),
+        guard let part = try self.metadata.records.decoding(key, { try state.body.map(PartRecord.init(decoding:)) }),
             !part.replaced.isEmpty
         else { return await self.updateOwnReplica(key, state: state) }
         guard self.isDue(part.modified.microseconds, key: key) else {
@@ -373,9 +337,7 @@ extension GarbageCollector {
     }
 
     /// Releases the reference of a dropped version or upload.
-    private func release(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool)
-        async throws(ClusterError)
-    {
+    private func release(_ garbage: Garbage, of key: RegisterKey, leavingChunks: Bool) async throws(ClusterError) {
         let owner = garbage.entry.owner(in: key)
         assert(key.bucket != nil, "Only objects and uploads have garbage with references.")
         let ceiling = try await self.manifests.release(
@@ -385,8 +347,8 @@ extension GarbageCollector {
             leavesChunks: leavingChunks
         )
         guard let ceiling else { return }
-        // A late retry of the operation has raised the reference's ceiling above the ballot of its
-        // version. The orphan search skips confirmed references, so this is the last chance.
+        // A late retry of the operation has raised the reference's ceiling above the ballot of its version. The orphan
+        // search skips confirmed references, so this is the last chance.
         try await self.orphans.releaseIfOrphaned(
             Reference(owner: owner, ceiling: ceiling, confirmed: true),
             of: garbage.manifest,
@@ -409,9 +371,6 @@ extension GarbageCollector: Worker {
             if self.garbagePosition.value == nil { failures = (nil, failures.present) }
             return failures.present ?? failures.previous
         }
-        return NextStep(
-            after: isBehind ? .zero : self.settings.collectionInterval,
-            failure: failure
-        )
+        return NextStep(after: isBehind ? .zero : self.settings.collectionInterval, failure: failure)
     }
 }

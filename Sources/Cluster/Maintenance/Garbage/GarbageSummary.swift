@@ -25,8 +25,8 @@ package struct GarbageSummary: Hashable, Sendable {
 extension GarbageSummary {
     /// Whether the next pass should begin at once, since deletions come faster than passes.
     ///
-    /// False if most rows had to wait: a pass without progress would follow another. A node is the
-    /// first replica of a third of its manifests; of those of others it deletes a tenth in a pass.
+    /// False if most rows had to wait: a pass without progress would follow another. A node is the first replica of a
+    /// third of its manifests; of those of others it deletes a tenth in a pass.
     func isBehind(rowsMax: Int) -> Bool {
         max(self.released, self.erased) * 2 >= rowsMax || self.manifestsDeleted * 5 >= rowsMax
     }

@@ -8,8 +8,8 @@ import StoreModel
 
 /// Hides the tombstones that a quorum has accepted at one ballot from listings (rule L2).
 ///
-/// Unlike their erasure this needs neither all replicas nor time. Source:
-/// docs/protocol/registers.md, "Settled tombstones".
+/// Unlike their erasure this needs neither all replicas nor time. Source: docs/protocol/registers.md, "Settled
+/// tombstones".
 package final class TombstoneSettler: MaintenancePart {
     /// Messages in flight to one node.
     private static let parallelMessages = 8
@@ -33,10 +33,7 @@ package final class TombstoneSettler: MaintenancePart {
             #endif
             return await self.chosen(among: $0, by: layout)
         }
-        assert(
-            chosen.reduce(0) { $0 + ($1?.count ?? 0) } <= queued.count,
-            "Only queued tombstones are settled."
-        )
+        assert(chosen.reduce(0) { $0 + ($1?.count ?? 0) } <= queued.count, "Only queued tombstones are settled.")
         let settled = await self.logger.attempt("settle tombstones") {
             try await self.local.settle(chosen.flatMap { $0 ?? [] }, under: layout.epoch)
         }

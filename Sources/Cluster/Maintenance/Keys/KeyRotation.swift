@@ -13,8 +13,8 @@ import StoreModel
 
 /// Rewraps content keys and secrets with the current version of their cluster key.
 ///
-/// Each node reads all its own rows, so that an old version is retired only after every member has
-/// found that nothing needs it. Source: docs/protocol/encryption.md, "Cluster keys".
+/// Each node reads all its own rows, so that an old version is retired only after every member has found that nothing
+/// needs it. Source: docs/protocol/encryption.md, "Cluster keys".
 struct KeyRotation: MaintenancePart {
     private static let interval = Duration.seconds(1)
     /// Versions of one key that are read at a time.
@@ -34,8 +34,7 @@ struct KeyRotation: MaintenancePart {
 
     /// The jobs of a node that has cluster keys; none for any other.
     var workers: [any Worker] {
-        self.keyring.keys.isEmpty
-            ? [] : [Reporter(keyring: self.keyring), Rewrapper(rotation: self)]
+        self.keyring.keys.isEmpty ? [] : [Reporter(keyring: self.keyring), Rewrapper(rotation: self)]
     }
 
     /// Reports the node's keys, and learns which are active.
@@ -71,9 +70,7 @@ struct KeyRotation: MaintenancePart {
             }
             guard let since = self.since, let layout = metadata.layouts.layout else { return pause }
             // By then no write that has chosen an older version is in flight (rule KEY-3).
-            let grace =
-                Keyring.ageMax + metadata.settings.changeDeadline
-                + self.rotation.settings.releaseGrace
+            let grace = Keyring.ageMax + metadata.settings.changeDeadline + self.rotation.settings.releaseGrace
             let isQuiet = now.elapsed(since: since) >= grace
             let name = record.rotation(under: layout.epoch)
             guard isQuiet, !layout.isJoint, let name, name != self.finished else {
@@ -110,9 +107,7 @@ struct KeyRotation: MaintenancePart {
         guard let body = try await self.metadata.read(.accessKeys).body,
             let wrapper = try await self.keyring.defaultWrapper()
         else { return }
-        func replacements<Holder: SecretHolder>(of holders: [Holder]) throws(ClusterError)
-            -> [Holder: Holder]
-        {
+        func replacements<Holder: SecretHolder>(of holders: [Holder]) throws(ClusterError) -> [Holder: Holder] {
             var replacements: [Holder: Holder] = [:]
             for old in holders where old.encryptedSecret?.key.keyID != wrapper.id {
                 guard let plain = old.decrypted(with: self.keyring.keys) else {
@@ -130,17 +125,10 @@ struct KeyRotation: MaintenancePart {
         let issuers = try replacements(of: record.identities.issuers.sortedByName.map(\.value))
         let remotes = try replacements(of: record.remotes.sortedByName.map(\.value))
         let webhooks = try replacements(of: record.webhooks.sortedByName.map(\.value))
-        guard !keys.isEmpty || !issuers.isEmpty || !remotes.isEmpty || !webhooks.isEmpty else {
-            return
-        }
+        guard !keys.isEmpty || !issuers.isEmpty || !remotes.isEmpty || !webhooks.isEmpty else { return }
         _ = try await self.metadata.writer.change(
             .accessKeys,
-            ReencryptAccessKeysChange(
-                keys: keys,
-                issuers: issuers,
-                remotes: remotes,
-                webhooks: webhooks
-            )
+            ReencryptAccessKeysChange(keys: keys, issuers: issuers, remotes: remotes, webhooks: webhooks)
         )
     }
 
@@ -152,8 +140,7 @@ struct KeyRotation: MaintenancePart {
         var failure: (any Error)? = skipped
         for (name, bucket) in buckets {
             let subjects: [ScanRequest.Subject] = [
-                .uploads(bucket.id, prefix: [], delimiter: nil),
-                .versions(bucket.id, prefix: [], delimiter: nil),
+                .uploads(bucket.id, prefix: [], delimiter: nil), .versions(bucket.id, prefix: [], delimiter: nil),
                 // Last, since a version that is overwritten meanwhile becomes a revision.
                 .revised(bucket.id),
             ]
@@ -161,11 +148,7 @@ struct KeyRotation: MaintenancePart {
                 var after: [UInt8]?
                 repeat {
                     try Task.checkCancellation()
-                    let scan = ScanRequest(
-                        subject,
-                        after: after,
-                        limit: self.settings.lifecycleRows
-                    )
+                    let scan = ScanRequest(subject, after: after, limit: self.settings.lifecycleRows)
                     let page = try await self.local.scan(scan)
                     let due = page.rows.filter {
                         Self.mayNeedOldKey($0, of: subject, current: current)
@@ -183,14 +166,10 @@ struct KeyRotation: MaintenancePart {
         if let failure { throw failure }
     }
 
-    private static func mayNeedOldKey(
-        _ row: ScannedRow,
-        of subject: ScanRequest.Subject,
-        current: Set<UInt64>
-    ) -> Bool {
+    private static func mayNeedOldKey(_ row: ScannedRow, of subject: ScanRequest.Subject, current: Set<UInt64>) -> Bool
+    {
         func isOld(_ version: Version) -> Bool {
-            version.encryption.map { $0.key.kind != .customer && !current.contains($0.key.keyID) }
-                ?? false
+            version.encryption.map { $0.key.kind != .customer && !current.contains($0.key.keyID) } ?? false
         }
         guard case .object = row.key, case .live(let body) = row.content else {
             return row.content != .deleted
@@ -215,14 +194,9 @@ struct KeyRotation: MaintenancePart {
             await outcome { () throws(ClusterError) in
                 switch key {
                 case .object(_, let object):
-                    try await self.rewrapVersions(
-                        of: ObjectLocation(name: ObjectName(name, object), bucket: bucket)
-                    )
+                    try await self.rewrapVersions(of: ObjectLocation(name: ObjectName(name, object), bucket: bucket))
                 case .upload(_, let object, let upload):
-                    try await self.rewrap(
-                        upload,
-                        of: ObjectLocation(name: ObjectName(name, object), bucket: bucket)
-                    )
+                    try await self.rewrap(upload, of: ObjectLocation(name: ObjectName(name, object), bucket: bucket))
                 default: break
                 }
             }
@@ -237,11 +211,7 @@ struct KeyRotation: MaintenancePart {
         guard let old = try await self.metadata.uploads.find(id, of: target)?.key else { return }
         let new = try await self.keyring.renewed(old)
         guard new != old else { return }
-        _ = try await self.metadata.change(
-            target.upload(id),
-            UploadRegisterChange.rewrap(new),
-            WriteTerms()
-        )
+        _ = try await self.metadata.change(target.upload(id), UploadRegisterChange.rewrap(new), WriteTerms())
         self.rewrapped.increment()
     }
 

@@ -10,17 +10,15 @@ package import StoreModel
 
 /// Lifecycle rules: deletes versions and uploads that the rules of their bucket expire.
 ///
-/// Problem: millions of keys have to be judged each day, while clients write to them and change the
-/// rules. Idea: each node reads its own rows to find candidates among the keys of its share
-/// (``Redundancy/share(of:)``). The change itself then decides what is due (``ExpireChange``), so
-/// nodes may repeat it.
+/// Problem: millions of keys have to be judged each day, while clients write to them and change the rules. Idea: each
+/// node reads its own rows to find candidates among the keys of its share (``Redundancy/share(of:)``). The change
+/// itself then decides what is due (``ExpireChange``), so nodes may repeat it.
 ///
 /// Invariant: a version is deleted only if the rules in force expire it as it is at that change.
 ///
 /// Source: docs/protocol/content.md, "Lifecycle rules".
 package final class LifecycleExpiration: MaintenancePart {
-    /// Checks a day whether a pass is due: a node that was down, or a pass that failed, is at most
-    /// an hour late.
+    /// Checks a day whether a pass is due: a node that was down, or a pass that failed, is at most an hour late.
     private static let checksPerDay: UInt64 = 24
 
     /// How long the result of a probe of the nodes is used.
@@ -53,8 +51,7 @@ package final class LifecycleExpiration: MaintenancePart {
 
     /// Runs one pass at the beginning of each day.
     ///
-    /// After a start the first pass comes at most an hour later. A pass with failures is repeated
-    /// the same day.
+    /// After a start the first pass comes at most an hour later. A pass with failures is repeated the same day.
     package var worker: any Worker { DailyWorker(lifecycle: self) }
 
     private struct DailyWorker: Worker {
@@ -85,9 +82,7 @@ package final class LifecycleExpiration: MaintenancePart {
         let start = self.environment.time.now
         var pass = Pass()
         do throws(ClusterError) {
-            let (buckets, skipped) = try await self.metadata.listing().readableBuckets(keeping: [
-                .lifecycle
-            ])
+            let (buckets, skipped) = try await self.metadata.listing().readableBuckets(keeping: [.lifecycle])
             for (name, bucket) in buckets {
                 guard bucket.settings[.lifecycle] != nil else { continue }
                 await self.scanBucket(name, id: bucket.id, into: &pass) {
@@ -108,8 +103,7 @@ package final class LifecycleExpiration: MaintenancePart {
     private func log(_ summary: LifecycleSummary, seconds: Int) {
         guard summary.checked + summary.failures > 0 else { return }
         self.logger.info(
-            summary.failures == 0
-                ? "lifecycle rules applied" : "lifecycle rules applied in part: trying again later",
+            summary.failures == 0 ? "lifecycle rules applied" : "lifecycle rules applied in part: trying again later",
             metadata: [
                 "seconds": "\(seconds)",
                 "objects.checked": "\(summary.checked)",
@@ -124,10 +118,7 @@ package final class LifecycleExpiration: MaintenancePart {
     private func recordFailure(_ error: String, of subject: String, into pass: inout Pass) {
         pass.summary.failure = WorkFailure(at: subject, reason: error)
         pass.summary.failures += 1
-        self.logger.debug(
-            "lifecycle rules postponed",
-            metadata: ["subject": "\(subject)", "error": "\(error)"]
-        )
+        self.logger.debug("lifecycle rules postponed", metadata: ["subject": "\(subject)", "error": "\(error)"])
     }
 }
 
@@ -159,10 +150,7 @@ extension LifecycleExpiration {
                 // Reported once, with the objects.
                 guard case .judged = subject([]) else { return }
                 self.recordFailure("its rules cannot be decoded", of: "bucket \(name)", into: &pass)
-                self.logger.warning(
-                    "lifecycle rules not readable: set them again",
-                    metadata: ["bucket": "\(name)"]
-                )
+                self.logger.warning("lifecycle rules not readable: set them again", metadata: ["bucket": "\(name)"])
                 return
             }
             guard let prefix = rules.commonPrefix else { return }
@@ -207,8 +195,7 @@ extension LifecycleExpiration {
                     into: &pass
                 )
             }
-            guard
-                case .object(_, let key) = row.key, case .live(let body) = row.content,
+            guard case .object(_, let key) = row.key, case .live(let body) = row.content,
                 let record = try? ObjectRecord(decoding: body)
             else { continue }
             pass.summary.checked += 1
@@ -238,10 +225,7 @@ extension LifecycleExpiration {
     }
 
     private var lifecycleClock: LifecycleClock {
-        LifecycleClock(
-            now: HybridTime(microseconds: self.environment.time.wallMicroseconds),
-            day: self.lifecycleDay
-        )
+        LifecycleClock(now: HybridTime(microseconds: self.environment.time.wallMicroseconds), day: self.lifecycleDay)
     }
 }
 
@@ -278,21 +262,18 @@ extension LifecycleExpiration {
                 self.recordFailure("\(error)", of: self.metadata.records.name(of: key), into: &pass)
             }
         }
-        pass.summary.parallelMax = max(
-            pass.summary.parallelMax,
-            min(due.count, RequestBatcher.requestsMax)
-        )
+        pass.summary.parallelMax = max(pass.summary.parallelMax, min(due.count, RequestBatcher.requestsMax))
     }
 
     /// Deletes what the present rules of its bucket expire of one key.
     ///
-    /// The change has the generation of the bucket that has these rules: replicas refuse it once
-    /// others are in force.
+    /// The change has the generation of the bucket that has these rules: replicas refuse it once others are in force.
     ///
     /// `bucket` spares the first read of the bucket.
-    package func expire(_ name: ObjectName, in bucket: BucketRecord? = nil)
-        async throws(ClusterError) -> ExpireChange.Outcome
-    {
+    package func expire(
+        _ name: ObjectName,
+        in bucket: BucketRecord? = nil
+    ) async throws(ClusterError) -> ExpireChange.Outcome {
         var total = ExpireChange.Outcome()
         #if INJECTED_BUGS
         if self.settings.injects(.expiryTrustsScan) {
@@ -306,11 +287,7 @@ extension LifecycleExpiration {
         var bucket = bucket
         for _ in 0..<Self.changesMax {
             let (target, promised) = try await self.metadata.prepare(name, in: bucket.take())
-            let outcome = try await self.expireOnce(
-                target,
-                promised: promised,
-                from: total.next ?? 0
-            )
+            let outcome = try await self.expireOnce(target, promised: promised, from: total.next ?? 0)
             total.next = outcome.next ?? total.next
             assert(outcome.objects <= 1, "One change expires at most one current version.")
             total.objects += outcome.objects
@@ -319,38 +296,32 @@ extension LifecycleExpiration {
             total.refusal = outcome.refusal
             let isRefused = outcome.refusal != nil
             refusals = isRefused && outcome.isEmpty ? refusals + 1 : 0
-            guard outcome.isMoreDue || isRefused, refusals < Self.refusalsMax, !Task.isCancelled
-            else { break }
+            guard outcome.isMoreDue || isRefused, refusals < Self.refusalsMax, !Task.isCancelled else { break }
             if isRefused { await self.metadata.makeRoom(at: target) }
         }
         return total
     }
 
-    private func abort(_ id: UploadID, of name: ObjectName) async throws(ClusterError)
-        -> ExpireChange.Outcome
-    {
-        let target = ObjectLocation(
-            name: name,
-            bucket: try await self.metadata.writableBucket(name.bucket)
-        )
+    private func abort(_ id: UploadID, of name: ObjectName) async throws(ClusterError) -> ExpireChange.Outcome {
+        let target = ObjectLocation(name: name, bucket: try await self.metadata.writableBucket(name.bucket))
         let isAborted = try await self.metadata.uploads.abort(id, of: target) { bucket in
-            bucket.settings.lifecycle?.aborts(name.key, initiated: id.time, at: self.lifecycleClock)
-                ?? false
+            bucket.settings.lifecycle?.aborts(name.key, initiated: id.time, at: self.lifecycleClock) ?? false
         }
         var outcome = ExpireChange.Outcome()
         outcome.uploads = isAborted ? 1 : 0
         return outcome
     }
 
-    private func expireOnce(_ target: ObjectLocation, promised: SharedBallot?, from start: UInt64)
-        async throws(ClusterError) -> ExpireChange.Outcome
-    {
+    private func expireOnce(
+        _ target: ObjectLocation,
+        promised: SharedBallot?,
+        from start: UInt64
+    ) async throws(ClusterError) -> ExpireChange.Outcome {
         let id = self.metadata.newVersion()
         let clock = await self.lifecycleClock(in: target.bucket)
         var terms = WriteTerms(promised: promised)
         terms.needsNoTicket = true
-        return try await self.manifests.archive.change(target, terms) {
-            bucket in
+        return try await self.manifests.archive.change(target, terms) { bucket in
             let marker = Version(
                 marker: id,
                 isNull: bucket.settings.versioning == .suspended,

@@ -10,8 +10,8 @@ package import StoreModel
 
 /// Chunks without a manifest.
 ///
-/// They come from operations that failed before they created their manifest, from writes that
-/// arrived after the manifest was deleted, and from parts that a completed upload left out.
+/// They come from operations that failed before they created their manifest, from writes that arrived after the
+/// manifest was deleted, and from parts that a completed upload left out.
 extension OrphanSearch {
     /// Checks the chunks of the next manifests that the local node has chunks of.
     func searchChunks(into summary: inout OrphanSummary) async {
@@ -47,13 +47,13 @@ extension OrphanSearch {
     package enum ChunkFinding: Sendable {
         case kept
         case postponed
-        /// Chunks that are in none of these runs have no owner. `isPrevented`: the manifest was
-        /// never created, and now cannot be.
+        /// Chunks that are in none of these runs have no owner. `isPrevented`: the manifest was never created, and now
+        /// cannot be.
         case orphans(keeping: [SegmentRun], isPrevented: Bool)
     }
 
-    /// Rule R7: chunks are deleted if the deletion of their manifest is chosen, or if it is final
-    /// and does not list them.
+    /// Rule R7: chunks are deleted if the deletion of their manifest is chosen, or if it is final and does not list
+    /// them.
     private func checkChunks(of manifest: ManifestID) async throws(ClusterError) -> ChunkFinding {
         let state = try await self.metadata.read(.manifest(manifest))
         if state.isAbsent { return try await self.preventAbsentCreation(of: manifest) }
@@ -74,16 +74,12 @@ extension OrphanSearch {
     }
 
     /// An absent manifest is no evidence: its creation may be in flight, and is prevented first.
-    private func preventAbsentCreation(
-        of manifest: ManifestID
-    ) async throws(ClusterError) -> ChunkFinding {
+    private func preventAbsentCreation(of manifest: ManifestID) async throws(ClusterError) -> ChunkFinding {
         await self.environment.failpoint(.preventCreation)
         #if INJECTED_BUGS
         if let finding = await self.preventCreationWithBugs(manifest) { return finding }
         #endif
-        if self.settings.sparesInFlight,
-            await self.isInFlight(.manifest(manifest), by: manifest.creationBallot)
-        {
+        if self.settings.sparesInFlight, await self.isInFlight(.manifest(manifest), by: manifest.creationBallot) {
             return .postponed
         }
         guard case .alive = try await self.manifests.preventCreation(manifest) else {
@@ -93,19 +89,13 @@ extension OrphanSearch {
     }
 
     /// - Returns: the number of chunks deleted; 0 on failure, since the next pass finds them again.
-    private func deleteOwnChunks(
-        of manifest: ManifestID,
-        keeping listed: [SegmentRun]
-    ) async -> Int {
+    private func deleteOwnChunks(of manifest: ManifestID, keeping listed: [SegmentRun]) async -> Int {
         let deleted =
             await self.logger.attempt("delete orphaned chunks of \(manifest)") {
                 try await self.local.deleteChunks(of: manifest, keeping: listed)
             } ?? 0
         if deleted > 0 {
-            self.logger.debug(
-                "orphaned chunks deleted",
-                metadata: ["manifest": "\(manifest)", "chunks": "\(deleted)"]
-            )
+            self.logger.debug("orphaned chunks deleted", metadata: ["manifest": "\(manifest)", "chunks": "\(deleted)"])
         }
         return deleted
     }

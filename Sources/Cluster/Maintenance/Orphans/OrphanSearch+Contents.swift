@@ -10,8 +10,8 @@ import StoreModel
 
 /// Versions without a reference to their content.
 ///
-/// There are none unless rows were damaged or Triolet has a bug. A missing reference is added again
-/// as long as the manifest is live.
+/// There are none unless rows were damaged or Triolet has a bug. A missing reference is added again as long as the
+/// manifest is live.
 extension OrphanSearch {
     /// Checks the versions of the next objects of which the local node is the first replica.
     func searchContents(into summary: inout OrphanSummary) async {
@@ -80,25 +80,17 @@ extension OrphanSearch {
     }
 
     /// About one page of archived versions, another one in each pass.
-    private func archivedSample(of record: ObjectRecord, _ key: RegisterKey)
-        async throws(ClusterError) -> [Version]
-    {
+    private func archivedSample(of record: ObjectRecord, _ key: RegisterKey) async throws(ClusterError) -> [Version] {
         guard let newest = record.archive?.highestArchived,
             let oldest = record.archive?.pages.last?.sequences.lowerBound
         else { return [] }
         let start = oldest + self.environment.random.next() % (newest - oldest + 1)
         return try await self.manifests.archive.withPages(of: key) {
-            $0.versions(
-                of: record,
-                in: start..<newest + 1,
-                .oldestFirst,
-                limit: self.settings.compaction.versions
-            )
+            $0.versions(of: record, in: start..<newest + 1, .oldestFirst, limit: self.settings.compaction.versions)
         }
     }
 
-    private func exists(_ version: Version, at key: RegisterKey) async throws(ClusterError) -> Bool
-    {
+    private func exists(_ version: Version, at key: RegisterKey) async throws(ClusterError) -> Bool {
         let record = try await self.record(of: key)
         if record.holders.contains(where: { $0.id == version.id }) { return true }
         return try await self.manifests.archive.withPages(of: key) {
@@ -106,10 +98,7 @@ extension OrphanSearch {
         }
     }
 
-    private func isReferenced(
-        _ manifest: ManifestID,
-        by owner: ReferenceOwner
-    ) async throws(ClusterError) -> Bool {
+    private func isReferenced(_ manifest: ManifestID, by owner: ReferenceOwner) async throws(ClusterError) -> Bool {
         let state = try await self.metadata.read(.manifest(manifest))
         guard let body = state.body else { return false }
         let record = try self.metadata.records.decoding(.manifest(manifest)) {

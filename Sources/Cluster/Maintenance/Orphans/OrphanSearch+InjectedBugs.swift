@@ -35,8 +35,7 @@ extension OrphanSearch {
             return await self.delete(manifest, at: prepared.ballot)
         }
         guard bugs.contains(.chunksDroppedBeforeDeletion) else { return nil }
-        guard let prepared = try? await self.metadata.proposer.prepare(key), prepared.value == nil
-        else {
+        guard let prepared = try? await self.metadata.proposer.prepare(key), prepared.value == nil else {
             return .postponed
         }
         self.environment.background.run {
@@ -49,10 +48,7 @@ extension OrphanSearch {
     /// An accept at a ballot that no replica has promised: a creation may be chosen below it.
     package func preventCreationWithoutPrepare(_ manifest: ManifestID) async -> ChunkFinding {
         let key = RegisterKey.manifest(manifest)
-        return await self.delete(
-            manifest,
-            at: self.metadata.ballots.ballot(above: manifest.creationBallot, for: key)
-        )
+        return await self.delete(manifest, at: self.metadata.ballots.ballot(above: manifest.creationBallot, for: key))
     }
 
     /// Has a majority accept the deletion of a manifest at a ballot, whatever it has.
@@ -63,11 +59,7 @@ extension OrphanSearch {
             body: ManifestRecord.neverCreated.encoded,
             hasGarbage: true
         )
-        let outcome = try? await self.metadata.proposer.create(
-            .manifest(manifest),
-            at: ballot,
-            value
-        )
+        let outcome = try? await self.metadata.proposer.create(.manifest(manifest), at: ballot, value)
         return outcome == .created ? .orphans(keeping: [], isPrevented: true) : .postponed
     }
 
@@ -97,13 +89,7 @@ extension OrphanSearch {
         if self.trustsPlainRead(about: reference) {
             return RegisterState(
                 ballot: Ballot(highestOf: reference.ceiling),
-                value: now.value
-                    ?? RegisterValue(
-                        changeNumber: 0,
-                        recentOperations: [],
-                        body: nil,
-                        hasGarbage: false
-                    )
+                value: now.value ?? RegisterValue(changeNumber: 0, recentOperations: [], body: nil, hasGarbage: false)
             )
         }
         if bugs.contains(.fenceNotCommitted) {
@@ -142,9 +128,7 @@ extension OrphanSearch {
     /// Whether an absent or open manifest counts as deleted.
     func treatsAsDeleted(_ state: RegisterState) -> Bool {
         if state.isAbsent { return self.settings.injects(.absentOwnerIsDeleted) }
-        guard self.settings.injects(.borrowReleasedWhileOpen), let body = state.body else {
-            return false
-        }
+        guard self.settings.injects(.borrowReleasedWhileOpen), let body = state.body else { return false }
         return (try? ManifestRecord(decoding: body))?.state == .open
     }
 }

@@ -19,9 +19,8 @@ extension OrphanSearch {
         var due: [UploadID: (key: RegisterKey, manifest: ManifestID)] = [:]
         for row in page.rows {
             // Parts whose record cannot be read stay.
-            guard case .part(let bucket, let object, let upload, _) = row.key,
-                case .live(let body) = row.content, due[upload] == nil,
-                self.isOldEnough(row.accepted.round), self.metadata.turn(of: row.key) == 0,
+            guard case .part(let bucket, let object, let upload, _) = row.key, case .live(let body) = row.content,
+                due[upload] == nil, self.isOldEnough(row.accepted.round), self.metadata.turn(of: row.key) == 0,
                 let part = self.local.suspects.decoding(row.key, { try PartRecord(decoding: body) })
             else { continue }
             due[upload] = (.object(bucket, object), part.manifest)
@@ -48,8 +47,7 @@ extension OrphanSearch {
         of manifest: ManifestID,
         key: RegisterKey
     ) async throws(ClusterError) -> Bool {
-        // A part is stored only after its upload was seen open: if that is absent now, it is
-        // closed.
+        // A part is stored only after its upload was seen open: if that is absent now, it is closed.
         let state = try await self.metadata.completed(key.register(of: upload))
         // As long as it is garbage, garbage collection removes its parts.
         guard state.body == nil else { return false }

@@ -23,10 +23,7 @@ extension OrphanSearch {
         let outcomes = await self.metadata.inParallel(due) { key -> OrphanSummary? in
             guard case .manifest(let manifest) = key else { return nil }
             return await self.logger.attempt("check references of \(manifest)") {
-                try await self.checkReferences(
-                    of: manifest,
-                    sparingInFlight: self.settings.sparesInFlight
-                )
+                try await self.checkReferences(of: manifest, sparingInFlight: self.settings.sparesInFlight)
             }
         }
         for (_, outcome) in outcomes {
@@ -47,9 +44,7 @@ extension OrphanSearch {
             guard let (manifest, record) = self.manifest(in: row) else { continue }
             let references = record.references.filter { !$0.confirmed }
             let passes = self.state.recordUnconfirmed(manifest, references: references.count)
-            let isOld =
-                passes >= OrphanSearchState.oldPasses
-                || references.contains(where: self.isOldEnough)
+            let isOld = passes >= OrphanSearchState.oldPasses || references.contains(where: self.isOldEnough)
             // The first replica checks the manifest; each further one waits for two more passes.
             if isOld, passes >= 2 * self.metadata.turn(of: row.key) { due.append(row.key) }
         }
@@ -59,9 +54,7 @@ extension OrphanSearch {
     private func isOldEnough(_ reference: Reference) -> Bool {
         switch reference.owner {
         case .version, .upload:
-            self.isOldEnough(
-                reference.ceiling.round - min(reference.ceiling.round, Ballot.ceilingRounds)
-            )
+            self.isOldEnough(reference.ceiling.round - min(reference.ceiling.round, Ballot.ceilingRounds))
         case .manifest(let borrower): self.isOldEnough(borrower.creationBallot.round)
         }
     }
@@ -75,8 +68,7 @@ extension OrphanSearch {
         try await self.checkReferences(of: manifest, sparingInFlight: false).released
     }
 
-    /// Releases the orphans among the unconfirmed references of a manifest, and confirms the
-    /// others.
+    /// Releases the orphans among the unconfirmed references of a manifest, and confirms the others.
     private func checkReferences(
         of manifest: ManifestID,
         sparingInFlight: Bool
@@ -89,11 +81,7 @@ extension OrphanSearch {
         }
         var needed: [ReferenceOwner] = []
         for reference in record.references where !reference.confirmed {
-            let finding = try await self.releaseIfOrphaned(
-                reference,
-                of: manifest,
-                sparingInFlight: sparingInFlight
-            )
+            let finding = try await self.releaseIfOrphaned(reference, of: manifest, sparingInFlight: sparingInFlight)
             switch finding {
             case .needed: needed.append(reference.owner)
             case .released:
@@ -139,8 +127,8 @@ extension OrphanSearch {
             if sparingInFlight, await self.isInFlight(reference, of: manifest) {
                 return .undecided
             }
-            // What was read may change at any ballot up to the reference's ceiling. A value
-            // committed above it is evidence (rule R4).
+            // What was read may change at any ballot up to the reference's ceiling. A value committed above it is
+            // evidence (rule R4).
             let fence = try await self.fence(against: now, reference: reference, key: key)
             if self.names(fence, manifest: manifest, owner: reference.owner) { return .needed }
             // One confirmed since it was read may belong to an archived version (rule V14).
@@ -158,27 +146,15 @@ extension OrphanSearch {
             )
             return remaining == nil ? .released : .undecided
         case .manifest(let borrower):
-            let finding = try await self.checkBorrower(
-                borrower,
-                of: manifest,
-                sparingInFlight: sparingInFlight
-            )
+            let finding = try await self.checkBorrower(borrower, of: manifest, sparingInFlight: sparingInFlight)
             guard finding == .released else { return finding }
-            try await self.manifests.release(
-                manifest,
-                reference.owner,
-                fence: borrower.creationBallot
-            )
+            try await self.manifests.release(manifest, reference.owner, fence: borrower.creationBallot)
             return .released
         }
     }
 
     /// Whether a record names the manifest under the owner's version or upload.
-    private func names(
-        _ state: RegisterState,
-        manifest: ManifestID,
-        owner: ReferenceOwner
-    ) -> Bool {
+    private func names(_ state: RegisterState, manifest: ManifestID, owner: ReferenceOwner) -> Bool {
         guard let entry = owner.entry?.entry else { return true }
         #if INJECTED_BUGS
         if self.settings.injects(.orphanSearchIgnoresRevisions), case .version(let id) = entry,
@@ -187,9 +163,7 @@ extension OrphanSearch {
             record.revisions = []
             return record.names(manifest, in: id)
         }
-        if self.settings.injects(.orphanSearchIgnoresManifest),
-            let record = try? ObjectRecord(state.value)
-        {
+        if self.settings.injects(.orphanSearchIgnoresManifest), let record = try? ObjectRecord(state.value) {
             return record.hasEntry(entry)
         }
         #endif
@@ -198,9 +172,7 @@ extension OrphanSearch {
     }
 
     private static func isGarbage(_ owner: ReferenceOwner, in state: RegisterState) -> Bool {
-        guard case .version(_, let id) = owner, let record = try? ObjectRecord(state.value) else {
-            return false
-        }
+        guard case .version(_, let id) = owner, let record = try? ObjectRecord(state.value) else { return false }
         return record.garbage.contains { $0.entry == .version(id) }
     }
 
@@ -217,8 +189,8 @@ extension OrphanSearch {
 extension OrphanSearch {
     /// Whether a manifest that borrows from another still needs it.
     ///
-    /// - Returns: `released` if the reference may be released: the borrower is deleted, or final
-    ///   without borrowing from the manifest (rule R8).
+    /// - Returns: `released` if the reference may be released: the borrower is deleted, or final without borrowing from
+    ///   the manifest (rule R8).
     private func checkBorrower(
         _ borrower: ManifestID,
         of manifest: ManifestID,
@@ -230,9 +202,7 @@ extension OrphanSearch {
         #endif
         if state.isAbsent {
             // Its creation may be in flight: absent is not deleted.
-            if sparingInFlight,
-                await self.isInFlight(.manifest(borrower), by: borrower.creationBallot)
-            {
+            if sparingInFlight, await self.isInFlight(.manifest(borrower), by: borrower.creationBallot) {
                 return .undecided
             }
             switch try await self.manifests.preventCreation(borrower) {
@@ -266,12 +236,7 @@ extension OrphanSearch {
 
         try await self.metadata.completing(key) { generation throws(RegisterError) in
             #if INJECTED_BUGS
-            if let fence = try await self.uncertainFence(
-                now,
-                reference: reference,
-                key: key,
-                generation: generation
-            ) {
+            if let fence = try await self.uncertainFence(now, reference: reference, key: key, generation: generation) {
                 return fence
             }
             #endif

@@ -8,17 +8,17 @@ import StoreModel
 
 /// Orphan search: deletes what crashed operations have left.
 ///
-/// Problem: an operation that crashes leaves references and chunks that no record lists, and a slow
-/// operation looks the same. Idea: every node searches its own rows and chunks, and first makes
-/// sure, by a higher ballot, that the operation can no longer commit.
+/// Problem: an operation that crashes leaves references and chunks that no record lists, and a slow operation looks the
+/// same. Idea: every node searches its own rows and chunks, and first makes sure, by a higher ballot, that the
+/// operation can no longer commit.
 ///
 ///     references without a live owner   (released)
 ///     chunks without a manifest         (deleted)
 ///     versions without a reference      (reference added again)
 ///     parts of closed uploads           (removed)
 ///
-/// Invariant: nothing is deleted because of its age; ages and passes only spread the load. That
-/// concerns several nodes, so the simulation checks it.
+/// Invariant: nothing is deleted because of its age; ages and passes only spread the load. That concerns several nodes,
+/// so the simulation checks it.
 ///
 /// Source: docs/protocol/content.md, "Orphan search".
 package final class OrphanSearch: MaintenancePart, Worker {
@@ -121,13 +121,11 @@ package final class OrphanSearch: MaintenancePart, Worker {
         begin + self.settings.orphanAge.wholeMicroseconds <= self.environment.time.wallMicroseconds
     }
 
-    /// Whether the node that created a ballot has the operation in flight; false if it does not
-    /// respond.
+    /// Whether the node that created a ballot has the operation in flight; false if it does not respond.
     ///
     /// Only the load depends on this, and whether a slow operation fails.
     func isInFlight(_ operation: InFlightOperation, by ballot: Ballot) async -> Bool {
-        guard let nodes = self.metadata.layouts.layout?.record.nodes, Int(ballot.node) < nodes.count
-        else {
+        guard let nodes = self.metadata.layouts.layout?.record.nodes, Int(ballot.node) < nodes.count else {
             return false
         }
         for _ in 0..<Self.inFlightAttemptsMax {
@@ -138,10 +136,7 @@ package final class OrphanSearch: MaintenancePart, Worker {
                     within: self.metadata.settings.registerTimeout
                 )
             } catch {
-                self.logger.debug(
-                    "no answer whether an operation is in flight",
-                    metadata: ["error": "\(error)"]
-                )
+                self.logger.debug("no answer whether an operation is in flight", metadata: ["error": "\(error)"])
                 guard error == .network(.timedOut) else { break }
             }
         }

@@ -7,8 +7,8 @@ import Synchronization
 final class OrphanSearchState: Sendable {
     /// Manifests remembered of one pass, at most; further ones count as new.
     private static let manifestsMax = 100_000
-    /// Passes after which something is old, whatever its ballot says: ballots may be ahead of the
-    /// clock, but not for ever.
+    /// Passes after which something is old, whatever its ballot says: ballots may be ahead of the clock, but not for
+    /// ever.
     static let oldPasses = 20
 
     /// In how many successive passes each manifest was met.

@@ -11,8 +11,8 @@ package import StoreModel
 
 /// Finds the objects and parts whose content the responding nodes cannot deliver.
 ///
-/// It asks the indexes again instead of remembering what a round has found, so the list has no
-/// bound and is never out of date. Source: docs/protocol/redundancy.md, "Lost content".
+/// It asks the indexes again instead of remembering what a round has found, so the list has no bound and is never out
+/// of date. Source: docs/protocol/redundancy.md, "Lost content".
 package struct LostContent: MaintenancePart {
     /// A version, or a part of an open upload, that cannot be read.
     package struct Item: Sendable {
@@ -43,17 +43,12 @@ package struct LostContent: MaintenancePart {
     /// It reads pages of rows until one has lost content, or for a second.
     ///
     /// - Returns: the items, and the marker at which the next call goes on; nil at the end.
-    /// - Throws: `quorumUnavailable` if a node stops responding, or rows cannot be read; a
-    ///   temporary `dataUnavailable` while a node is scanning a disk.
-    package func page(after marker: [UInt8]?) async throws(ClusterError) -> (
-        items: [Item], next: [UInt8]?
-    ) {
+    /// - Throws: `quorumUnavailable` if a node stops responding, or rows cannot be read; a temporary `dataUnavailable`
+    ///   while a node is scanning a disk.
+    package func page(after marker: [UInt8]?) async throws(ClusterError) -> (items: [Item], next: [UInt8]?) {
         guard let redundancy = await self.monitor.check() else { throw ClusterError(.notReady) }
         guard !redundancy.isScanning else {
-            var error = ClusterError(
-                .dataUnavailable,
-                "what is lost is unknown while a disk is being scanned"
-            )
+            var error = ClusterError(.dataUnavailable, "what is lost is unknown while a disk is being scanned")
             error.isTemporary = true
             throw error
         }
@@ -78,9 +73,10 @@ package struct LostContent: MaintenancePart {
     }
 
     /// - Returns: the items, and the last row that they cover if that is not the last of all.
-    private func items(in rows: [ScannedRow], on nodes: [NodeID]) async throws(ClusterError) -> (
-        items: [Item], last: RegisterKey?
-    ) {
+    private func items(
+        in rows: [ScannedRow],
+        on nodes: [NodeID]
+    ) async throws(ClusterError) -> (items: [Item], last: RegisterKey?) {
         let contents = rows.map { row -> [SegmentRun] in
             if let (_, record) = self.manifest(in: row) {
                 return record.state == .sealed ? record.segments : []
@@ -95,8 +91,7 @@ package struct LostContent: MaintenancePart {
         for row in lost.map({ rows[$0] }) {
             if let (manifest, record) = self.manifest(in: row) {
                 items += try await self.versions(of: manifest, record)
-            } else if case .part(let bucket, let key, let upload, let number) = row.key,
-                let part = self.part(in: row),
+            } else if case .part(let bucket, let key, let upload, let number) = row.key, let part = self.part(in: row),
                 try await self.isOpen(part.segments, ofPart: row.key)
             {
                 var item = Item(bucket: await self.name(of: bucket), key: key, bytes: part.size)
@@ -109,13 +104,10 @@ package struct LostContent: MaintenancePart {
     }
 
     /// The live versions among the owners of a manifest; its children have rows of their own.
-    private func versions(of manifest: ManifestID, _ record: ManifestRecord)
-        async throws(ClusterError) -> [Item]
-    {
+    private func versions(of manifest: ManifestID, _ record: ManifestRecord) async throws(ClusterError) -> [Item] {
         var items: [Item] = []
         for reference in record.references {
-            guard case .version(let register, let id) = reference.owner,
-                case .object(let bucket, let key) = register,
+            guard case .version(let register, let id) = reference.owner, case .object(let bucket, let key) = register,
                 let object = try? ObjectRecord(try await self.metadata.read(register).value)
             else { continue }
             // The version is deleted, or an import has given it other chunks.
@@ -160,8 +152,8 @@ extension MaintenancePart {
 
     /// Whether a part still has these runs, and its upload is open.
     ///
-    /// Otherwise their chunks are being freed, or belong to a sealed manifest. A record that cannot
-    /// be decoded counts as open.
+    /// Otherwise their chunks are being freed, or belong to a sealed manifest. A record that cannot be decoded counts
+    /// as open.
     func isOpen(_ runs: [SegmentRun], ofPart key: RegisterKey) async throws(ClusterError) -> Bool {
         guard case .part(let bucket, let object, let upload, _) = key,
             let body = try await self.metadata.read(key).body,

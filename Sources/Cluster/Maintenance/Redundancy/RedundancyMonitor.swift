@@ -9,8 +9,8 @@ import Synchronization
 
 /// Collects the reports from which ``Redundancy`` answers what may fail, and gives this node's.
 ///
-/// Each request also tells its receiver of the lost disks that the sender knows, so one exchange
-/// starts the repair rounds of all members. Source: docs/protocol/redundancy.md.
+/// Each request also tells its receiver of the lost disks that the sender knows, so one exchange starts the repair
+/// rounds of all members. Source: docs/protocol/redundancy.md.
 package final class RedundancyMonitor: MaintenancePart {
     /// Exchanges of one check; another one is needed if a reply names a new loss.
     private static let exchangesMax = 3
@@ -106,8 +106,8 @@ package final class RedundancyMonitor: MaintenancePart {
 
     /// Requests the reports of all members; nil without a layout.
     ///
-    /// On return each responding member knows of all losses in the reports, unless disks keep
-    /// failing. With `isUrgent` the members renew surveys that are out of date at once.
+    /// On return each responding member knows of all losses in the reports, unless disks keep failing. With `isUrgent`
+    /// the members renew surveys that are out of date at once.
     package func check(isUrgent: Bool = false) async -> Redundancy? {
         for exchange in 1...Self.exchangesMax {
             guard let layout = self.metadata.layouts.layout else { return nil }
@@ -133,11 +133,9 @@ package final class RedundancyMonitor: MaintenancePart {
 
     /// Repeats the check until its result is `enough`, for at most `limit`; nil without a layout.
     ///
-    /// The members renew their surveys meanwhile, which takes a moment in a small cluster. The wait
-    /// ends at once while a disk is being scanned, which takes hours.
-    package func check(within limit: Duration, until enough: (Redundancy) -> Bool) async
-        -> Redundancy?
-    {
+    /// The members renew their surveys meanwhile, which takes a moment in a small cluster. The wait ends at once while
+    /// a disk is being scanned, which takes hours.
+    package func check(within limit: Duration, until enough: (Redundancy) -> Bool) async -> Redundancy? {
         let deadline = self.environment.time.now.advanced(by: limit)
         func isLast(_ redundancy: Redundancy) -> Bool {
             redundancy.isScanning || enough(redundancy)
@@ -146,17 +144,13 @@ package final class RedundancyMonitor: MaintenancePart {
         guard redundancy.map(isLast) == false else { return redundancy }
         repeat {
             redundancy = await self.check(isUrgent: true)
-            guard redundancy.map(isLast) == false, self.environment.time.now < deadline else {
-                break
-            }
+            guard redundancy.map(isLast) == false, self.environment.time.now < deadline else { break }
             await self.environment.time.sleep(for: Self.waitPause)
         } while !Task.isCancelled
         return redundancy
     }
 
-    private func reports(of members: [NodeID], to request: RedundancyRequest) async
-        -> [NodeID: RedundancyReport]
-    {
+    private func reports(of members: [NodeID], to request: RedundancyRequest) async -> [NodeID: RedundancyReport] {
         let replies = await gather(
             from: members,
             background: self.environment.background,
@@ -187,8 +181,7 @@ package final class RedundancyMonitor: MaintenancePart {
         }
         // The absence of a node alone costs no part, since each write survives that.
         let hasOnlyAbsence =
-            redundancy.up.count < redundancy.layout.members.count && diskLosses.isEmpty
-            && redundancy.followsLosses(nil)
+            redundancy.up.count < redundancy.layout.members.count && diskLosses.isEmpty && redundancy.followsLosses(nil)
         return told != diskLosses || !redundancy.isKnown && !hasOnlyAbsence
             || manifests.contains(where: redundancy.deficit.mayHaveLost)
     }

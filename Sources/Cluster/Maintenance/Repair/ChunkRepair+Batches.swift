@@ -76,11 +76,7 @@ extension ChunkRepair {
     private func missingChunks(among chunks: [ChunkName], on node: NodeID) async -> [ChunkName]? {
         await self.logger.attempt("check chunks on \(node.short)") {
             if node == self.local.id { return try await self.local.missingChunks(among: chunks) }
-            return try await self.metadata.caller.missingChunks(
-                among: chunks,
-                on: node,
-                within: self.chunkTimeout
-            )
+            return try await self.metadata.caller.missingChunks(among: chunks, on: node, within: self.chunkTimeout)
         }
     }
 
@@ -125,8 +121,7 @@ extension ChunkRepair {
             if outcome.isIntact { replicas[pull.chunk, default: 0] += 1 }
         }
         let incomplete = batch.entries.filter {
-            replicas[$0.chunk, default: 0] < $0.primaryReplicas.count
-                && !deleted.contains($0.chunk.manifest)
+            replicas[$0.chunk, default: 0] < $0.primaryReplicas.count && !deleted.contains($0.chunk.manifest)
         }
         var holders = await self.holders(of: incomplete.map(\.chunk), answers, into: &summary)
         if batch.mode != .survey {
@@ -144,9 +139,11 @@ extension ChunkRepair {
     }
 
     /// The responding nodes whose indexes have each of some chunks.
-    func holders(of chunks: [ChunkName], _ answers: Answers, into summary: inout RepairSummary)
-        async -> [ChunkName: [NodeID]]
-    {
+    func holders(
+        of chunks: [ChunkName],
+        _ answers: Answers,
+        into summary: inout RepairSummary
+    ) async -> [ChunkName: [NodeID]] {
         let nodes = answers.up.subtracting(summary.silent).sorted()
         let (holders, silent) = await self.manifests.chunks.holders(of: chunks, among: nodes)
         summary.silent.formUnion(silent)
@@ -164,20 +161,13 @@ extension ChunkRepair {
     }
 
     /// Has nodes pull chunks, except for those that are known to be `full`.
-    private func execute(_ pulls: [Pull], in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
-        async -> [CopyOutcome]
-    {
+    private func execute(_ pulls: [Pull], in mode: RepairBatch.Mode, sparing full: Set<NodeID>) async -> [CopyOutcome] {
         guard mode != .survey else { return pulls.map { _ in .deferred } }
         let full = FullNodes(full)
         return await self.window.map(pulls, cost: \.cost) { pull -> CopyOutcome in
             guard mode == .all || pull.isUrgent else { return .deferred }
             guard !full.nodes.contains(pull.node) else { return .full }
-            let outcome = await self.pull(
-                pull.chunk,
-                isShort: pull.isShort,
-                to: pull.node,
-                from: pull.sources
-            )
+            let outcome = await self.pull(pull.chunk, isShort: pull.isShort, to: pull.node, from: pull.sources)
             if outcome == .full { full.insert([pull.node]) }
             self.recordProgress(outcome)
             return outcome

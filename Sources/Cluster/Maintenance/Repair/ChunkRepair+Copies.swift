@@ -89,9 +89,7 @@ extension ChunkRepair {
 
     /// Makes the node's copy of a chunk intact.
     private func repair(_ chunk: ChunkName, on node: NodeID) async -> CopyOutcome {
-        guard self.metadata.layouts.layout?.members.contains(node) == true else {
-            return .notNeeded
-        }
+        guard self.metadata.layouts.layout?.members.contains(node) == true else { return .notNeeded }
         switch await self.manifestState(chunk.manifest) {
         // Not created yet: the write is still in flight.
         case .unknown: return .postponed
@@ -100,12 +98,7 @@ extension ChunkRepair {
         }
         let outcome =
             if let (stripe, place) = chunk.coded {
-                await self.restore(
-                    place,
-                    of: stripe,
-                    dataChunks: await self.listed(stripe)?.dataChunks,
-                    on: node
-                )
+                await self.restore(place, of: stripe, dataChunks: await self.listed(stripe)?.dataChunks, on: node)
             } else { await self.pull(chunk, to: node) }
         guard await self.isLive(chunk.manifest, afterCopiesTo: [node]) else { return .notNeeded }
         if case .withoutSource = outcome, await self.mayBeFreed(chunk) { return .notNeeded }
@@ -120,9 +113,7 @@ extension ChunkRepair {
         let state = await self.logger.attempt("read manifest \(chunk.manifest)") {
             try await self.metadata.read(.manifest(chunk.manifest))
         }
-        guard let body = state?.body, let record = try? ManifestRecord(decoding: body) else {
-            return false
-        }
+        guard let body = state?.body, let record = try? ManifestRecord(decoding: body) else { return false }
         let part = (chunk.coded?.stripe.first ?? chunk).part
         return !record.segments.contains {
             $0.manifest == chunk.manifest && $0.part == part && $0.attempt == chunk.attempt
@@ -149,9 +140,7 @@ extension ChunkRepair {
     }
 
     /// Sends a request that stores copies and returns the bytes that it has moved.
-    func copyOutcome(of operation: @autoclosure () -> String, _ send: () async throws -> UInt64)
-        async -> CopyOutcome
-    {
+    func copyOutcome(of operation: @autoclosure () -> String, _ send: () async throws -> UInt64) async -> CopyOutcome {
         let outcome: CopyOutcome? = await self.logger.attempt(operation()) {
             do {
                 return .intact(bytes: try await send())
@@ -190,8 +179,8 @@ extension ChunkRepair {
 
     /// Whether a manifest is live after some nodes have made copies of its chunks.
     ///
-    /// If it was deleted meanwhile, the nodes may have deleted its chunks before they made the
-    /// copies: they delete them again. If it is live, its later deletion covers the copies.
+    /// If it was deleted meanwhile, the nodes may have deleted its chunks before they made the copies: they delete them
+    /// again. If it is live, its later deletion covers the copies.
     package func isLive(_ manifest: ManifestID, afterCopiesTo nodes: [NodeID]) async -> Bool {
         switch await self.manifestState(manifest) {
         case .live: return true
@@ -207,11 +196,7 @@ extension ChunkRepair {
         for node in nodes {
             // A node that does not respond finds the chunks by its orphan search.
             _ = await self.logger.attempt("delete chunks of \(manifest) on \(node.short)") {
-                try await self.metadata.caller.deleteChunks(
-                    of: manifest,
-                    on: node,
-                    within: self.chunkTimeout
-                )
+                try await self.metadata.caller.deleteChunks(of: manifest, on: node, within: self.chunkTimeout)
             }
         }
         return false

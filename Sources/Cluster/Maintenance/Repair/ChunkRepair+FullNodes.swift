@@ -7,8 +7,8 @@ import StoreModel
 
 /// Repair onto other nodes, for primary replicas that have no room (rule F8).
 ///
-/// The copies are handoffs, which return once there is room. A node that is down gets none, since
-/// it may come back with its chunks, and a layout change waits for room instead.
+/// The copies are handoffs, which return once there is room. A node that is down gets none, since it may come back with
+/// its chunks, and a layout change waits for room instead.
 extension ChunkRepair {
     /// Gives replicated chunks as many copies as they have primary replicas that respond.
     func handOff(
@@ -22,8 +22,9 @@ extension ChunkRepair {
         let full = summary.full
         let wanted = entries.filter { entry in
             entry.primaryReplicas.contains(where: full.contains)
-                && (1..<max(1, entry.primaryReplicas.count(where: up.contains)))
-                    .contains(known[entry.chunk]?.count ?? 0)
+                && (1..<max(1, entry.primaryReplicas.count(where: up.contains))).contains(
+                    known[entry.chunk]?.count ?? 0
+                )
         }
         let width = self.manifests.chunks.settings.parallelPulls
         let results = await self.environment.background.map(wanted, width: width) { entry in
@@ -58,10 +59,7 @@ extension ChunkRepair {
         while holders.count + handoffs.nodes.count < copies, !candidates.isEmpty {
             let zones = Set((holders + handoffs.nodes).flatMap(layout.zone(around:)))
             let node = candidates.remove(at: candidates.firstIndex { !zones.contains($0) } ?? 0)
-            handoffs.record(
-                await self.pull(entry.chunk, isShort: entry.isShort, to: node, from: holders),
-                on: node
-            )
+            handoffs.record(await self.pull(entry.chunk, isShort: entry.isShort, to: node, from: holders), on: node)
         }
         return handoffs
     }
@@ -83,12 +81,7 @@ extension ChunkRepair {
                 if let sources = holders[place] {
                     await self.pull(sized.stripe.chunk(at: place), to: node, from: sources)
                 } else {
-                    await self.rebuild(
-                        [place: node],
-                        of: sized.stripe,
-                        dataChunks: sized.dataChunks,
-                        from: holders
-                    )
+                    await self.rebuild([place: node], of: sized.stripe, dataChunks: sized.dataChunks, from: holders)
                 }
             handoffs.record(outcome, on: node)
             guard outcome != .withoutSource else { break }
@@ -123,8 +116,7 @@ extension ChunkRepair {
         }
         for lost in nodes.map({ Set([$0]) }) + zones {
             let left = copies.places(without: lost)
-            guard left.count < sized.dataChunks,
-                let place = sized.places.first(where: { !left.contains($0) }),
+            guard left.count < sized.dataChunks, let place = sized.places.first(where: { !left.contains($0) }),
                 let node = copies.handoffNode(
                     among: candidates.filter { !lost.contains($0) },
                     parity: parity,

@@ -9,11 +9,11 @@ import Register
 import Runtime
 import StoreModel
 
-/// Return of handoffs (hinted handoff): copies that this node stores for a primary replica that was
-/// down, or that a layout change has assigned to other nodes.
+/// Return of handoffs (hinted handoff): copies that this node stores for a primary replica that was down, or that a
+/// layout change has assigned to other nodes.
 ///
-/// The node has every primary replica pull the chunk, or verify its copy, and deletes its own once
-/// all of them have one that is intact and durable. Source: docs/protocol/content.md, "Repair".
+/// The node has every primary replica pull the chunk, or verify its copy, and deletes its own once all of them have one
+/// that is intact and durable. Source: docs/protocol/content.md, "Repair".
 extension ChunkRepair {
     /// Returns the handoffs among all chunks of the local node, until the placement epoch changes.
     ///
@@ -26,16 +26,11 @@ extension ChunkRepair {
         await self.returnHandoffs(after: nil, under: epoch, into: &summary)
     }
 
-    private func returnHandoffs(
-        after start: ChunkName?,
-        under epoch: UInt64,
-        into summary: inout RepairSummary
-    ) async {
+    private func returnHandoffs(after start: ChunkName?, under epoch: UInt64, into summary: inout RepairSummary) async {
         var after = start
         var lastStore = self.environment.time.now
         repeat {
-            guard epoch == self.manifests.chunks.placementEpoch,
-                let layout = self.metadata.layouts.layout,
+            guard epoch == self.manifests.chunks.placementEpoch, let layout = self.metadata.layouts.layout,
                 let chunks = await self.ownChunks(after: after)
             else {
                 summary.postponed += 1
@@ -44,8 +39,7 @@ extension ChunkRepair {
             // During a layout change the old replicas keep their chunks.
             guard !layout.isJoint else { return }
             let full = FullNodes(summary.full)
-            let results = await self.window.map(await self.handoffs(among: chunks, by: layout)) {
-                _ in
+            let results = await self.window.map(await self.handoffs(among: chunks, by: layout)) { _ in
                 Limit.chunkBytes + RepairWindow.seekCost
             } _: { chunk in
                 var one = RepairSummary()
@@ -85,25 +79,20 @@ extension ChunkRepair {
             if let (stripe, place) = chunk.coded {
                 let isOwn = layout.locations(of: stripe)?[place] == self.local.id
                 if !isOwn, stripes.insert(stripe).inserted { handoffs.append(chunk) }
-            } else if let place = layout.replicaSet(of: chunk.partition).firstIndex(
-                of: self.local.id
-            ) {
+            } else if let place = layout.replicaSet(of: chunk.partition).firstIndex(of: self.local.id) {
                 if place >= StorageClass.reducedRedundancy.replicas { third.append((chunk, place)) }
             } else {
                 handoffs.append(chunk)
             }
         }
         let classes = await self.storageClasses(of: Set(third.map(\.chunk.manifest)), by: layout)
-        return handoffs
-            + third.filter { $0.place >= classes[$0.chunk.manifest]?.replicas ?? 0 }.map(\.chunk)
+        return handoffs + third.filter { $0.place >= classes[$0.chunk.manifest]?.replicas ?? 0 }.map(\.chunk)
     }
 
     /// The storage classes of manifests, without those that their replica does not deliver.
     ///
     /// A class never changes, so any one replica tells it.
-    private func storageClasses(of manifests: Set<ManifestID>, by layout: Layout) async
-        -> [ManifestID: StorageClass]
-    {
+    private func storageClasses(of manifests: Set<ManifestID>, by layout: Layout) async -> [ManifestID: StorageClass] {
         let up = self.state.update { $0.up }
         // The reads of one node follow each other, so that they fill their batches.
         let reads = manifests.compactMap { manifest in
@@ -131,19 +120,14 @@ extension ChunkRepair {
     /// The local node if it is a replica of the manifest, or else the next one by id that is up.
     ///
     /// So each node asks few others, and different nodes ask different ones.
-    private func replica(toRead manifest: ManifestID, by layout: Layout, up: Set<NodeID>) -> NodeID?
-    {
+    private func replica(toRead manifest: ManifestID, by layout: Layout, up: Set<NodeID>) -> NodeID? {
         let replicas = layout.replicaSet(of: manifest.partition).sorted()
         let responding = replicas.filter { $0 == self.local.id || up.contains($0) }
         let candidates = responding.isEmpty ? replicas : responding
         return candidates.first { $0 >= self.local.id } ?? candidates.first
     }
 
-    private func returnHandoff(
-        _ chunk: ChunkName,
-        by layout: Layout,
-        into summary: inout RepairSummary
-    ) async {
+    private func returnHandoff(_ chunk: ChunkName, by layout: Layout, into summary: inout RepairSummary) async {
         let state = await self.logger.attempt("read manifest \(chunk.manifest)") {
             try await self.metadata.read(.manifest(chunk.manifest))
         }
@@ -151,11 +135,11 @@ extension ChunkRepair {
             summary.postponed += 1
             return
         }
-        // Chunks of an upload in progress stay, and those of a manifest that cannot be read; the
-        // orphan search deletes those without an owner.
-        guard let body = state.body, let record = try? ManifestRecord(decoding: body),
-            record.state == .sealed
-        else { return }
+        // Chunks of an upload in progress stay, and those of a manifest that cannot be read; the orphan search deletes
+        // those without an owner.
+        guard let body = state.body, let record = try? ManifestRecord(decoding: body), record.state == .sealed else {
+            return
+        }
         let primaryReplicas = layout.primaryReplicas(of: chunk, as: record.storageClass)
         guard !primaryReplicas.contains(self.local.id) else { return }
         guard !primaryReplicas.contains(where: summary.full.contains) else {

@@ -56,8 +56,8 @@ extension ChunkRepair {
         var redundancy: Redundancy { self.round.redundancy }
     }
 
-    /// A count with fewer missing copies leaves a survey that is in force to the last pass, since
-    /// most of them are writes in flight.
+    /// A count with fewer missing copies leaves a survey that is in force to the last pass, since most of them are
+    /// writes in flight.
     private static let publishedCopiesMin = 1_000
 
     /// Checks and repairs the chunks of this node's share, and publishes surveys.
@@ -129,10 +129,7 @@ extension ChunkRepair {
             // The count has found all that is missing, except for what repair has reached first.
             let found = pass.survey.deficit.missingCopies
             self.state.update {
-                $0.repair.copiesInherited = min(
-                    $0.repair.copiesInherited,
-                    found + $0.repair.copiesMade
-                )
+                $0.repair.copiesInherited = min($0.repair.copiesInherited, found + $0.repair.copiesMade)
             }
         }
         let missing = pass.summary.deferred
@@ -155,9 +152,8 @@ extension ChunkRepair {
         #if INJECTED_BUGS
         if self.settings.injects(.countResumedAcrossLoss) { survey.nodes = pass.survey.nodes }
         #endif
-        guard pass.round.isAfterLoss, survey.epoch == pass.survey.epoch,
-            survey.partitions == pass.round.share, Set(survey.nodes.keys) == pass.redundancy.up,
-            pass.redundancy.followsLosses(survey)
+        guard pass.round.isAfterLoss, survey.epoch == pass.survey.epoch, survey.partitions == pass.round.share,
+            Set(survey.nodes.keys) == pass.redundancy.up, pass.redundancy.followsLosses(survey)
         else { return }
         pass.survey = survey
         pass.summary.stripes = survey.deficit.stripes
@@ -226,9 +222,7 @@ extension ChunkRepair {
     }
 
     /// Nil if the pass has to end.
-    private func page(_ subject: ScanRequest.Subject, after: [UInt8]?, of pass: Pass) async
-        -> ScanPage?
-    {
+    private func page(_ subject: ScanRequest.Subject, after: [UInt8]?, of pass: Pass) async -> ScanPage? {
         guard !self.isOver(pass.round), !self.isPreempted(pass) else { return nil }
         return await self.ownRows(ScanRequest(subject, after: after, limit: Limit.scanRows))
     }
@@ -240,9 +234,7 @@ extension ChunkRepair {
         #endif
         var after: [UInt8]?
         repeat {
-            guard let page = await self.page(.partRows, after: after, of: pass) else {
-                return false
-            }
+            guard let page = await self.page(.partRows, after: after, of: pass) else { return false }
             for row in page.rows where pass.round.share.contains(row.key.partition) {
                 await self.add(await self.replacingDamaged(row), to: &pass)
             }
@@ -261,9 +253,7 @@ extension ChunkRepair {
         let partitions = pass.scope.partitions.sorted()
         while let next = partitions.first(where: { $0 >= current ?? $0 }) {
             if next != current { after = Self.marker(before: next) }
-            guard let page = await self.page(.manifests, after: after, of: pass) else {
-                return false
-            }
+            guard let page = await self.page(.manifests, after: after, of: pass) else { return false }
             if next != current { await self.enter(next, in: &pass) }
             current = next
             for row in page.rows {
@@ -290,9 +280,7 @@ extension ChunkRepair {
         if pass.purpose != .repair {
             self.state.update { $0.repair.partitions = partition.index ?? 0 }
         }
-        guard
-            self.environment.time.now.elapsed(since: pass.lastStore) >= self.settings.positionPause
-        else { return }
+        guard self.environment.time.now.elapsed(since: pass.lastStore) >= self.settings.positionPause else { return }
         await self.finishBatch(of: &pass)
         guard !self.isOver(pass.round) else { return }
         let done = RepairBacklog.Scope(
@@ -304,8 +292,7 @@ extension ChunkRepair {
         var survey = pass.survey
         survey.deficit.stripes = pass.summary.stripes
         let isResumable =
-            pass.purpose == .count && pass.round.isAfterLoss && pass.isWhole
-            && pass.summary.silent.isEmpty
+            pass.purpose == .count && pass.round.isAfterLoss && pass.isWhole && pass.summary.silent.isEmpty
             && survey.nodes.count == pass.redundancy.layout.members.count
         await self.environment.failpoint(.batch)
         await self.storePosition(
@@ -317,9 +304,9 @@ extension ChunkRepair {
 
     /// The chosen value in place of a damaged row, if a quorum has one.
     private func replacingDamaged(_ row: ScannedRow) async -> ScannedRow {
-        guard row.content == .corrupt, let state = try? await self.metadata.read(row.key),
-            let body = state.body
-        else { return row }
+        guard row.content == .corrupt, let state = try? await self.metadata.read(row.key), let body = state.body else {
+            return row
+        }
         return ScannedRow(key: row.key, accepted: state.ballot, content: .live(body))
     }
 
@@ -343,9 +330,7 @@ extension ChunkRepair {
     }
 
     /// Nil unless the manifest still belongs to an upload.
-    private func storageClass(ofUpload manifest: ManifestID, in pass: inout Pass) async
-        -> StorageClass?
-    {
+    private func storageClass(ofUpload manifest: ManifestID, in pass: inout Pass) async -> StorageClass? {
         if let upload = pass.upload, upload.manifest == manifest { return upload.storageClass }
         let state = await self.logger.attempt("read manifest \(manifest)") {
             try await self.metadata.read(.manifest(manifest))
@@ -427,11 +412,7 @@ extension ChunkRepair {
 
 extension Deficit {
     /// Counts an incomplete chunk or stripe; `runs` include those that list it.
-    fileprivate mutating func add(
-        _ entry: UnderReplicatedChunk,
-        in runs: [SegmentRun],
-        up: Set<NodeID>
-    ) {
+    fileprivate mutating func add(_ entry: UnderReplicatedChunk, in runs: [SegmentRun], up: Set<NodeID>) {
         self.missingCopies += entry.missing
         guard !entry.copyset.isReadable(on: up) else { return self.insert(entry.copyset) }
         self.lostChunks += 1

@@ -3,12 +3,11 @@ import Logging
 import PeerProtocol
 import Runtime
 
-/// Background scrubber: reads and verifies every chunk of the local node once per
-/// `chunkScrubPeriod`.
+/// Background scrubber: reads and verifies every chunk of the local node once per `chunkScrubPeriod`.
 ///
-/// Latent sector errors surface only when data is read, and a second failure before the first is
-/// noticed loses the chunk. Damaged chunks are queued for repair. The steps are spread over half
-/// the period, and all disks share each one.
+/// Latent sector errors surface only when data is read, and a second failure before the first is noticed loses the
+/// chunk. Damaged chunks are queued for repair. The steps are spread over half the period, and all disks share each
+/// one.
 /// Source: docs/protocol/background-work.md.
 extension ChunkRepair {
     /// Bytes of one step at least: a small node completes a pass at once.
@@ -50,8 +49,7 @@ extension ChunkRepair {
         let status = self.scrubStatus
         guard !status.isForced, status.passes > 0 else { return false }
         let period = self.settings.chunkScrubPeriod.wholeMicroseconds / 2
-        return status.passBytes == 0
-            && self.environment.time.wallMicroseconds < status.lastEnd + period
+        return status.passBytes == 0 && self.environment.time.wallMicroseconds < status.lastEnd + period
     }
 
     /// One step: verifies some chunks, and queues the damaged ones for repair.
@@ -60,8 +58,8 @@ extension ChunkRepair {
     @discardableResult
     package func scrubChunks() async -> Bool { await self.scrubStep()?.isLast ?? true }
 
-    /// - Returns: nil if the local node fails to read. A requested pass then stays in progress, so
-    ///   that an operator who waits for it does not take it for complete.
+    /// - Returns: nil if the local node fails to read. A requested pass then stays in progress, so that an operator who
+    ///   waits for it does not take it for complete.
     private func scrubStep() async -> ScrubbedPage? {
         let (before, requests, startsOver) = self.state.update {
             ($0.scrub, $0.scrubRequests, $0.isScrubRequested)
@@ -112,8 +110,8 @@ extension ChunkRepair {
         }
     }
 
-    /// The bytes to read in one step so that a pass takes half the period: a node that is down half
-    /// the time still verifies all chunks within it.
+    /// The bytes to read in one step so that a pass takes half the period: a node that is down half the time still
+    /// verifies all chunks within it.
     static func stepBytes(of total: UInt64, disks: Int, _ settings: MaintenanceSettings) -> UInt64 {
         let period = max(1, settings.chunkScrubPeriod.wholeMicroseconds)
         let pause = settings.chunkScrubPause.wholeMicroseconds

@@ -46,9 +46,11 @@ extension ChunkRepair {
     /// Repairs the stripes of a batch, those with the fewest spare chunks first (rule E18).
     ///
     /// - Returns: the stripes of live manifests that are still incomplete.
-    func repairStripes(of batch: RepairBatch, _ answers: Answers, into summary: inout RepairSummary)
-        async -> [UnderReplicatedChunk]
-    {
+    func repairStripes(
+        of batch: RepairBatch,
+        _ answers: Answers,
+        into summary: inout RepairSummary
+    ) async -> [UnderReplicatedChunk] {
         var damaged: [Damage] = []
         for (sized, locations, chunkBytes) in batch.stripes {
             let lacking = sized.places.filter { answers.missing[sized.stripe.chunk(at: $0)] != nil }
@@ -74,11 +76,8 @@ extension ChunkRepair {
         var incomplete: [Damage] = []
         let outcomes = await self.repair(damaged, in: batch.mode, sparing: summary.full)
         let suspect = damaged.filter { !$0.wanted.isEmpty || $0.spare < 0 }
-        let deleted = await self.deleted(
-            among: suspect.map { ($0.sized.stripe.first, Array($0.wanted.values)) }
-        )
-        for (damage, copies) in zip(damaged, outcomes)
-        where !deleted.contains(damage.sized.stripe.first.manifest) {
+        let deleted = await self.deleted(among: suspect.map { ($0.sized.stripe.first, Array($0.wanted.values)) })
+        for (damage, copies) in zip(damaged, outcomes) where !deleted.contains(damage.sized.stripe.first.manifest) {
             for (place, node) in damage.wanted {
                 // A cancelled round has no outcomes.
                 summary.count(copies[place] ?? .postponed, on: node, isUrgent: damage.spare <= 0)
@@ -98,11 +97,7 @@ extension ChunkRepair {
         return incomplete.map(\.result)
     }
 
-    private func findHolders(
-        of damaged: inout [Damage],
-        _ answers: Answers,
-        into summary: inout RepairSummary
-    ) async {
+    private func findHolders(of damaged: inout [Damage], _ answers: Answers, into summary: inout RepairSummary) async {
         let names = damaged.flatMap(\.sized.chunks)
         let holders = await self.holders(of: names, answers, into: &summary)
         for index in damaged.indices {
@@ -113,19 +108,18 @@ extension ChunkRepair {
     /// The responding nodes that have the chunks of a stripe, by place.
     package func holders(of sized: SizedStripe) async -> [Int: [NodeID]] {
         let members = self.metadata.layouts.layout?.members ?? []
-        return sized.holders(
-            among: await self.manifests.chunks.holders(of: sized.chunks, among: members).holders
-        )
+        return sized.holders(among: await self.manifests.chunks.holders(of: sized.chunks, among: members).holders)
     }
 
     /// - Returns: for each stripe the outcomes of its wanted places.
-    private func repair(_ damaged: [Damage], in mode: RepairBatch.Mode, sparing full: Set<NodeID>)
-        async -> [[Int: CopyOutcome]]
-    {
+    private func repair(
+        _ damaged: [Damage],
+        in mode: RepairBatch.Mode,
+        sparing full: Set<NodeID>
+    ) async -> [[Int: CopyOutcome]] {
         var outcomes = damaged.map { $0.wanted.mapValues { _ in CopyOutcome.deferred } }
         let due = damaged.indices.filter { index in
-            !damaged[index].wanted.isEmpty
-                && (mode == .all || mode == .urgent && damaged[index].spare <= 0)
+            !damaged[index].wanted.isEmpty && (mode == .all || mode == .urgent && damaged[index].spare <= 0)
         }
         let full = FullNodes(full)
         let results = await self.window.map(due.map { damaged[$0] }) {
@@ -164,9 +158,7 @@ extension ChunkRepair {
         for (number, place) in lost.keys.sorted().enumerated() {
             outcomes[place] = number > 0 && outcome.isIntact ? .intact(bytes: 0) : outcome
             // The failure does not say which of several nodes is full.
-            guard outcome == .full, Set(lost.values).count > 1, let node = lost[place] else {
-                continue
-            }
+            guard outcome == .full, Set(lost.values).count > 1, let node = lost[place] else { continue }
             outcomes[place] = await self.rebuild(
                 [place: node],
                 of: stripe,
@@ -231,21 +223,15 @@ extension ChunkRepair {
             sources: sources
         )
         return await self.copyOutcome(of: "rebuild chunks of \(stripe) on \(node.short)") {
-            try await self.metadata.caller.rebuildChunks(
-                request,
-                on: node,
-                within: self.chunkTimeout
-            )
+            try await self.metadata.caller.rebuildChunks(request, on: node, within: self.chunkTimeout)
         }
     }
 
     /// Makes one node's copy of a coded chunk intact: by a pull, or else by reconstruction.
     ///
-    /// `dataChunks` is nil if no sealed manifest lists the stripe. The manifest may be deleted
-    /// meanwhile: call ``isLive(_:afterCopiesTo:)`` *afterwards*.
-    func restore(_ place: Int, of stripe: Stripe, dataChunks: Int?, on node: NodeID) async
-        -> CopyOutcome
-    {
+    /// `dataChunks` is nil if no sealed manifest lists the stripe. The manifest may be deleted meanwhile: call
+    /// ``isLive(_:afterCopiesTo:)`` *afterwards*.
+    func restore(_ place: Int, of stripe: Stripe, dataChunks: Int?, on node: NodeID) async -> CopyOutcome {
         let outcome = await self.pull(stripe.chunk(at: place), to: node)
         guard outcome == .withoutSource else { return outcome }
         let sized = SizedStripe(stripe, dataChunks: dataChunks ?? stripe.code.data)
@@ -259,9 +245,9 @@ extension ChunkRepair {
         let state = await self.logger.attempt("read manifest \(manifest)") {
             try await self.metadata.read(.manifest(manifest))
         }
-        guard let body = state?.body, let record = try? ManifestRecord(decoding: body),
-            record.state == .sealed
-        else { return nil }
+        guard let body = state?.body, let record = try? ManifestRecord(decoding: body), record.state == .sealed else {
+            return nil
+        }
         let runs = record.ownRuns(of: manifest)
         let last = stripe.chunks.prefix(stripe.code.data).lastIndex { chunk in
             runs.contains { $0.contains(chunk) }
@@ -271,15 +257,10 @@ extension ChunkRepair {
 
     /// Deletes the local handoff copies of a stripe, once all its chunks are verified (rule E16).
     ///
-    /// The own chunk alone is not enough, because a handoff may stand in for parity that is
-    /// missing.
-    func returnHandoffs(of stripe: Stripe, by layout: Layout, into summary: inout RepairSummary)
-        async
-    {
+    /// The own chunk alone is not enough, because a handoff may stand in for parity that is missing.
+    func returnHandoffs(of stripe: Stripe, by layout: Layout, into summary: inout RepairSummary) async {
         #if INJECTED_BUGS
-        let isHasty = self.manifests.chunks.settings.injects(
-            .handoffDroppedBeforeParity
-        )
+        let isHasty = self.manifests.chunks.settings.injects(.handoffDroppedBeforeParity)
         if isHasty { summary.full = [] }
         #endif
         guard layout.locations(of: stripe)?.contains(where: summary.full.contains) != true else {
@@ -287,21 +268,14 @@ extension ChunkRepair {
             return
         }
         // Chunks of an upload in progress stay; the orphan search deletes those without an owner.
-        guard let locations = layout.locations(of: stripe), let sized = await self.listed(stripe)
-        else { return }
+        guard let locations = layout.locations(of: stripe), let sized = await self.listed(stripe) else { return }
         var intact: [Int] = []
         for place in sized.places {
-            let outcome = await self.restore(
-                place,
-                of: stripe,
-                dataChunks: sized.dataChunks,
-                on: locations[place]
-            )
+            let outcome = await self.restore(place, of: stripe, dataChunks: sized.dataChunks, on: locations[place])
             if outcome.isIntact { intact.append(place) }
             if outcome == .full { summary.full.insert(locations[place]) }
         }
-        guard await self.isLive(stripe.first.manifest, afterCopiesTo: Set(locations).sorted())
-        else { return }
+        guard await self.isLive(stripe.first.manifest, afterCopiesTo: Set(locations).sorted()) else { return }
         let handoffs = intact.filter { locations[$0] != self.local.id }.map(stripe.chunk(at:))
         var isComplete = intact == sized.places
         #if INJECTED_BUGS

@@ -9,16 +9,16 @@ package import StoreModel
 
 /// Chunk repair: every chunk of live manifests and open uploads is intact on its primary replicas.
 ///
-/// Problem: writes are acknowledged before all replicas have them, and disks lose and damage
-/// chunks. Idea: manifests say which chunks must exist and the layout says where, so any node can
-/// find what is missing and have it pulled from a copy or rebuilt from its stripe.
+/// Problem: writes are acknowledged before all replicas have them, and disks lose and damage chunks. Idea: manifests
+/// say which chunks must exist and the layout says where, so any node can find what is missing and have it pulled from
+/// a copy or rebuilt from its stripe.
 ///
 ///     repair queue    copies that reads, writes and the scrubber have found damaged or missing
 ///     repair round    copies that any primary replica lacks; returns handoffs at the end
 ///     scrubber        verifies every chunk of the local node
 ///
-/// Invariant: repair deletes a handoff copy only after its primary replica has an intact one. That
-/// concerns several nodes, so the simulation checks it.
+/// Invariant: repair deletes a handoff copy only after its primary replica has an intact one. That concerns several
+/// nodes, so the simulation checks it.
 ///
 /// Source: docs/protocol/content.md, "Repair".
 package final class ChunkRepair: MaintenancePart {
@@ -32,12 +32,7 @@ package final class ChunkRepair: MaintenancePart {
     /// Limits the warnings about copies that cannot be repaired.
     let failureLimiter: LogLimiter
 
-    init(
-        _ context: MaintenanceContext,
-        state: RepairState,
-        redundancy: RedundancyMonitor,
-        antiEntropy: AntiEntropy
-    ) {
+    init(_ context: MaintenanceContext, state: RepairState, redundancy: RedundancyMonitor, antiEntropy: AntiEntropy) {
         self.redundancy = redundancy
         self.antiEntropy = antiEntropy
         self.context = context
@@ -75,8 +70,8 @@ package final class ChunkRepair: MaintenancePart {
 
     /// One round: has missing copies made, then returns handoffs.
     ///
-    /// Each node is responsible for the manifests of its share. Two nodes that disagree on their
-    /// shares do the same work twice.
+    /// Each node is responsible for the manifests of its share. Two nodes that disagree on their shares do the same
+    /// work twice.
     package func runRound() async -> RepairSummary {
         guard let redundancy = await self.redundancy.check() else { return RepairSummary() }
         return await self.runRound(after: redundancy)

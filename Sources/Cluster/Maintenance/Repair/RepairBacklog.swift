@@ -21,10 +21,7 @@ final class RepairBacklog: Sendable {
         }
 
         func subtracting(_ other: Scope) -> Scope {
-            Scope(
-                hasParts: self.hasParts && !other.hasParts,
-                partitions: self.partitions.subtracting(other.partitions)
-            )
+            Scope(hasParts: self.hasParts && !other.hasParts, partitions: self.partitions.subtracting(other.partitions))
         }
     }
 

@@ -42,11 +42,7 @@ package struct RepairBatch: Sendable {
         self.chunks.values.contains { $0.count + 3 > Limit.chunkNames }
     }
 
-    package mutating func add(
-        _ sized: SizedStripe,
-        at locations: [NodeID],
-        chunkBytes: Int = Limit.chunkBytes
-    ) {
+    package mutating func add(_ sized: SizedStripe, at locations: [NodeID], chunkBytes: Int = Limit.chunkBytes) {
         self.stripes.append((sized, locations, chunkBytes))
         for place in sized.places {
             self.chunks[locations[place], default: []].append(sized.stripe.chunk(at: place))
@@ -60,12 +56,7 @@ package struct RepairBatch: Sendable {
         _ primaryReplicas: [NodeID]
     ) {
         self.entries.append(
-            Entry(
-                chunk: chunk,
-                storageClass: storageClass,
-                isShort: isShort,
-                primaryReplicas: primaryReplicas
-            )
+            Entry(chunk: chunk, storageClass: storageClass, isShort: isShort, primaryReplicas: primaryReplicas)
         )
         for node in primaryReplicas { self.chunks[node, default: []].append(chunk) }
     }

@@ -44,10 +44,7 @@ struct RepairLog {
             guard !up.contains(node) else {
                 guard let outage = self.outages.removeValue(forKey: node) else { continue }
                 let seconds = now.elapsed(since: outage.start).components.seconds
-                self.logOutage(
-                    "node responds again",
-                    fields: ["node.name": name, "seconds": "\(seconds)"]
-                )
+                self.logOutage("node responds again", fields: ["node.name": name, "seconds": "\(seconds)"])
                 continue
             }
             guard let outage = self.outages[node] else {
@@ -55,9 +52,7 @@ struct RepairLog {
                 self.logOutage("node does not respond", fields: ["node.name": name])
                 continue
             }
-            guard !outage.isWarned, now.elapsed(since: outage.start) >= Self.outageMax else {
-                continue
-            }
+            guard !outage.isWarned, now.elapsed(since: outage.start) >= Self.outageMax else { continue }
             self.outages[node]?.isWarned = true
             self.logger.warning(
                 "node down for 15 minutes: start it, or replace it with triolet layout replace",
@@ -85,8 +80,7 @@ struct RepairLog {
     mutating func completed(_ summary: RepairSummary, _ reason: RepairReason) {
         let now = self.time.now
         let isNews =
-            !reason.isFrequent
-            || summary.repaired + summary.handoffsReturned > 0 && self.roundLimiter.admit() != nil
+            !reason.isFrequent || summary.repaired + summary.handoffsReturned > 0 && self.roundLimiter.admit() != nil
         self.logger.log(
             level: isNews ? .info : .debug,
             "repair round completed",

@@ -89,12 +89,7 @@ struct RepairRoundWorker: Worker {
         self.unanswered = probe
         let isLong = self.now.elapsed(since: start) >= self.schedule.retryPause
         let isCountOver = count == .published || count == .ended && isLong
-        return self.schedule.interrupts(
-            probe,
-            isCounting: count == .running,
-            isCountOver: isCountOver,
-            at: self.now
-        )
+        return self.schedule.interrupts(probe, isCounting: count == .running, isCountOver: isCountOver, at: self.now)
     }
 
     /// - Returns: nil if no probe is due, or if the node cannot probe yet.
@@ -149,13 +144,10 @@ struct RepairRoundWorker: Worker {
 
     private func surveyState(by redundancy: Redundancy) -> RepairSchedule.SurveyState {
         let survey = self.repair.redundancy.lastSurvey
-        guard redundancy.followsLosses(survey ?? self.repair.local.repairRow.record.fullSurvey)
-        else {
+        guard redundancy.followsLosses(survey ?? self.repair.local.repairRow.record.fullSurvey) else {
             return .precedesLoss
         }
-        if let survey, redundancy.isCurrent(survey),
-            survey.partitions == redundancy.share(of: self.repair.local.id)
-        {
+        if let survey, redundancy.isCurrent(survey), survey.partitions == redundancy.share(of: self.repair.local.id) {
             return .isCurrent
         }
         return redundancy.up.count < redundancy.layout.members.count ? .hasOtherNodes : .isOutdated

@@ -15,8 +15,7 @@ enum RepairReason: String, Sendable {
     case retry
     case interrupted = "the last round was interrupted"
 
-    /// Whether rounds for this reason follow each other so fast that the log has only those that
-    /// repair something.
+    /// Whether rounds for this reason follow each other so fast that the log has only those that repair something.
     var isFrequent: Bool { [.rowsFetched, .retry, .surveyOutdated].contains(self) }
 }
 
@@ -96,15 +95,10 @@ struct RepairSchedule {
 
     /// Whether the round in progress has to give way to a new one, which goes on with its repair.
     ///
-    /// A rebuild takes days, in which surveys must follow the cluster. An outdated survey counts
-    /// only once the round's own count is over. A node that is back cuts a count short, but never
-    /// two in a row: repair would not reach the last partitions while that node keeps restarting.
-    mutating func interrupts(
-        _ probe: Probe,
-        isCounting: Bool,
-        isCountOver: Bool,
-        at now: MonotonicInstant
-    ) -> Bool {
+    /// A rebuild takes days, in which surveys must follow the cluster. An outdated survey counts only once the round's
+    /// own count is over. A node that is back cuts a count short, but never two in a row: repair would not reach the
+    /// last partitions while that node keeps restarting.
+    mutating func interrupts(_ probe: Probe, isCounting: Bool, isCountOver: Bool, at now: MonotonicInstant) -> Bool {
         let needsSurvey = self.needsSurvey(probe, at: now)
         if !isCounting { self.wasCountCutShort = false }
         guard probe.isNodeBack || probe.requested == .nodeRestarted else {
@@ -123,12 +117,7 @@ struct RepairSchedule {
     }
 
     /// Records the end of a round that has started under the layout of `epoch`.
-    mutating func completed(
-        at now: MonotonicInstant,
-        under epoch: UInt64,
-        manifests: Int,
-        hasRepaired: Bool = false
-    ) {
+    mutating func completed(at now: MonotonicInstant, under epoch: UInt64, manifests: Int, hasRepaired: Bool = false) {
         self.last = (now, epoch, manifests, hasRepaired)
         self.wasCountCutShort = false
     }

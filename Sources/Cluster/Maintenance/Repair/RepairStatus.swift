@@ -78,12 +78,11 @@ package struct RepairStatus: Hashable, Sendable {
 
     /// An estimate of the copies that the round has yet to make.
     ///
-    /// Manifests are spread evenly over the partitions, so the count is extrapolated. That gives
-    /// too few if an earlier round has repaired the first partitions; its estimate then holds.
+    /// Manifests are spread evenly over the partitions, so the count is extrapolated. That gives too few if an earlier
+    /// round has repaired the first partitions; its estimate then holds.
     var copiesLeft: Int {
         guard !self.isInLastPass else { return 0 }
-        let counted =
-            self.partitions > 0 ? self.copiesFound * Limit.partitions / self.partitions : 0
+        let counted = self.partitions > 0 ? self.copiesFound * Limit.partitions / self.partitions : 0
         return max(0, max(counted, self.copiesInherited) - self.copiesMade)
     }
 

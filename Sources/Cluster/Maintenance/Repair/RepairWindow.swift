@@ -4,9 +4,9 @@ import Synchronization
 
 /// Congestion control for repair: bounds the copies that one node has others make at the same time.
 ///
-/// All disks are busy only with many requests in flight, but a request that waits too long times
-/// out and is wasted. So the window grows with each quick reply, and shrinks with each slow one.
-/// Its unit is the cost of a copy to a disk, in bytes. Source: docs/protocol/background-work.md.
+/// All disks are busy only with many requests in flight, but a request that waits too long times out and is wasted. So
+/// the window grows with each quick reply, and shrinks with each slow one. Its unit is the cost of a copy to a disk, in
+/// bytes. Source: docs/protocol/background-work.md.
 final class RepairWindow: Sendable {
     /// The cost of a copy besides its bytes: a spinning disk reads these during one seek.
     static let seekCost = 3 << 19
@@ -32,8 +32,7 @@ final class RepairWindow: Sendable {
 
     /// Runs `work` for each item, and begins the next one as soon as the window has room.
     ///
-    /// - Returns: the results in the order of the items; nil for those that a cancelled task has
-    ///   not begun.
+    /// - Returns: the results in the order of the items; nil for those that a cancelled task has not begun.
     func map<Item: Sendable, Value: Sendable>(
         _ items: [Item],
         cost: (Item) -> Int,
@@ -43,8 +42,7 @@ final class RepairWindow: Sendable {
             var values = [Value?](repeating: nil, count: items.count)
             var running: [Int: Int] = [:]
             for (index, item) in items.enumerated() {
-                while running.count >= Self.requestsMax
-                    || running.values.reduce(0, +) >= self.cost.withLock({ $0 }),
+                while running.count >= Self.requestsMax || running.values.reduce(0, +) >= self.cost.withLock({ $0 }),
                     let ended = await group.next()
                 {
                     values[ended.index] = ended.value

@@ -8,8 +8,8 @@ import StoreModel
 
 /// Prunes the revisions that no snapshot shows any more; garbage collection then frees the content.
 ///
-/// It passes over the node's rows with revisions in each bucket that has lost a snapshot, until a
-/// pass finds nothing, and daily. Source: docs/protocol/snapshots.md, rule S4.
+/// It passes over the node's rows with revisions in each bucket that has lost a snapshot, until a pass finds nothing,
+/// and daily. Source: docs/protocol/snapshots.md, rule S4.
 struct RevisionPruner: MaintenancePart, Worker {
     /// A slow write may add a revision long after its snapshot was deleted.
     private static let repeatInterval = Duration.seconds(86_400)
@@ -37,8 +37,8 @@ struct RevisionPruner: MaintenancePart, Worker {
         var after: [UInt8]? = nil
         var seen: Set<BucketID> = []
         var failure: (any Error)?
-        while let id = try await self.local.scan(ScanRequest(.revised(nil), after: after, limit: 1))
-            .rows.first?.key.bucket, seen.insert(id).inserted
+        while let id = try await self.local.scan(ScanRequest(.revised(nil), after: after, limit: 1)).rows.first?.key
+            .bucket, seen.insert(id).inserted
         {
             do { try await self.visit(id) } catch { failure = error }
             after = RegisterKey.endOfObjects(in: id)
@@ -54,10 +54,8 @@ struct RevisionPruner: MaintenancePart, Worker {
     private mutating func visit(_ id: BucketID) async throws {
         let bucket = try await self.metadata.bucket(withID: id)
         let now = self.environment.time.now
-        let isFirst =
-            self.passes[id] == nil || self.passes[id]?.deletions != bucket?.deletedSnapshots
-        let clean =
-            isFirst || bucket?.snapshots.isEmpty != false ? nil : self.passes[id]?.cleanSince
+        let isFirst = self.passes[id] == nil || self.passes[id]?.deletions != bucket?.deletedSnapshots
+        let clean = isFirst || bucket?.snapshots.isEmpty != false ? nil : self.passes[id]?.cleanSince
         if let clean, now.elapsed(since: clean) < Self.repeatInterval { return }
         self.passes[id] = Passes(deletions: bucket?.deletedSnapshots)
         // At first each row is left to its first replica; later passes find what that has missed.
@@ -67,8 +65,7 @@ struct RevisionPruner: MaintenancePart, Worker {
 
     /// - Returns: the number of rows that had something to prune.
     /// - Throws: the last failure, after all other rows have had their turn.
-    private func prune(_ id: BucketID, by bucket: BucketRecord?, ownOnly: Bool) async throws -> Int
-    {
+    private func prune(_ id: BucketID, by bucket: BucketRecord?, ownOnly: Bool) async throws -> Int {
         let change = self.change(by: bucket)
         var after: [UInt8]? = nil
         var found: Int = 0
@@ -79,9 +76,9 @@ struct RevisionPruner: MaintenancePart, Worker {
                 ScanRequest(.revised(id), after: after, limit: self.settings.lifecycleRows)
             )
             let due = page.rows.filter { row in
-                guard case .live(let bytes) = row.content,
-                    !ownOnly || self.metadata.turn(of: row.key) == 0
-                else { return false }
+                guard case .live(let bytes) = row.content, !ownOnly || self.metadata.turn(of: row.key) == 0 else {
+                    return false
+                }
                 return (try? [Revision](decoding: bytes))?.contains(where: change.removes) == true
             }
             found += due.count
@@ -103,15 +100,10 @@ struct RevisionPruner: MaintenancePart, Worker {
         return found
     }
 
-    private func prune(_ key: RegisterKey, _ change: PruneChange, generation: UInt64)
-        async throws(ClusterError) -> Int
+    private func prune(_ key: RegisterKey, _ change: PruneChange, generation: UInt64) async throws(ClusterError) -> Int
     {
         await self.environment.failpoint(.prune)
-        return try await self.metadata.changeDespiteFence(
-            key,
-            change: change,
-            generation: generation
-        )
+        return try await self.metadata.changeDespiteFence(key, change: change, generation: generation)
     }
 
     private func change(by bucket: BucketRecord?) -> PruneChange {

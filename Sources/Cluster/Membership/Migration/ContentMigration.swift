@@ -9,8 +9,7 @@ import Register
 import Runtime
 import StoreModel
 
-/// Content migration: copies every chunk to its new primary replicas before a joint layout becomes
-/// stable.
+/// Content migration: copies every chunk to its new primary replicas before a joint layout becomes stable.
 ///
 ///     rows of parts, then of manifests ─► batch of chunks ─► which replicas lack them? ─► pull
 ///
@@ -18,9 +17,9 @@ import StoreModel
 extension Membership {
     /// One pass, after the rows have been migrated.
     ///
-    /// Until `contentTimeout` every chunk has to be on all of its primary replicas. After that as
-    /// many copies as a write needs are enough, and chunks that no responding node has are
-    /// reported; with automatic membership, and while a disk is scanned, the change waits for them.
+    /// Until `contentTimeout` every chunk has to be on all of its primary replicas. After that as many copies as a
+    /// write needs are enough, and chunks that no responding node has are reported; with automatic membership, and
+    /// while a disk is scanned, the change waits for them.
     ///
     /// - Returns: whether the stable layout may follow.
     func migrateContent(to joint: Layout, _ progress: ContentProgress) async -> Bool {
@@ -55,8 +54,7 @@ extension Membership {
             return false
         }
         // The chunks of a replaced part are freed, and only the rows of the parts show that.
-        let needsRows =
-            pass.isTruncated || pass.underReplicated.contains { $0.chunk.partNumber > 0 }
+        let needsRows = pass.isTruncated || pass.underReplicated.contains { $0.chunk.partNumber > 0 }
         progress.underReplicated = needsRows ? nil : pass.underReplicated
         progress.skipped = pass.skipped
         if let key = pass.skipped {
@@ -98,9 +96,7 @@ extension Membership {
                 timeout: self.metadata.settings.registerTimeout
             )
             while let found = await rows.next() {
-                guard !Task.isCancelled, await self.migrateChunks(of: found, &pass) else {
-                    return false
-                }
+                guard !Task.isCancelled, await self.migrateChunks(of: found, &pass) else { return false }
             }
             guard pass.joint.hasAllRows(rows.complete) else { return false }
         }
@@ -109,14 +105,9 @@ extension Membership {
     }
 
     /// Migrates chunks that were under-replicated at the end of the last pass.
-    private func migrateAgain(
-        _ chunks: [UnderReplicatedChunk],
-        into pass: inout ContentPass
-    ) async -> Bool {
+    private func migrateAgain(_ chunks: [UnderReplicatedChunk], into pass: inout ContentPass) async -> Bool {
         for chunk in chunks {
-            guard !Task.isCancelled, self.metadata.layouts.epoch == pass.joint.epoch else {
-                return false
-            }
+            guard !Task.isCancelled, self.metadata.layouts.epoch == pass.joint.epoch else { return false }
             if let stripe = chunk.stripe {
                 await self.migrate(stripe, into: &pass)
             } else {
@@ -157,12 +148,7 @@ extension Membership {
                     ? true : await self.migrateStoredChunks(of: manifest, listedBy: key, &pass)
             }
             let isShort = RepairBatch.isShort(record)
-            await self.migrate(
-                record.ownRuns(of: manifest),
-                as: record.storageClass,
-                isShort: isShort,
-                into: &pass
-            )
+            await self.migrate(record.ownRuns(of: manifest), as: record.storageClass, isShort: isShort, into: &pass)
         case .part:
             // Chunks that only an attempt before the chosen one lists may have been deleted.
             if bodies.count > 1 {
@@ -177,18 +163,14 @@ extension Membership {
                 }
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .upload, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs,
-            .signOuts,
-            .clusterKeys:
+        case .object, .upload, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
             break
         }
         return true
     }
 
     /// Migrates all chunks of the upload of a part whose record cannot be decoded.
-    private func migrateStoredChunks(ofPart key: RegisterKey, _ pass: inout ContentPass) async
-        -> Bool
-    {
+    private func migrateStoredChunks(ofPart key: RegisterKey, _ pass: inout ContentPass) async -> Bool {
         guard case .part(let bucket, let object, let id, _) = key,
             let state = await self.read(.upload(bucket, object, id))
         else { return false }
@@ -209,9 +191,7 @@ extension Membership {
         of manifest: ManifestID,
         listedBy key: RegisterKey,
         _ pass: inout ContentPass
-    ) async
-        -> Bool
-    {
+    ) async -> Bool {
         self.local.suspects.insert(key)
         // Otherwise a chunk could be on nodes that are down only, and nothing would show its loss.
         let down = pass.joint.members.count { !pass.up.contains($0) }
@@ -221,9 +201,7 @@ extension Membership {
         for node in pass.joint.members where pass.up.contains(node) {
             var after: ChunkName? = first
             while let last = after {
-                let page = await self.logger.attempt(
-                    "list the chunks of \(manifest) on \(node.short)"
-                ) {
+                let page = await self.logger.attempt("list the chunks of \(manifest) on \(node.short)") {
                     try await self.metadata.caller.chunkNames(
                         after: last,
                         on: node,
@@ -246,8 +224,8 @@ extension Membership {
 
     /// Migrates the chunks of a part, unless its upload is completed or closed.
     ///
-    /// After a completion that was refused the upload is open and its manifest sealed; parts that
-    /// it did not list stay until the upload is closed.
+    /// After a completion that was refused the upload is open and its manifest sealed; parts that it did not list stay
+    /// until the upload is closed.
     private func migrateChunks(of part: PartRecord, _ pass: inout ContentPass) async -> Bool {
         if pass.upload?.manifest != part.manifest {
             guard let state = await self.read(.manifest(part.manifest)) else { return false }
@@ -256,11 +234,7 @@ extension Membership {
             pass.upload = (part.manifest, isOpen ? record?.storageClass : nil)
         }
         guard let storageClass = pass.upload?.storageClass else { return true }
-        await self.migrate(
-            part.segments.filter { $0.manifest == part.manifest },
-            as: storageClass,
-            into: &pass
-        )
+        await self.migrate(part.segments.filter { $0.manifest == part.manifest }, as: storageClass, into: &pass)
         return true
     }
 
@@ -342,10 +316,7 @@ extension Membership {
     }
 
     /// Has handoff nodes store a chunk, as a write does, if too few primary replicas have it.
-    private func redundancy(
-        of underReplicated: UnderReplicatedChunk,
-        by joint: Layout
-    ) async -> Redundancy {
+    private func redundancy(of underReplicated: UnderReplicatedChunk, by joint: Layout) async -> Redundancy {
         if let stripe = underReplicated.stripe {
             return await self.redundancy(of: stripe, by: joint)
         }
@@ -356,15 +327,9 @@ extension Membership {
         let sources = joint.searchList(of: chunk)
         let request = PullRequest(source: chunk, target: chunk, sources: sources)
         let stored = await self.logger.attempt("store \(chunk) on handoff nodes") {
-            try await self.chunks.store(
-                chunk,
-                as: underReplicated.storageClass,
-                .pullChunk(request)
-            )
+            try await self.chunks.store(chunk, as: underReplicated.storageClass, .pullChunk(request))
         }
-        guard await self.repair.isLive(chunk.manifest, afterCopiesTo: remaining) else {
-            return .notNeeded
-        }
+        guard await self.repair.isLive(chunk.manifest, afterCopiesTo: remaining) else { return .notNeeded }
         if stored != nil { return .enough }
         for node in sources where await self.hasIntactCopy(of: chunk, node) != false {
             return .scarce
@@ -378,16 +343,13 @@ extension Membership {
             try await self.chunks.ensureStored(sized)
         }
         let remaining = joint.preferenceList(of: sized.stripe)
-        guard await self.repair.isLive(sized.stripe.first.manifest, afterCopiesTo: remaining) else {
-            return .notNeeded
-        }
+        guard await self.repair.isLive(sized.stripe.first.manifest, afterCopiesTo: remaining) else { return .notNeeded }
         if stored != nil { return .enough }
         var intact = 0
         for (place, nodes) in await self.repair.holders(of: sized).sorted(by: {
             $0.key < $1.key
         }) {
-            for node in nodes
-            where await self.hasIntactCopy(of: sized.stripe.chunk(at: place), node) != false {
+            for node in nodes where await self.hasIntactCopy(of: sized.stripe.chunk(at: place), node) != false {
                 intact += 1
                 break
             }
@@ -398,11 +360,7 @@ extension Membership {
     /// - Returns: nil if the node cannot tell, because a disk hangs or is being scanned.
     private func hasIntactCopy(of chunk: ChunkName, _ node: NodeID) async -> Bool? {
         do throws(PeerCallError) {
-            _ = try await self.metadata.caller.readChunk(
-                chunk,
-                on: node,
-                within: self.chunks.settings.chunkTimeout
-            )
+            _ = try await self.metadata.caller.readChunk(chunk, on: node, within: self.chunks.settings.chunkTimeout)
             return true
         } catch {
             guard case .failure(let failure) = error, failure.code.leavesDoubt else { return false }

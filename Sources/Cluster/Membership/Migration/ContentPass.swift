@@ -6,8 +6,8 @@ import Synchronization
 
 /// State of content migration between two passes.
 ///
-/// After a pass over all manifests only the chunks that were under-replicated are checked again:
-/// operations that store more ensure their replication (`ManifestStore.ensureReplicated`).
+/// After a pass over all manifests only the chunks that were under-replicated are checked again: operations that store
+/// more ensure their replication (`ManifestStore.ensureReplicated`).
 final class ContentProgress: Sendable {
     /// Under-replicated chunks remembered, at most; with more, all manifests are read again.
     static let chunksMax = 4_096
@@ -64,8 +64,7 @@ struct ContentPass {
     var scarce = 0
     /// Chunks that no responding node has.
     var lost: [ChunkName] = []
-    /// The upload of the last part, and its storage class if it is open: the parts of one upload
-    /// follow each other.
+    /// The upload of the last part, and its storage class if it is open: the parts of one upload follow each other.
     var upload: (manifest: ManifestID, storageClass: StorageClass?)?
 
     init(_ joint: Layout, up: Set<NodeID>, isOverdue: Bool) {

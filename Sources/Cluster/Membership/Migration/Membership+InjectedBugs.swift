@@ -50,10 +50,7 @@ extension PartitionMigration {
     }
 
     /// Installs what was read too early; nil if nothing was.
-    func installEarly(
-        _ task: MigrationTask,
-        floors: [PartitionFloors]
-    ) async throws(PeerCallError) -> Bool? {
+    func installEarly(_ task: MigrationTask, floors: [PartitionFloors]) async throws(PeerCallError) -> Bool? {
         guard let early = self.early.withLock({ $0[task.partition] }) else { return nil }
         for batch in early { guard await self.install(batch, task) else { return false } }
         return await self.raiseFloors(to: floors, task)

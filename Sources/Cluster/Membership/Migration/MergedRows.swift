@@ -72,9 +72,7 @@ struct MergedRows {
             var page = await self.page(scan, of: source.node)
             if page == nil { page = await self.page(scan, of: source.node) }
             // A page that does not advance would repeat without end.
-            if let next = page?.next, let after = source.after,
-                !after.lexicographicallyPrecedes(next)
-            {
+            if let next = page?.next, let after = source.after, !after.lexicographicallyPrecedes(next) {
                 page = nil
             }
             self.sources[index].page = page?.rows[...] ?? []

@@ -16,8 +16,8 @@ struct MigrationBatch: Sendable {
     var recommits: [RegisterKey] = []
 }
 
-/// Reads a partition page by page in the order of the index: which rows there are, their ballots
-/// with promises, then the values that some new replica may lack.
+/// Reads a partition page by page in the order of the index: which rows there are, their ballots with promises, then
+/// the values that some new replica may lack.
 struct MigrationReader {
     private let task: MigrationTask
     private let migration: PartitionMigration
@@ -34,10 +34,8 @@ struct MigrationReader {
         let caller = migration.metadata.caller
         let timeout = migration.settings.registerTimeout
         self.streams = task.sources.map { node in
-            BallotStream(
-                task.partition,
-                ranges: (0..<RowDigest.ranges).map { UInt16($0) }
-            ) { request throws(PeerCallError) in
+            BallotStream(task.partition, ranges: (0..<RowDigest.ranges).map { UInt16($0) }) {
+                request throws(PeerCallError) in
                 try await caller.ballots(request, on: node, under: task.epoch, within: timeout)
             }
         }
@@ -61,9 +59,7 @@ struct MigrationReader {
                 let sources = self.task.sources.indices.filter {
                     rows[$0][index].accepted == ballot
                 }
-                installs.append(
-                    Install(row: keys[index], ballot: ballot, isChosen: isChosen, sources: sources)
-                )
+                installs.append(Install(row: keys[index], ballot: ballot, isChosen: isChosen, sources: sources))
             }
         }
         for source in self.task.sources.indices {
@@ -89,11 +85,7 @@ struct MigrationReader {
         from source: Int,
         into batch: inout MigrationBatch
     ) async throws(PeerCallError) {
-        let rows = try await self.rows(
-            installs.map(\.row),
-            of: self.task.sources[source],
-            values: true
-        )
+        let rows = try await self.rows(installs.map(\.row), of: self.task.sources[source], values: true)
         for (install, row) in zip(installs, rows) {
             guard case .row(_, install.ballot, let value?) = row else {
                 // The register has changed meanwhile.
@@ -137,8 +129,7 @@ struct MigrationReader {
                 if first.map({ RowBallot.precedes(row, $0) }) ?? true { first = row }
             }
             guard let first else { break }
-            for index in self.streams.indices
-            where try await self.streams[index].peek()?.row == first.row {
+            for index in self.streams.indices where try await self.streams[index].peek()?.row == first.row {
                 self.streams[index].advance()
             }
             keys.append(first.row)

@@ -48,9 +48,7 @@ extension PartitionMigration {
         while !rest.isEmpty {
             var page: [Int] = []
             var bytes = 0
-            while let index = rest.first, page.count < HeldRowsRequest.keysMax,
-                bytes < HeldRowsRequest.pageBytes
-            {
+            while let index = rest.first, page.count < HeldRowsRequest.keysMax, bytes < HeldRowsRequest.pageBytes {
                 rest = rest.dropFirst()
                 page.append(index)
                 bytes += batch.rows[index].value.byteCount

@@ -10,14 +10,14 @@ import Synchronization
 
 /// Partition migration: copies the rows of changed partitions to their new replicas.
 ///
-/// Problem: nodes join and leave while clients write. Idea: during a joint layout each write needs
-/// a majority of the old and of the new replicas, so only older values have to be copied. The
-/// migration remembers the partitions that are done, so that the next attempt continues.
+/// Problem: nodes join and leave while clients write. Idea: during a joint layout each write needs a majority of the
+/// old and of the new replicas, so only older values have to be copied. The migration remembers the partitions that are
+/// done, so that the next attempt continues.
 ///
 ///     fences of all buckets ─► rows, page by page ─► floors
 ///
-/// Invariant: rows are read from a majority of old replicas that already act by the joint layout;
-/// those have all that was chosen before it.
+/// Invariant: rows are read from a majority of old replicas that already act by the joint layout; those have all that
+/// was chosen before it.
 ///
 /// Source: docs/protocol/layout.md, "Migrating rows".
 final class PartitionMigration: Sendable {
@@ -76,9 +76,7 @@ final class PartitionMigration: Sendable {
         let partitions = self.joint.changedPartitions.filter { !migrated.contains($0) }
         guard !partitions.isEmpty else { return true }
         await self.environment.failpoint(.migration)
-        guard let ready = await self.migrateFences(of: partitions, from: switched) else {
-            return false
-        }
+        guard let ready = await self.migrateFences(of: partitions, from: switched) else { return false }
         var rest = partitions[...]
         while !rest.isEmpty, !Task.isCancelled {
             let batch = Array(rest.prefix(Self.parallelPartitions))
@@ -105,12 +103,8 @@ final class PartitionMigration: Sendable {
         }
     }
 
-    func task(
-        for partition: PartitionID,
-        _ switched: Set<NodeID>,
-        _ ready: Set<NodeID>,
-        attempt: Int
-    ) -> MigrationTask {
+    func task(for partition: PartitionID, _ switched: Set<NodeID>, _ ready: Set<NodeID>, attempt: Int) -> MigrationTask
+    {
         let old = self.joint.oldReplicaSet(of: partition) ?? []
         let present = old.filter { switched.contains($0) }
         // Each attempt reads another majority, in case a node of the last one does not respond.
@@ -202,10 +196,7 @@ extension PartitionMigration {
     /// Copies the bucket fences that a majority of the old replicas has to the new ones.
     ///
     /// - Returns: the new replicas that have them all; nil if too few old ones respond.
-    private func migrateFences(
-        of partitions: [PartitionID],
-        from switched: Set<NodeID>
-    ) async -> Set<NodeID>? {
+    private func migrateFences(of partitions: [PartitionID], from switched: Set<NodeID>) async -> Set<NodeID>? {
         var fences: [BucketID: UInt64] = [:]
         var sources: Set<NodeID> = []
         for node in self.joint.members where switched.contains(node) {

@@ -31,8 +31,8 @@ package struct BucketSnapshots: Sendable {
                 await self.waitForEnd(ofPause: record, name)
             }
             // A later generation has begun during this call, whichever task has read it.
-            if let cached = self.metadata.buckets.value(for: name), cached.id == record.id,
-                cached.state == .active, cached.generation > record.generation
+            if let cached = self.metadata.buckets.value(for: name), cached.id == record.id, cached.state == .active,
+                cached.generation > record.generation
             {
                 return cached
             }
@@ -62,9 +62,7 @@ package struct BucketSnapshots: Sendable {
     /// Reads a bucket after rows of one of its snapshots were read, which may have been pruned.
     ///
     /// - Throws: `snapshotNotFound` unless it is still listed (rule S6).
-    package func check(_ generation: UInt64, of name: BucketReference, id: BucketID)
-        async throws(ClusterError)
-    {
+    package func check(_ generation: UInt64, of name: BucketReference, id: BucketID) async throws(ClusterError) {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.snapshotNotCheckedAfterRead) { return }
         #endif
@@ -75,9 +73,10 @@ package struct BucketSnapshots: Sendable {
     }
 
     /// A record of a bucket that has a snapshot, for reading its rows.
-    package func bucket(_ name: BucketReference, withSnapshot generation: UInt64)
-        async throws(ClusterError) -> BucketRecord
-    {
+    package func bucket(
+        _ name: BucketReference,
+        withSnapshot generation: UInt64
+    ) async throws(ClusterError) -> BucketRecord {
         let cached = self.metadata.freshCachedBucket(of: name)
         if let cached, cached.snapshot(closing: generation)?.isSealed == true { return cached }
         let bucket = try await self.metadata.bucketRecord(name)

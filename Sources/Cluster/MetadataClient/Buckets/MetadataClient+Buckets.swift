@@ -6,16 +6,14 @@ import Runtime
 package import StoreModel
 
 extension MetadataClient {
-    /// Reads of a bucket that another coordinator is deleting, at most 100 ms apart, before the
-    /// deletion counts as abandoned.
+    /// Reads of a bucket that another coordinator is deleting, at most 100 ms apart, before the deletion counts as
+    /// abandoned.
     private static let deletionReadsMax = 20
 
     /// The record of a bucket that clients may use: see ``storedBucket(_:)``.
     ///
     /// - Throws: `bucketNotFound`, `forkInProgress`.
-    package func bucketRecord(_ bucket: some BucketSelector) async throws(ClusterError)
-        -> BucketRecord
-    {
+    package func bucketRecord(_ bucket: some BucketSelector) async throws(ClusterError) -> BucketRecord {
         let record = try await self.storedBucket(bucket)
         guard record.state != .filling else { throw ClusterError(.forkInProgress) }
         return record
@@ -23,14 +21,11 @@ extension MetadataClient {
 
     /// The record of a bucket, as a quorum has it.
     ///
-    /// Its state may be `deleting` or `paused`. It then has the generation before that, which the
-    /// fence refuses: no other operation may complete a write that the deletion or the snapshot has
-    /// not seen.
+    /// Its state may be `deleting` or `paused`. It then has the generation before that, which the fence refuses: no
+    /// other operation may complete a write that the deletion or the snapshot has not seen.
     ///
     /// - Throws: `bucketNotFound`, also if another bucket has taken the name (rule AUTH-1).
-    package func storedBucket(_ bucket: some BucketSelector) async throws(ClusterError)
-        -> BucketRecord
-    {
+    package func storedBucket(_ bucket: some BucketSelector) async throws(ClusterError) -> BucketRecord {
         let bucket = bucket.reference
         let record = try await self.readBucket(bucket.name)
         guard bucket.matches(record.id) else {
@@ -56,15 +51,14 @@ extension MetadataClient {
         return record
     }
 
-    /// The cached bucket, if it is young enough to be used without a read
-    /// (``MetadataSettings/bucketCacheAge``), and the local node knows no later generation.
+    /// The cached bucket, if it is young enough to be used without a read (``MetadataSettings/bucketCacheAge``), and
+    /// the local node knows no later generation.
     package func freshCachedBucket(of selector: some BucketSelector) -> BucketRecord? {
         let reference = selector.reference
         let age = self.settings.bucketCacheAge
         guard age > .zero else { return nil }
         let oldest = self.environment.time.now.advanced(by: .zero - age)
-        guard let bucket = self.buckets.activeBucket(reference.name, since: oldest),
-            reference.matches(bucket.id),
+        guard let bucket = self.buckets.activeBucket(reference.name, since: oldest), reference.matches(bucket.id),
             bucket.generation >= self.local.fence(of: bucket.id)
         else { return nil }
         return bucket
@@ -72,15 +66,13 @@ extension MetadataClient {
 
     /// Runs `work` with the cached bucket while `revalidate` reads it.
     ///
-    /// Both happen within the operation, so the result of `work` is as good as if it had followed
-    /// the read.
+    /// Both happen within the operation, so the result of `work` is as good as if it had followed the read.
     ///
     /// - Parameters:
     ///   - name: The bucket.
     ///   - revalidate: Reads the bucket's register.
     ///   - work: Runs only if the bucket is cached.
-    /// - Returns: the bucket, and the result of `work`; nil if the bucket was not cached or has
-    ///   changed.
+    /// - Returns: the bucket, and the result of `work`; nil if the bucket was not cached or has changed.
     /// - Throws: the error of `revalidate`.
     package func withCachedBucket<Value: Sendable>(
         in name: BucketReference,
@@ -98,9 +90,7 @@ extension MetadataClient {
     /// The record of a bucket that accepts writes.
     ///
     /// Waits for a deletion or a snapshot in progress, and aborts one that was abandoned.
-    package func writableBucket(_ bucket: some BucketSelector) async throws(ClusterError)
-        -> BucketRecord
-    {
+    package func writableBucket(_ bucket: some BucketSelector) async throws(ClusterError) -> BucketRecord {
         let bucket = bucket.reference
         for _ in 0..<Self.deletionReadsMax {
             let record = try await self.snapshots.unpausedBucket(bucket)
@@ -119,9 +109,7 @@ extension MetadataClient {
     /// The record of the bucket with an id, in a generation that is not paused; nil if it is gone.
     ///
     /// A cached record will do if it is active, and has at least the generation `least`.
-    package func bucket(withID id: BucketID, atLeast least: UInt64 = .max)
-        async throws(ClusterError) -> BucketRecord?
-    {
+    package func bucket(withID id: BucketID, atLeast least: UInt64 = .max) async throws(ClusterError) -> BucketRecord? {
         if let name = self.buckets.name(of: id) {
             if let cached = self.buckets.value(for: name), cached.id == id, cached.state == .active,
                 cached.generation >= least
@@ -139,9 +127,7 @@ extension MetadataClient {
         return try await self.bucket(name, ifID: id)
     }
 
-    private func bucket(_ name: BucketName, ifID id: BucketID) async throws(ClusterError)
-        -> BucketRecord?
-    {
+    private func bucket(_ name: BucketName, ifID id: BucketID) async throws(ClusterError) -> BucketRecord? {
         do throws(ClusterError) {
             var record = try await self.storedBucket(name)
             if record.state == .paused {

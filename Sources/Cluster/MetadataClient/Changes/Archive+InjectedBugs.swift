@@ -9,8 +9,7 @@ struct BuggyCompaction: RegisterChange {
     let base: CompactChange
     let bugs: Set<InjectedBug>
 
-    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool>
-    {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         var change = self.base
         var old = try ObjectRecord(value)
         let moved = change.plan.moved
@@ -20,9 +19,7 @@ struct BuggyCompaction: RegisterChange {
         {
             change.plan.base = root.pages
         }
-        if self.bugs.contains(.recordEmptiedMeanwhile), old.holders.isEmpty,
-            change.plan.base.isEmpty
-        {
+        if self.bugs.contains(.recordEmptiedMeanwhile), old.holders.isEmpty, change.plan.base.isEmpty {
             old.archive = ArchiveRoot(last: moved[0].sequence, created: old.modified)
             old.archive?.pages = change.pages
             for version in moved { old.archive?.masks.insert(version.sequence) }
@@ -34,9 +31,7 @@ struct BuggyCompaction: RegisterChange {
                 if self.bugs.contains(.movedVersionDeletedMeanwhile) {
                     record.archive?.masks.remove(version.sequence...version.sequence)
                 }
-                if self.bugs.contains(
-                    version.id == newest ? .newestVersionMoved : .movedVersionEditedMeanwhile
-                ) {
+                if self.bugs.contains(version.id == newest ? .newestVersionMoved : .movedVersionEditedMeanwhile) {
                     record.versions.removeAll { $0.id == version.id }
                 }
             }
@@ -52,9 +47,7 @@ private struct BuggyDeletion<Base: RegisterChange>: RegisterChange {
     let base: Base
     let bugs: Set<InjectedBug>
 
-    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<
-        Base.Outcome
-    > {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Base.Outcome> {
         let old = try ObjectRecord(value)
         return try self.base.apply(to: value, ballot: ballot).tampered { record in
             guard let root = old.archive, let newest = old.newest else { return }
@@ -92,9 +85,7 @@ extension RegisterChange {
 extension ChangeDecision {
     /// The decision to write an object's record, after `tamper` has changed that.
     package func tampered(_ tamper: (inout ObjectRecord) -> Void) throws(RecordError) -> Self {
-        guard case .write(let body?, _, let nextAbove, let requests, let outcome) = self else {
-            return self
-        }
+        guard case .write(let body?, _, let nextAbove, let requests, let outcome) = self else { return self }
         var record = try ObjectRecord(decoding: body)
         tamper(&record)
         return .write(

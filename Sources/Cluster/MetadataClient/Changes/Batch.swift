@@ -26,15 +26,11 @@ struct Batch {
     ///
     /// - Returns: the changes to withdraw, because their references could not be raised, or their
     ///   ``WriteTerms/beforeAccept`` has thrown.
-    mutating func prepare(
-        _ outcome: CombinedChange.Outcome,
-        at ballot: Ballot
-    ) async -> Set<Int> {
+    mutating func prepare(_ outcome: CombinedChange.Outcome, at ballot: Ballot) async -> Set<Int> {
         let failed = await withTaskGroup(of: (Int, (any Error)?).self) { group in
             for (index, result) in outcome.enumerated() {
                 let change = self.changes[index]
-                guard case .wrote? = result, change.reference != nil || change.beforeAccept != nil
-                else { continue }
+                guard case .wrote? = result, change.reference != nil || change.beforeAccept != nil else { continue }
                 group.addTask {
                     do {
                         try await change.reference?.cover(ballot)
@@ -58,8 +54,8 @@ struct Batch {
 
     /// Delivers the result of the proposal to each change.
     ///
-    /// - Returns: the changes that were not part of the committed value, and certainly had no
-    ///   effect; they go into another proposal.
+    /// - Returns: the changes that were not part of the committed value, and certainly had no effect; they go into
+    ///   another proposal.
     func finish(_ end: CombinedResult) -> [QueuedChange] {
         switch end.result {
         case .success(let changed?): return self.finish(changed)

@@ -35,9 +35,8 @@ final class QueuedChange: Sendable {
 
 /// Changes that wait on this coordinator, by register, in order of arrival.
 ///
-/// One proposal is in flight for each register: several would only preempt each other. Changes that
-/// arrive meanwhile go into the next one (group commit). Ballots alone order the changes of other
-/// coordinators.
+/// One proposal is in flight for each register: several would only preempt each other. Changes that arrive meanwhile go
+/// into the next one (group commit). Ballots alone order the changes of other coordinators.
 final class ChangeQueue: Sendable {
     /// Maximum number of waiting changes per register; further ones are refused.
     private static let waitingMax = 1_000
@@ -66,8 +65,8 @@ final class ChangeQueue: Sendable {
         }
     }
 
-    /// Dequeues the changes for the next proposal: the first one, and those directly behind it with
-    /// the same generation and `mayYield`, up to ``CombinedChange/countMax``.
+    /// Dequeues the changes for the next proposal: the first one, and those directly behind it with the same generation
+    /// and `mayYield`, up to ``CombinedChange/countMax``.
     ///
     /// - Returns: nil if there are none; from then on the register is not busy.
     func next(_ key: RegisterKey) -> [QueuedChange]? {

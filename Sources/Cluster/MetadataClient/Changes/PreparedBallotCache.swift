@@ -3,14 +3,12 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Prepared ballots of this coordinator by register (Multi-Paxos): a change that finds one needs no
-/// prepare.
+/// Prepared ballots of this coordinator by register (Multi-Paxos): a change that finds one needs no prepare.
 ///
-/// There are two kinds. The accept of a change can also promise a ballot for the coordinator's next
-/// change, which then needs one round trip and one sync instead of two. And an operation can
-/// prepare a ballot ahead of its change, while it is still receiving content. Either may have been
-/// preempted since; then the accept is refused, and the change prepares another one. Source:
-/// docs/protocol/registers.md, "Prepared ballots".
+/// There are two kinds. The accept of a change can also promise a ballot for the coordinator's next change, which then
+/// needs one round trip and one sync instead of two. And an operation can prepare a ballot ahead of its change, while
+/// it is still receiving content. Either may have been preempted since; then the accept is refused, and the change
+/// prepares another one. Source: docs/protocol/registers.md, "Prepared ballots".
 final class PreparedBallotCache: Sendable {
     /// This coordinator's last change of a register.
     struct OwnChange: Sendable {
@@ -65,9 +63,7 @@ final class PreparedBallotCache: Sendable {
         self.state.withLock { state in
             if state.inFlight[key] != nil { return false }
             if state.ownChanges.value(for: key, at: now)?.next != nil { return false }
-            if let early = state.earlyBallots.value(for: key),
-                now.elapsed(since: early.since) <= Self.ageMax
-            {
+            if let early = state.earlyBallots.value(for: key), now.elapsed(since: early.since) <= Self.ageMax {
                 return false
             }
             state.earlyBallots.remove(key)
@@ -77,11 +73,7 @@ final class PreparedBallotCache: Sendable {
     }
 
     /// Shares a ballot that was prepared ahead; nil if that failed.
-    func endPrepare(
-        _ key: RegisterKey,
-        prepared: PreparedBallot?,
-        at now: MonotonicInstant
-    ) -> SharedBallot? {
+    func endPrepare(_ key: RegisterKey, prepared: PreparedBallot?, at now: MonotonicInstant) -> SharedBallot? {
         let ballot = prepared.map { SharedBallot($0) }
         let waiting = self.state.withLock { state in
             guard let waiting = state.inFlight.removeValue(forKey: key) else {

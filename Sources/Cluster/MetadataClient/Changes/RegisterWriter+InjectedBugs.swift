@@ -19,22 +19,12 @@ extension Ballot {
 
     /// One round below.
     package var before: Ballot {
-        Ballot(
-            round: self.round - 1,
-            node: self.node,
-            incarnation: self.incarnation,
-            sequence: self.sequence
-        )
+        Ballot(round: self.round - 1, node: self.node, incarnation: self.incarnation, sequence: self.sequence)
     }
 
     /// One round above.
     package var after: Ballot {
-        Ballot(
-            round: self.round + 1,
-            node: self.node,
-            incarnation: self.incarnation,
-            sequence: self.sequence
-        )
+        Ballot(round: self.round + 1, node: self.node, incarnation: self.incarnation, sequence: self.sequence)
     }
 }
 
@@ -69,20 +59,15 @@ extension RegisterWriter {
 
     private func withBugs(_ change: AddReferenceChange) -> any RegisterChange {
         if case .seal(let segments, _, _) = change.want {
-            return self.settings.injects(.sealAfterAbort)
-                ? RevivalChange(base: change, segments: segments) : change
+            return self.settings.injects(.sealAfterAbort) ? RevivalChange(base: change, segments: segments) : change
         }
-        return self.settings.injects(.referenceToDeleted)
-            ? ReferenceToDeletedChange(base: change) : change
+        return self.settings.injects(.referenceToDeleted) ? ReferenceToDeletedChange(base: change) : change
     }
 }
 
 extension Batch {
     /// ``prepare(_:at:)`` that raises only the reference of the first change.
-    mutating func prepareFirst(
-        _ outcome: CombinedChange.Outcome,
-        at ballot: Ballot
-    ) async -> Set<Int> {
+    mutating func prepareFirst(_ outcome: CombinedChange.Outcome, at ballot: Ballot) async -> Set<Int> {
         let first = outcome.enumerated().map { $0 == 0 ? $1 : nil }
         let failed = await self.prepare(first, at: ballot)
         if failed.isEmpty { self.markSent(outcome) }
@@ -104,10 +89,7 @@ extension ObjectChange {
 package struct ForcedDeletionChange: RegisterChange {
     package init() {}
 
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<[ManifestID]> {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<[ManifestID]> {
         guard let body = value?.body else { return .keep([]) }
         var record = try ManifestRecord(decoding: body)
         record.state = .deleted
@@ -140,9 +122,7 @@ struct RevivalChange: RegisterChange {
         ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<ManifestRecord.ReferenceOutcome> {
         let decision = try self.base.apply(to: value, ballot: ballot)
-        guard case .keep(.gone) = decision, let value, value.changeNumber > 0 else {
-            return decision
-        }
+        guard case .keep(.gone) = decision, let value, value.changeNumber > 0 else { return decision }
         var record = ManifestRecord.neverCreated
         if let body = value.body { record = try ManifestRecord(decoding: body) }
         record.state = .sealed
@@ -158,10 +138,7 @@ package struct LateCreation: RegisterChange {
 
     package init(record: ManifestRecord) { self.record = record }
 
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         guard let value, value.changeNumber > 0 else {
             return .write(body: self.record.encoded, hasGarbage: false, true)
         }
@@ -175,10 +152,7 @@ package struct LateCreation: RegisterChange {
 struct DecisionWithoutFence: RegisterChange {
     let base: ResolveRenameChange
 
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Bool> {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         let decision = try self.base.apply(to: value, ballot: ballot)
         if case .write(_, _, _, _, let isCommitted) = decision { return .keep(isCommitted) }
         return decision
@@ -189,10 +163,7 @@ struct DecisionWithoutFence: RegisterChange {
 struct MoveDroppingChange<Base: RegisterChange>: RegisterChange {
     let base: Base
 
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Base.Outcome> {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Base.Outcome> {
         guard let value, case .moved? = try ObjectRecord.pending(in: value.body) else {
             return try self.base.apply(to: value, ballot: ballot)
         }
@@ -211,18 +182,12 @@ struct MoveDroppingChange<Base: RegisterChange>: RegisterChange {
 struct ForgetfulChange<Base: RegisterChange>: RegisterChange {
     let base: Base
 
-    func apply(
-        to value: RegisterValue?,
-        ballot: Ballot
-    ) throws(RecordError) -> ChangeDecision<Base.Outcome> {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Base.Outcome> {
         let decision = try self.base.apply(to: value, ballot: ballot)
-        guard case .write(let body?, _, let nextAbove, _, let outcome) = decision else {
-            return decision
-        }
+        guard case .write(let body?, _, let nextAbove, _, let outcome) = decision else { return decision }
         var record = try ObjectRecord(decoding: body)
         record.garbage = try ObjectRecord(value).garbage
-        let isEmpty =
-            record.versions.isEmpty && record.garbage.isEmpty && record.pending == nil
+        let isEmpty = record.versions.isEmpty && record.garbage.isEmpty && record.pending == nil
         return .write(
             body: isEmpty ? nil : record.encoded,
             hasGarbage: !record.garbage.isEmpty || record.pending != nil,

@@ -5,8 +5,8 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// Changes registers for this coordinator: one proposal at a time for each register, with all
-/// changes that have arrived meanwhile, and with as few rounds as possible.
+/// Changes registers for this coordinator: one proposal at a time for each register, with all changes that have arrived
+/// meanwhile, and with as few rounds as possible.
 package final class RegisterWriter: Sendable {
     package let proposer: RegisterProposer<ClusterReplicas>
     let settings: MetadataSettings
@@ -63,8 +63,7 @@ package final class RegisterWriter: Sendable {
 
     /// Prepares a ballot ahead of a change.
     ///
-    /// - Returns: nil if that fails or is not needed: there is one already, or it would preempt
-    ///   another change.
+    /// - Returns: nil if that fails or is not needed: there is one already, or it would preempt another change.
     func prepare(_ key: RegisterKey) async -> SharedBallot? {
         let now = self.now
         if self.queue.isBusy(key) || self.contended.contains(key, at: now) { return nil }
@@ -86,9 +85,7 @@ package final class RegisterWriter: Sendable {
         let deadline = started.advanced(by: terms.deadline ?? self.settings.changeDeadline)
         var proposed: any RegisterChange = change
         #if INJECTED_BUGS
-        proposed =
-            self.withRevisionBugs(change, at: key, generation: terms.generation)
-            ?? self.withBugs(change)
+        proposed = self.withRevisionBugs(change, at: key, generation: terms.generation) ?? self.withBugs(change)
         #endif
         let queued = QueuedChange(proposed, terms, deadline: deadline)
         switch self.queue.append(queued, of: key) {
@@ -167,8 +164,8 @@ package final class RegisterWriter: Sendable {
                     return await batch.prepare(outcome, at: ballot)
                 }
                 self.learn(from: result, key, generation: batch.generation)
-                if case .object = key, case .success(let changed?) = result.result,
-                    let body = changed.state.body, ObjectRecord.hasOutbox(in: body)
+                if case .object = key, case .success(let changed?) = result.result, let body = changed.state.body,
+                    ObjectRecord.hasOutbox(in: body)
                 {
                     self.dispatcher?.recordChosen(body, at: key, proposedAt: ballots)
                 }
@@ -181,13 +178,10 @@ package final class RegisterWriter: Sendable {
 
     /// The ballot to begin with; nil if the change has to prepare one.
     ///
-    /// The ballot promised with this coordinator's last change is preferred, since it is newer than
-    /// any prepared before it. Otherwise the highest ballot prepared ahead is used. The value that
-    /// a prepare returned counts as a fresh read only for the operation that sent the prepare.
-    private func preparedBallot(
-        for batch: Batch,
-        after own: PreparedBallotCache.OwnChange?
-    ) async -> PreparedBallot? {
+    /// The ballot promised with this coordinator's last change is preferred, since it is newer than any prepared before
+    /// it. Otherwise the highest ballot prepared ahead is used. The value that a prepare returned counts as a fresh
+    /// read only for the operation that sent the prepare.
+    private func preparedBallot(for batch: Batch, after own: PreparedBallotCache.OwnChange?) async -> PreparedBallot? {
         if let next = own?.next { return next }
         var shared = batch.changes.compactMap(\.promised)
         if let other = await self.ballots.takeEarlyBallot(of: batch.key) { shared.append(other) }

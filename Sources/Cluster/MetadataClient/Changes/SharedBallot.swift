@@ -2,8 +2,8 @@ package import Register
 package import StoreModel
 import Synchronization
 
-/// A ballot prepared ahead of a change, for the operation that requested it and for all other
-/// changes of the register: the first one takes it.
+/// A ballot prepared ahead of a change, for the operation that requested it and for all other changes of the register:
+/// the first one takes it.
 ///
 /// Paxos allows only one value per ballot, so the ballot is used once.
 package final class SharedBallot: Sendable {

@@ -14,22 +14,18 @@ extension RegisterWriter {
         at key: RegisterKey,
         generation: UInt64
     ) -> (any RegisterChange)? {
-        guard case .object(let bucket, _) = key,
-            !self.settings.injectedBugs.isDisjoint(with: .ofRevisions)
-        else { return nil }
+        guard case .object(let bucket, _) = key, !self.settings.injectedBugs.isDisjoint(with: .ofRevisions) else {
+            return nil
+        }
         let fence = self.proposer.replicas.client.local.fence(of: bucket)
-        return BuggyRevisions(
-            base: change,
-            bugs: self.settings.injectedBugs,
-            generation: max(generation, fence + 1)
-        )
+        return BuggyRevisions(base: change, bugs: self.settings.injectedBugs, generation: max(generation, fence + 1))
     }
 }
 
 extension Set<InjectedBug> {
     fileprivate static let ofRevisions: Set<InjectedBug> = [
-        .changeKeepsNoRevision, .revisionOfClosedGenerationLost, .dropIgnoresRevisions,
-        .pruneReleasesLiveVersion, .pruneReleasesSharedVersion, .arrivalInOwnGeneration,
+        .changeKeepsNoRevision, .revisionOfClosedGenerationLost, .dropIgnoresRevisions, .pruneReleasesLiveVersion,
+        .pruneReleasesSharedVersion, .arrivalInOwnGeneration,
     ]
 }
 
@@ -40,22 +36,14 @@ private struct BuggyRevisions<Base: RegisterChange>: RegisterChange {
     /// The generation that the bucket has, as far as this node knows.
     let generation: UInt64
 
-    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<
-        Base.Outcome
-    > {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Base.Outcome> {
         let decision = try self.base.apply(to: value, ballot: ballot)
-        guard case .write(let body?, _, let nextAbove, let requests, let outcome) = decision else {
-            return decision
-        }
+        guard case .write(let body?, _, let nextAbove, let requests, let outcome) = decision else { return decision }
         var record = try ObjectRecord(decoding: body)
         for version in self.alter(&record, after: try ObjectRecord(value)) {
-            guard case .manifest(let manifest, _, _, let ceiling) = version.content else {
-                continue
-            }
+            guard case .manifest(let manifest, _, _, let ceiling) = version.content else { continue }
             guard ballot > ceiling else { return .retry(above: ceiling) }
-            record.garbage.append(
-                Garbage(entry: .version(version.id), manifest: manifest, fence: ballot)
-            )
+            record.garbage.append(Garbage(entry: .version(version.id), manifest: manifest, fence: ballot))
         }
         return .write(
             body: record.encoded,
@@ -94,9 +82,7 @@ private struct BuggyRevisions<Base: RegisterChange>: RegisterChange {
                 record.revisions.contains { $0.version.id == gone.id }
             }
         }
-        if self.bugs.contains(.arrivalInOwnGeneration), old.incoming != nil, record.incoming == nil,
-            record.since > 0
-        {
+        if self.bugs.contains(.arrivalInOwnGeneration), old.incoming != nil, record.incoming == nil, record.since > 0 {
             record.since = max(record.since, self.generation)
         }
         return []

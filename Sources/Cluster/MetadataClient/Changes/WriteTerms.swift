@@ -13,8 +13,7 @@ package struct WriteTerms: Sendable {
     var beforeAccept: (@Sendable () async throws -> Void)?
     /// Whether the change may end with ``Yielded``.
     var mayYield = false
-    /// Longest time in the queue and in attempts; nil stands for
-    /// ``MetadataSettings/changeDeadline``.
+    /// Longest time in the queue and in attempts; nil stands for ``MetadataSettings/changeDeadline``.
     package var deadline: Duration?
     /// Whether the change is allowed during a rollback, since it changes nothing that one restores.
     var ignoresFreeze: Bool
@@ -49,8 +48,8 @@ package struct WriteTerms: Sendable {
 /// Thrown when a change gives way to competing coordinators; it has no effect, now or later.
 struct Yielded: Error {}
 
-/// The reference to a manifest that a change relies on: no accept with the change is sent at a
-/// ballot above the reference's ceiling.
+/// The reference to a manifest that a change relies on: no accept with the change is sent at a ballot above the
+/// reference's ceiling.
 ///
 /// Rule R2 of docs/protocol/content.md.
 package final class ReferenceGuard: Sendable {

@@ -6,15 +6,15 @@ import Register
 import Runtime
 import StoreModel
 
-/// Forwards changes of contended registers to their *affinity node*: the first replica that is not
-/// away, the same one for all coordinators.
+/// Forwards changes of contended registers to their *affinity node*: the first replica that is not away, the same one
+/// for all coordinators.
 ///
-/// It executes them in its own queue, so that coordinators do not preempt each other. Elsewhere
-/// forwarding would cost a hop and gain nothing. Each node can always propose a change instead.
-/// Source: docs/protocol/registers.md, "Forwarded changes".
+/// It executes them in its own queue, so that coordinators do not preempt each other. Elsewhere forwarding would cost a
+/// hop and gain nothing. Each node can always propose a change instead. Source: docs/protocol/registers.md, "Forwarded
+/// changes".
 package struct ChangeForwarder: Sendable {
-    /// A node that has not replied for longer gets a query before a change: the outcome of a change
-    /// sent to a paused node would be unknown until the timeout.
+    /// A node that has not replied for longer gets a query before a change: the outcome of a change sent to a paused
+    /// node would be unknown until the timeout.
     private static let recentReply = Duration.milliseconds(25)
 
     /// Timeout of that query, if the node does not reply to anything else either.
@@ -23,8 +23,8 @@ package struct ChangeForwarder: Sendable {
     /// Hedge delays that a node may take to reply: a change waits in its queue and takes rounds.
     private static let hedgeDelays = 3
 
-    /// The receiver's share of the time left for a change: the rest is for the reply, so that its
-    /// refusal arrives before the sender's timeout.
+    /// The receiver's share of the time left for a change: the rest is for the reply, so that its refusal arrives
+    /// before the sender's timeout.
     private static func receiverShare(of left: Duration) -> Duration { left * 3 / 4 }
 
     let caller: PeerCaller
@@ -49,10 +49,8 @@ package struct ChangeForwarder: Sendable {
 
     /// Has the affinity node execute a change, within the deadline of the terms.
     ///
-    /// - Returns: nil if that node certainly has not executed the change and never will: the caller
-    ///   proposes it.
-    /// - Throws: `RegisterError`. After `unknownOutcome` the change must not be proposed again: it
-    ///   may have an effect.
+    /// - Returns: nil if that node certainly has not executed the change and never will: the caller proposes it.
+    /// - Throws: `RegisterError`. After `unknownOutcome` the change must not be proposed again: it may have an effect.
     func forward<Change: ForwardableChange>(
         _ key: RegisterKey,
         change: Change,
@@ -61,11 +59,8 @@ package struct ChangeForwarder: Sendable {
         context: WriteContext
     ) async throws(RegisterError) -> Change.Outcome? {
         let bytes = change.encoded
-        guard let node = self.affinityNode(of: key), bytes.count <= ChangeRequest.changeBytesMax
-        else { return nil }
-        let deadline = self.environment.time.now.advanced(
-            by: terms.deadline ?? self.settings.changeDeadline
-        )
+        guard let node = self.affinityNode(of: key), bytes.count <= ChangeRequest.changeBytesMax else { return nil }
+        let deadline = self.environment.time.now.advanced(by: terms.deadline ?? self.settings.changeDeadline)
         guard let receiver = await self.incarnation(of: node, key) else { return nil }
         let left = self.environment.time.now.duration(to: deadline)
         guard left > .zero else { throw .contended }
@@ -73,8 +68,7 @@ package struct ChangeForwarder: Sendable {
             sender: self.incarnation,
             key: key,
             generation: terms.generation,
-            deadline: self.environment.time.wallMicroseconds
-                + Self.receiverShare(of: left).wholeMicroseconds,
+            deadline: self.environment.time.wallMicroseconds + Self.receiverShare(of: left).wholeMicroseconds,
             kind: kind,
             change: bytes
         )
@@ -114,8 +108,7 @@ package struct ChangeForwarder: Sendable {
         self.watch(node)
         do throws(PeerCallError) {
             let reply = try await self.caller.change(request, on: node, within: timeout)
-            // The node has restarted between two copies of the message: it may have executed the
-            // other one.
+            // The node has restarted between two copies of the message: it may have executed the other one.
             if case .refused(let incarnation) = reply, incarnation != request.receiver {
                 throw .failure(PeerFailure(.unconfirmed, "restarted"))
             }
@@ -155,8 +148,8 @@ package struct ChangeForwarder: Sendable {
 
     /// The present incarnation of a node; nil if it does not reply.
     ///
-    /// Unless the node has just replied, this sends it a query: a change for no incarnation, which
-    /// every node refuses with its own.
+    /// Unless the node has just replied, this sends it a query: a change for no incarnation, which every node refuses
+    /// with its own.
     private func incarnation(of node: NodeID, _ key: RegisterKey) async -> UInt32? {
         if self.health.isHeard(node, within: Self.recentReply),
             let known = self.incarnations.incarnation(of: node, at: self.environment.time.now)
@@ -185,11 +178,7 @@ package struct ChangeForwarder: Sendable {
         return incarnation
     }
 
-    private func reply(
-        to query: ChangeRequest,
-        from node: NodeID,
-        within timeout: Duration
-    ) async -> ChangeReply? {
+    private func reply(to query: ChangeRequest, from node: NodeID, within timeout: Duration) async -> ChangeReply? {
         do throws(PeerCallError) {
             let timeout = min(timeout, self.settings.registerTimeout)
             return try await self.caller.change(query, on: node, within: timeout)

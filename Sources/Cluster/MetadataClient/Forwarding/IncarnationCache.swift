@@ -30,9 +30,9 @@ package final class IncarnationCache: Sendable {
 
     func incarnation(of node: NodeID, at now: MonotonicInstant) -> UInt32? {
         self.state.withLock { state in
-            guard let entry = state.entries.value(for: node),
-                now.elapsed(since: entry.since) <= Self.ageMax
-            else { return nil }
+            guard let entry = state.entries.value(for: node), now.elapsed(since: entry.since) <= Self.ageMax else {
+                return nil
+            }
             return entry.incarnation
         }
     }
@@ -52,8 +52,7 @@ package final class IncarnationCache: Sendable {
     /// Records a restart: an older incarnation is removed.
     package func observe(_ incarnation: UInt32, of node: NodeID) {
         self.state.withLock { state in
-            guard let entry = state.entries.value(for: node), entry.incarnation < incarnation
-            else { return }
+            guard let entry = state.entries.value(for: node), entry.incarnation < incarnation else { return }
             state.entries.remove(node)
         }
     }

@@ -28,12 +28,12 @@ extension MetadataClient {
 
 /// Wraps and unwraps content keys with the node's cluster keys.
 ///
-/// Problem: content is encrypted at rest, but a copy and a rotation of keys must not rewrite it.
-/// Idea: each version has a content key of its own, and stores it wrapped by a cluster key or by a
-/// customer's key. Copies and rotations only wrap that one key again.
+/// Problem: content is encrypted at rest, but a copy and a rotation of keys must not rewrite it. Idea: each version has
+/// a content key of its own, and stores it wrapped by a cluster key or by a customer's key. Copies and rotations only
+/// wrap that one key again.
 ///
-/// Invariant: a version of a cluster key wraps only once all members have it; the register `cluster
-/// keys` says so (rule KEY-1).
+/// Invariant: a version of a cluster key wraps only once all members have it; the register `cluster keys` says so (rule
+/// KEY-1).
 ///
 /// Source: docs/protocol/encryption.md, "Cluster keys".
 package struct Keyring: Sendable {
@@ -56,9 +56,7 @@ package struct Keyring: Sendable {
     // MARK: Wrapping
 
     /// The encryption of a new object: the request's, else the bucket's, else the cluster's.
-    package func encryption(_ requested: EncryptionRequest?, in bucket: BucketRecord)
-        -> EncryptionRequest?
-    {
+    package func encryption(_ requested: EncryptionRequest?, in bucket: BucketRecord) -> EncryptionRequest? {
         let encryptsAll = self.metadata.settings.encryptsAll
         return requested ?? EncryptionRequest(defaultOf: bucket.settings, encryptsAll: encryptsAll)
     }
@@ -79,9 +77,7 @@ package struct Keyring: Sendable {
         }
     }
 
-    private func wrapper(named name: String, as kind: WrappedKey.Kind) async throws(ClusterError)
-        -> WrappingKey
-    {
+    private func wrapper(named name: String, as kind: WrappedKey.Kind) async throws(ClusterError) -> WrappingKey {
         let keys = self.keys
         guard !keys.isEmpty else { throw ClusterError(.noClusterKeys) }
         guard let current = try await self.record().current(named: name) else {
@@ -98,29 +94,25 @@ package struct Keyring: Sendable {
     /// A new content key for an object in a bucket; nil if the object stays plain.
     ///
     /// - Throws: `customerKeyBlocked`, and as ``wrapper(for:)``.
-    package func newKey(_ requested: EncryptionRequest?, in bucket: BucketRecord)
-        async throws(ClusterError) -> ContentKey?
-    {
+    package func newKey(
+        _ requested: EncryptionRequest?,
+        in bucket: BucketRecord
+    ) async throws(ClusterError) -> ContentKey? {
         guard let request = self.encryption(requested, in: bucket) else { return nil }
         if case .customer = request { try bucket.checkAcceptsCustomerKeys() }
-        return ContentKey(
-            wrappedBy: try await self.wrapper(for: request),
-            self.metadata.environment.random
-        )
+        return ContentKey(wrappedBy: try await self.wrapper(for: request), self.metadata.environment.random)
     }
 
     /// The key that encrypts secrets and part copies into plain uploads; nil until one is active.
     package func defaultWrapper() async throws(ClusterError) -> WrappingKey? {
-        guard !self.keys.isEmpty,
-            try await self.record().current(named: KeyVersion.defaultName) != nil
-        else { return nil }
+        guard !self.keys.isEmpty, try await self.record().current(named: KeyVersion.defaultName) != nil else {
+            return nil
+        }
         return try await self.wrapper(for: .managed)
     }
 
     /// - Throws: `wrongCustomerKey`; `keyUnavailable` if the node's file lacks the cluster key.
-    package func unwrap(_ wrapped: WrappedKey, with customer: CustomerKey?) throws(ClusterError)
-        -> ContentKey
-    {
+    package func unwrap(_ wrapped: WrappedKey, with customer: CustomerKey?) throws(ClusterError) -> ContentKey {
         let isCustomer = wrapped.kind == .customer
         guard let key = isCustomer ? customer?.unwrap(wrapped) : self.keys.unwrap(wrapped) else {
             throw ClusterError(isCustomer ? .wrongCustomerKey : .keyUnavailable)
@@ -138,9 +130,7 @@ package struct Keyring: Sendable {
         guard let name = self.keys.version(wrapped.keyID)?.name else {
             throw ClusterError(.keyUnavailable)
         }
-        guard try await self.record().current(named: name)?.id != wrapped.keyID else {
-            return wrapped
-        }
+        guard try await self.record().current(named: name)?.id != wrapped.keyID else { return wrapped }
         var wrapper = try await self.wrapper(named: name, as: wrapped.kind)
         wrapper.label = wrapped.label
         return try self.unwrap(wrapped, with: nil).rewrapped(by: wrapper).wrapped
@@ -189,8 +179,9 @@ package struct Keyring: Sendable {
     /// Reads the register, and reports this node's keys if that changes it.
     package func refresh() async throws(ClusterError) -> ClusterKeysRecord {
         // Nodes of release 0.2.0 do not know the register.
-        guard self.metadata.clusterFormat >= .second, let layout = self.metadata.layouts.layout
-        else { return ClusterKeysRecord() }
+        guard self.metadata.clusterFormat >= .second, let layout = self.metadata.layouts.layout else {
+            return ClusterKeysRecord()
+        }
         let began = self.metadata.environment.time.now
         let body = try await self.metadata.read(.clusterKeys).body
         var record = try self.metadata.records.decoding(.clusterKeys) {
@@ -203,11 +194,10 @@ package struct Keyring: Sendable {
             members: layout.members,
             epoch: layout.isJoint ? nil : layout.epoch
         )
-        // A cluster without keys never writes the register. If the change fails, the caller has
-        // what was read, and the next refresh reports again.
+        // A cluster without keys never writes the register. If the change fails, the caller has what was read, and the
+        // next refresh reports again.
         if body != nil || !keys.isEmpty, change.applied(to: record) != record {
-            record =
-                (try? await self.metadata.writer.change(.clusterKeys, change).outcome) ?? record
+            record = (try? await self.metadata.writer.change(.clusterKeys, change).outcome) ?? record
         }
         self.state.fields.withLock { [record] in
             if $0.known.map({ $0.since <= began }) ?? true { $0.known = (record, began) }
@@ -238,9 +228,7 @@ private struct ReportKeysChange: RegisterChange {
         return record
     }
 
-    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<ClusterKeysRecord>
-    {
+    func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<ClusterKeysRecord> {
         let record = self.applied(to: try ClusterKeysRecord(body: value?.body))
         return .write(body: record.encoded, hasGarbage: false, record)
     }

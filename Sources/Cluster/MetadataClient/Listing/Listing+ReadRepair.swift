@@ -26,8 +26,7 @@ extension Listing {
 
     /// Appends the live keys and common prefixes of a round to a page.
     ///
-    /// - Returns: the name after which the next page begins, if the deadline has passed; nil
-    ///   otherwise.
+    /// - Returns: the name after which the next page begins, if the deadline has passed; nil otherwise.
     func decide(
         _ round: ListingRound,
         scan: ScanRequest,
@@ -48,14 +47,7 @@ extension Listing {
                 index += 1
             }
             let keys = first..<index
-            switch try await self.find(
-                group,
-                among: keys,
-                of: round,
-                scan: scan,
-                reads: &reads,
-                deadline: deadline
-            ) {
+            switch try await self.find(group, among: keys, of: round, scan: scan, reads: &reads, deadline: deadline) {
             case .exists:
                 gathered.append(.commonPrefix(group))
                 gathered.decidedGroup = group
@@ -81,11 +73,7 @@ extension Listing {
             // A node skips the rest of a group after the first live row.
             if round.mayExist(index) {
                 let key = Self.bytes(round.key(index))
-                return try await self.search(
-                    scan.subject.below(group),
-                    behind: key,
-                    deadline: deadline
-                )
+                return try await self.search(scan.subject.below(group), behind: key, deadline: deadline)
             }
         }
         return .noneSoFar
@@ -121,9 +109,7 @@ extension Listing {
         of round: ListingRound,
         _ reads: inout RegisterReads,
         ahead: Int
-    )
-        async throws(ClusterError) -> Bool
-    {
+    ) async throws(ClusterError) -> Bool {
         do throws(ClusterError) {
             return try await self.record(index, of: round, &reads, ahead: ahead) != nil
         } catch {
@@ -132,8 +118,8 @@ extension Listing {
         }
     }
 
-    /// The record of one key: the one that a majority of its replicas has, or else the result of a
-    /// read of the register.
+    /// The record of one key: the one that a majority of its replicas has, or else the result of a read of the
+    /// register.
     ///
     /// - Parameters:
     ///   - index: The key's index in the round.

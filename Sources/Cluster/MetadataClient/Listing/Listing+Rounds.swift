@@ -17,17 +17,14 @@ extension Listing {
         while true {
             guard let layout = self.layouts.layout else { throw ClusterError(.notReady) }
             let nodes = self.partition.map { layout.replicaSet(of: $0) } ?? layout.members
-            let sets =
-                self.partition.map { layout.quorumSets(of: $0) } ?? layout.distinctReplicaSets
+            let sets = self.partition.map { layout.quorumSets(of: $0) } ?? layout.distinctReplicaSets
             do throws(ClusterError) {
                 let round = try await self.round(scan, of: nodes, by: layout) { answered in
                     sets.allSatisfy { ListingRound.isMajority(answered, of: $0) }
                 }
                 return scan.subject.isListing ? await self.addSettledTombstones(to: round) : round
             } catch {
-                guard self.layouts.epoch != layout.epoch, attempt < Self.layoutsMax else {
-                    throw error
-                }
+                guard self.layouts.epoch != layout.epoch, attempt < Self.layoutsMax else { throw error }
             }
             attempt += 1
         }
@@ -91,20 +88,14 @@ extension Listing {
         if self.settings.injects(.listingSkipsPartitions) { isEnough = true }
         #endif
         guard isEnough else {
-            throw ClusterError(
-                .quorumUnavailable,
-                facts: ["answered": "\(answered.count)", "nodes": "\(nodes.count)"]
-            )
+            throw ClusterError(.quorumUnavailable, facts: ["answered": "\(answered.count)", "nodes": "\(nodes.count)"])
         }
         return ListingRound(
             answers.compactMap { answer in
                 guard let page = answer.reply else { return nil }
                 #if INJECTED_BUGS
                 if self.settings.injects(.tombstonesNeverReported) {
-                    return (
-                        answer.node,
-                        ScanPage(rows: page.rows.filter { $0.content != .deleted }, next: page.next)
-                    )
+                    return (answer.node, ScanPage(rows: page.rows.filter { $0.content != .deleted }, next: page.next))
                 }
                 #endif
                 return (node: answer.node, page: page)
@@ -117,11 +108,6 @@ extension Listing {
 
     /// A page of a node's rows; nil if the request fails.
     private func scan(_ scan: ScanRequest, on node: NodeID, by layout: Layout) async -> ScanPage? {
-        try? await self.caller.rows(
-            scan,
-            on: node,
-            under: layout.epoch,
-            within: self.settings.registerTimeout
-        )
+        try? await self.caller.rows(scan, on: node, under: layout.epoch, within: self.settings.registerTimeout)
     }
 }

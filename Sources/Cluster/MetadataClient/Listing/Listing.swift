@@ -6,12 +6,11 @@ package import StoreModel
 
 /// Lists keys: scans the rows of all nodes, and decides each key by a majority of its replicas.
 ///
-/// Problem: keys are spread over all nodes by their hash, and each replica may be behind. Idea: all
-/// nodes scan the same range of rows, and a key on which its replicas disagree is read through a
-/// quorum. A page is not a snapshot: each entry was true at some instant during the request.
+/// Problem: keys are spread over all nodes by their hash, and each replica may be behind. Idea: all nodes scan the same
+/// range of rows, and a key on which its replicas disagree is read through a quorum. A page is not a snapshot: each
+/// entry was true at some instant during the request.
 ///
-/// Invariant: a listing sees all writes that have completed before it, and has each name once, in
-/// order.
+/// Invariant: a listing sees all writes that have completed before it, and has each name once, in order.
 ///
 /// Source: docs/protocol/registers.md, "Listing".
 package struct Listing: Sendable {
@@ -41,8 +40,7 @@ package struct Listing: Sendable {
 
     /// Growth of the next scan's limit after one with too few entries.
     ///
-    /// So a page behind *n* deleted keys takes *n* ÷ 1,000 rounds and three more, however small its
-    /// limit.
+    /// So a page behind *n* deleted keys takes *n* ÷ 1,000 rounds and three more, however small its limit.
     static let scanGrowth = 8
 
     // MARK: - Objects
@@ -87,21 +85,20 @@ package struct Listing: Sendable {
 
         /// The start of the next round: behind the whole group if that has been decided.
         ///
-        /// A key can be equal to its common prefix, as the keys of folders are. After that key
-        /// nodes would skip the group, so the round starts before it.
+        /// A key can be equal to its common prefix, as the keys of folders are. After that key nodes would skip the
+        /// group, so the round starts before it.
         func start(behind horizon: [UInt8], _ scan: ScanRequest) -> [UInt8] {
             if let group = self.decidedGroup, horizon.starts(with: group) { return group }
-            guard scan.group(of: horizon) == horizon
-            else { return horizon }
+            guard scan.group(of: horizon) == horizon else { return horizon }
             return CommonPrefix.start(of: horizon)
         }
     }
 
     /// One page of entries.
     ///
-    /// A page that takes too long ends before it is full: with the entries that it has after
-    /// ``shortPageRounds``, and empty after ``MetadataSettings/emptyPageTimeout``. So does a page
-    /// whose rows take ``pageBytesMax``, and one that reaches a key whose record cannot be decoded.
+    /// A page that takes too long ends before it is full: with the entries that it has after ``shortPageRounds``, and
+    /// empty after ``MetadataSettings/emptyPageTimeout``. So does a page whose rows take ``pageBytesMax``, and one that
+    /// reaches a key whose record cannot be decoded.
     ///
     /// - Parameters:
     ///   - subject: The range of rows.
@@ -134,8 +131,7 @@ package struct Listing: Sendable {
             guard let next = stop ?? round.horizon else { return (gathered.entries, nil) }
             after = gathered.start(behind: next, scan)
             let isShort =
-                number >= Self.shortPageRounds && !gathered.entries.isEmpty
-                || gathered.bytes >= Self.pageBytesMax
+                number >= Self.shortPageRounds && !gathered.entries.isEmpty || gathered.bytes >= Self.pageBytesMax
             if isShort || self.environment.time.now >= deadline { break }
             rows = min(Limit.scanRows, rows * Self.scanGrowth)
         }
@@ -187,8 +183,7 @@ package struct Listing: Sendable {
                 of: nodes,
                 by: layout
             ) { answered in answered.count == nodes.count }
-            for index in round.keys.indices
-            where round.rows(index).contains(where: { $0.content != .deleted }) {
+            for index in round.keys.indices where round.rows(index).contains(where: { $0.content != .deleted }) {
                 guard try await isDead(round.key(index)) else { return false }
             }
             guard let horizon = round.horizon else { return true }
@@ -202,9 +197,9 @@ package struct Listing: Sendable {
     /// All buckets that exist, in order of name, with their documents of these kinds only.
     ///
     /// The documents of one bucket can take a megabyte.
-    package func buckets(keeping kinds: [BucketDocument.Kind] = []) async throws(ClusterError) -> [(
-        BucketName, BucketRecord
-    )] {
+    package func buckets(
+        keeping kinds: [BucketDocument.Kind] = []
+    ) async throws(ClusterError) -> [(BucketName, BucketRecord)] {
         let (buckets, skipped) = try await self.readableBuckets(keeping: kinds)
         if let skipped { throw skipped }
         return buckets
@@ -213,10 +208,9 @@ package struct Listing: Sendable {
     /// Like ``buckets(keeping:)``, for work that goes on if the record of a bucket is undecodable.
     ///
     /// - Returns: the other buckets, and the error of one that was skipped; nil if none was.
-    package func readableBuckets(keeping kinds: [BucketDocument.Kind] = [])
-        async throws(ClusterError)
-        -> (buckets: [(BucketName, BucketRecord)], skipped: ClusterError?)
-    {
+    package func readableBuckets(
+        keeping kinds: [BucketDocument.Kind] = []
+    ) async throws(ClusterError) -> (buckets: [(BucketName, BucketRecord)], skipped: ClusterError?) {
         try await self.mapBuckets { name, bucket in
             var bucket = bucket
             for kind in BucketDocument.Kind.allCases where !kinds.contains(kind) {
@@ -227,9 +221,9 @@ package struct Listing: Sendable {
     }
 
     /// Like ``readableBuckets(keeping:)``, but keeps only what `transform` returns of each bucket.
-    package func mapBuckets<Value>(_ transform: (BucketName, BucketRecord) async -> Value?)
-        async throws(ClusterError) -> (buckets: [Value], skipped: ClusterError?)
-    {
+    package func mapBuckets<Value>(
+        _ transform: (BucketName, BucketRecord) async -> Value?
+    ) async throws(ClusterError) -> (buckets: [Value], skipped: ClusterError?) {
         var buckets: [Value] = []
         var found = 0
         var skipped: ClusterError?
@@ -238,16 +232,12 @@ package struct Listing: Sendable {
         // Each bucket that exists allows a further round, so that large ones hide no others.
         while rounds < Self.roundsMax + found {
             rounds += 1
-            let round = try await self.round(
-                ScanRequest(.buckets, after: after, limit: Limit.scanRows)
-            )
+            let round = try await self.round(ScanRequest(.buckets, after: after, limit: Limit.scanRows))
             var reads = RegisterReads()
             for index in round.keys.indices {
                 guard case .bucket(let name) = round.key(index) else { continue }
                 do {
-                    guard let record = try await self.record(index, of: round, &reads) else {
-                        continue
-                    }
+                    guard let record = try await self.record(index, of: round, &reads) else { continue }
                     let bucket = try BucketRecord(decoding: record)
                     found += 1
                     if let value = await transform(name, bucket) { buckets.append(value) }

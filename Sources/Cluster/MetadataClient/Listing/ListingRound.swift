@@ -35,12 +35,8 @@ struct ListingRound {
     ///   - layout: The layout of all answers.
     ///   - isMajority: Whether the nodes are a majority of each replica set.
     ///   - name: The name by which a page is continued after a key.
-    init(
-        _ pages: [(node: NodeID, page: ScanPage)],
-        by layout: Layout,
-        isMajority: Bool,
-        name: (RegisterKey) -> [UInt8]
-    ) {
+    init(_ pages: [(node: NodeID, page: ScanPage)], by layout: Layout, isMajority: Bool, name: (RegisterKey) -> [UInt8])
+    {
         let horizon = pages.compactMap(\.page.next).min { $0.lexicographicallyPrecedes($1) }
         let answers = pages.map {
             Answer(node: $0.node, rows: $0.page.rows, switchBallot: $0.page.switchBallot)
@@ -61,8 +57,7 @@ struct ListingRound {
         keys.reserveCapacity(places.count / max(1, answers.count) + 1)
         var start = 0
         for index in places.indices.dropFirst()
-        where Self.key(places[index], answers: answers) != Self.key(places[start], answers: answers)
-        {
+        where Self.key(places[index], answers: answers) != Self.key(places[start], answers: answers) {
             keys.append(start..<index)
             start = index
         }
@@ -203,8 +198,7 @@ struct ListingRound {
     }
 
     private func agree(_ left: Place, _ right: Place) -> Bool {
-        self.answers[left.answer].rows[left.row].accepted
-            == self.answers[right.answer].rows[right.row].accepted
+        self.answers[left.answer].rows[left.row].accepted == self.answers[right.answer].rows[right.row].accepted
     }
 
     static func isMajority(_ answered: [NodeID], of set: [NodeID]) -> Bool {

@@ -70,11 +70,7 @@ final class MajorityClock: Sendable {
         let members = self.layouts.layout?.members ?? []
         func round(_ replies: [(node: NodeID, reply: Reading?)]) -> Round {
             let readings = replies.compactMap(\.reply)
-            return Round(
-                readings: readings,
-                members: members.count,
-                ended: self.environment.time.now
-            )
+            return Round(readings: readings, members: members.count, ended: self.environment.time.now)
         }
         let replies = await gather(
             from: members,

@@ -27,14 +27,9 @@ extension MetadataClient {
     /// What a deletion or an edit in this bucket may do despite the retention of a version.
     ///
     /// Without a confirmed time the change is refused only if it finds a retention.
-    package func lockAuthority(in bucket: BucketRecord, bypassingGovernance: Bool = false) async
-        -> LockAuthority
-    {
+    package func lockAuthority(in bucket: BucketRecord, bypassingGovernance: Bool = false) async -> LockAuthority {
         guard bucket.settings.hasObjectLock else { return .none }
-        return LockAuthority(
-            now: try? await self.confirmedTime().begunSecond,
-            bypassesGovernance: bypassingGovernance
-        )
+        return LockAuthority(now: try? await self.confirmedTime().begunSecond, bypassesGovernance: bypassingGovernance)
     }
 
     /// Completes a new version by the settings in force: versioning, retention and cluster key.
@@ -42,14 +37,11 @@ extension MetadataClient {
     /// Every put, copy and completion calls this with the generation that its accept carries (K4).
     ///
     /// - Throws: `lockNotEnabled`, `timeUnconfirmed`, `keyUnavailable`.
-    package func applySettings(of bucket: BucketRecord, to version: inout Version)
-        async throws(ClusterError)
-    {
+    package func applySettings(of bucket: BucketRecord, to version: inout Version) async throws(ClusterError) {
         version.isNull = !bucket.keepsVersions
         try bucket.checkAccepts(version.lock)
         if version.encryption != nil { try await self.keyring.renew(&version) }
-        guard version.lock.retention == nil, !version.isMarker,
-            let rule = bucket.settings.objectLock?.defaultRetention
+        guard version.lock.retention == nil, !version.isMarker, let rule = bucket.settings.objectLock?.defaultRetention
         else { return }
         version.lock.retention = rule.retention(from: try await self.confirmedTime().comingSecond)
     }

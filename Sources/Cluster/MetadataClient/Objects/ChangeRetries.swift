@@ -39,8 +39,8 @@ struct ChangeRetries {
 
     /// Whether each attempt confirms the rights of the request (rule AUTH-3).
     ///
-    /// The import of a live move serves all clients. The register of an upload is also changed to
-    /// clean up, so the creation and the abort of an upload confirm their rights themselves.
+    /// The import of a live move serves all clients. The register of an upload is also changed to clean up, so the
+    /// creation and the abort of an upload confirm their rights themselves.
     var needsRights: Bool {
         if case .upload = self.location.key { false } else { !self.terms.keepsOrigin }
     }
@@ -57,10 +57,7 @@ struct ChangeRetries {
     }
 
     /// Starts again with the bucket's new generation.
-    mutating func fenced(
-        _ bucket: BucketRecord,
-        at now: MonotonicInstant
-    ) throws(ClusterError) {
+    mutating func fenced(_ bucket: BucketRecord, at now: MonotonicInstant) throws(ClusterError) {
         self.fences += 1
         guard self.fences < MetadataClient.fencesMax else { throw ClusterError(.busy) }
         // The request has not asked the source of a live move that has begun meanwhile (rule UP-3).

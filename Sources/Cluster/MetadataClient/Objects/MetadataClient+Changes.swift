@@ -32,14 +32,14 @@ extension MetadataClient {
     /// An operation on many keys passes the `bucket` that it has read for all of them.
     ///
     /// - Returns: the ballot, too; nil if the change has to prepare one.
-    package func prepare(_ name: ObjectName, in bucket: BucketRecord? = nil)
-        async throws(ClusterError) -> (ObjectLocation, SharedBallot?)
-    {
+    package func prepare(
+        _ name: ObjectName,
+        in bucket: BucketRecord? = nil
+    ) async throws(ClusterError) -> (ObjectLocation, SharedBallot?) {
         if let bucket { return (ObjectLocation(name: name, bucket: bucket), nil) }
-        let found = try await self.withCachedBucket(
-            in: name.bucket,
-            revalidate: self.writableBucket
-        ) { await self.promise(ObjectLocation(name: name, bucket: $0).key) }
+        let found = try await self.withCachedBucket(in: name.bucket, revalidate: self.writableBucket) {
+            await self.promise(ObjectLocation(name: name, bucket: $0).key)
+        }
         return (ObjectLocation(name: name, bucket: found.bucket), found.result ?? nil)
     }
 
@@ -50,8 +50,7 @@ extension MetadataClient {
 
     /// Changes the register of an object or a part.
     ///
-    /// Retries with the bucket's new generation after a fence, and ends a rename that is pending at
-    /// the object.
+    /// Retries with the bucket's new generation after a fence, and ends a rename that is pending at the object.
     package func change<Change: RegisterChange>(
         _ target: ObjectLocation,
         _ change: Change,
@@ -62,9 +61,8 @@ extension MetadataClient {
 
     /// Changes the register of an object or a part with a change built from the bucket's settings.
     ///
-    /// `make` receives the bucket record whose generation the accept carries, and is called again
-    /// for each new generation, so no change built from old settings takes effect after a fence.
-    /// Source: docs/protocol/versions.md.
+    /// `make` receives the bucket record whose generation the accept carries, and is called again for each new
+    /// generation, so no change built from old settings takes effect after a fence. Source: docs/protocol/versions.md.
     package func change<Change: RegisterChange>(
         _ target: ObjectLocation,
         _ terms: WriteTerms,
@@ -92,8 +90,7 @@ extension MetadataClient {
                 // Another node could not check the job before its accept.
                 return try await self.writer.change(target.key, mutation, retries.terms).outcome
             }
-            if let outcome = try await self.forwardIfContended(mutation, as: kind, retries: retries)
-            {
+            if let outcome = try await self.forwardIfContended(mutation, as: kind, retries: retries) {
                 return outcome
             }
             retries.propose(
@@ -109,8 +106,7 @@ extension MetadataClient {
         _ target: ObjectLocation,
         terms: WriteTerms,
         making make: (BucketRecord) async throws -> Change,
-        propose: (ObjectMutation<Change>, inout ChangeRetries) async throws ->
-            ObjectMutation<Change>.Outcome
+        propose: (ObjectMutation<Change>, inout ChangeRetries) async throws -> ObjectMutation<Change>.Outcome
     ) async throws(ClusterError) -> Change.Outcome {
         var retries = ChangeRetries(target, terms, at: self.environment.time.now)
         while true {
@@ -122,14 +118,9 @@ extension MetadataClient {
                 let change = try await make(retries.bucket)
                 var context = WriteContext(of: retries.bucket)
                 if terms.keepsOrigin { context.origins = .kept }
-                context.feed = try self.feed(
-                    at: target.key,
-                    in: retries.bucket,
-                    terms: terms
-                )
+                context.feed = try self.feed(at: target.key, in: retries.bucket, terms: terms)
                 #if INJECTED_BUGS
-                if self.settings.injects(.renameArrivesWithoutEvent), change is PrepareRenameChange
-                {
+                if self.settings.injects(.renameArrivesWithoutEvent), change is PrepareRenameChange {
                     context.feed = nil
                 }
                 if self.settings.injects(.deletionNotRemembered), change is DeleteChange {
@@ -153,9 +144,11 @@ extension MetadataClient {
     }
 
     /// Nil unless the register is that of an object which a subscription or replication covers.
-    private func feed(at register: RegisterKey, in bucket: BucketRecord, terms: WriteTerms)
-        throws(RecordError) -> FeedContext?
-    {
+    private func feed(
+        at register: RegisterKey,
+        in bucket: BucketRecord,
+        terms: WriteTerms
+    ) throws(RecordError) -> FeedContext? {
         guard case .object(_, let key) = register,
             bucket.settings[.notification] ?? bucket.settings[.replication] != nil
         else { return nil }
@@ -169,9 +162,7 @@ extension MetadataClient {
         )
     }
 
-    private func replication(of key: ObjectKey, in bucket: BucketRecord, origin: CopyOrigin?)
-        -> ReplicationContext?
-    {
+    private func replication(of key: ObjectKey, in bucket: BucketRecord, origin: CopyOrigin?) -> ReplicationContext? {
         #if INJECTED_BUGS
         if self.settings.injects(.destructionPassedOn) {
             var context = ReplicationContext(of: key, in: bucket, origin: origin)
@@ -204,10 +195,9 @@ extension MetadataClient {
         let key = retries.location.key
         let now = self.environment.time.now
         let contended = self.writer.contended
-        guard
-            retries.hasYielded || self.settings.forwardAfter == 0
-                || contended.contains(key, at: now)
-        else { return nil }
+        guard retries.hasYielded || self.settings.forwardAfter == 0 || contended.contains(key, at: now) else {
+            return nil
+        }
         contended.insert(key, at: now)
         var terms = retries.terms
         terms.deadline = self.timeLeft(retries)
@@ -240,10 +230,7 @@ extension MetadataClient {
     }
 
     /// Returns if the change is to be tried again after an error; throws otherwise.
-    private func recover(
-        _ retries: inout ChangeRetries,
-        from error: any Error
-    ) async throws(ClusterError) {
+    private func recover(_ retries: inout ChangeRetries, from error: any Error) async throws(ClusterError) {
         switch error {
         case is Yielded: retries.yielded()
         case RegisterError.fenced:

@@ -12,9 +12,7 @@ extension MetadataClient {
     }
 
     /// The record of an object's register, as a quorum has it.
-    func recordWithPendingRename(_ target: ObjectLocation) async throws(ClusterError)
-        -> ObjectRecord
-    {
+    func recordWithPendingRename(_ target: ObjectLocation) async throws(ClusterError) -> ObjectRecord {
         let state = try await self.state(target)
         return try self.records.decoding(target.key) { try ObjectRecord(body: state.value?.body) }
     }

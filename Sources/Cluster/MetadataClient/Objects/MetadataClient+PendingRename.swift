@@ -12,18 +12,11 @@ extension MetadataClient {
     private static let readsMax = 10
 
     /// Ends the rename that a change has found, so that the change can be tried again.
-    func end(
-        _ rename: PendingRename,
-        before retries: inout ChangeRetries
-    ) async throws(ClusterError) {
+    func end(_ rename: PendingRename, before retries: inout ChangeRetries) async throws(ClusterError) {
         // Random backoff prevents a livelock of two renames that keep aborting each other.
         if retries.renames > 0 { await self.proposer.replicas.pause(upTo: .milliseconds(50)) }
         do throws(ClusterError) {
-            try await self.end(
-                rename,
-                at: retries.location.key,
-                generation: retries.bucket.generation
-            )
+            try await self.end(rename, at: retries.location.key, generation: retries.bucket.generation)
         } catch {
             // Only the rename's outcome is unknown; the caller's change certainly had no effect.
             guard error.code == .outcomeUnknown else { throw error }
@@ -33,19 +26,13 @@ extension MetadataClient {
     }
 
     /// Ends a rename that is pending at a key: commits or aborts it.
-    package func end(_ rename: PendingRename, at key: RegisterKey, generation: UInt64)
-        async throws(ClusterError)
-    {
+    package func end(_ rename: PendingRename, at key: RegisterKey, generation: UInt64) async throws(ClusterError) {
         guard case .object(let bucket, _) = key else { return }
         switch rename {
         case .incoming(let incoming):
             let decide = ResolveRenameChange(incoming)
             let source = RegisterKey.object(bucket, incoming.source)
-            let isCommitted = try await self.changeDespiteFence(
-                source,
-                change: decide,
-                generation: generation
-            )
+            let isCommitted = try await self.changeDespiteFence(source, change: decide, generation: generation)
             await self.environment.failpoint(.rename)
             let arrive = ApplyRenameChange(incoming.version.id, isCommitted: isCommitted)
             try await self.arrive(arrive, at: key, generation: generation)
@@ -58,8 +45,7 @@ extension MetadataClient {
         }
     }
 
-    private func arrive(_ change: ApplyRenameChange, at key: RegisterKey, generation: UInt64)
-        async throws(ClusterError)
+    private func arrive(_ change: ApplyRenameChange, at key: RegisterKey, generation: UInt64) async throws(ClusterError)
     {
         switch try await self.changeDespiteFence(key, change: change, generation: generation) {
         case .done: return
@@ -69,12 +55,14 @@ extension MetadataClient {
 
     /// The record that readers see at the target of a pending rename.
     ///
-    /// The version has moved if the source's record says so. Otherwise the target is read again: if
-    /// the rename is still pending there, the version had not moved, because the source forgets a
-    /// rename only after the target has applied it.
-    func resolve(_ record: ObjectRecord, incoming: IncomingVersion, target: ObjectLocation)
-        async throws(ClusterError) -> ObjectRecord
-    {
+    /// The version has moved if the source's record says so. Otherwise the target is read again: if the rename is still
+    /// pending there, the version had not moved, because the source forgets a rename only after the target has applied
+    /// it.
+    func resolve(
+        _ record: ObjectRecord,
+        incoming: IncomingVersion,
+        target: ObjectLocation
+    ) async throws(ClusterError) -> ObjectRecord {
         var record = record
         var incoming = incoming
         for _ in 0..<Self.readsMax {

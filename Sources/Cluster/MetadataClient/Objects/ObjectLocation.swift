@@ -10,8 +10,7 @@ package protocol WritingJob: AnyObject, Sendable {
     func confirm() async throws(ClusterError)
 }
 
-/// The register of an object, or of a part of an upload, with the bucket as the operation has read
-/// it.
+/// The register of an object, or of a part of an upload, with the bucket as the operation has read it.
 package final class ObjectLocation: Sendable {
     package let name: ObjectName
     package let bucket: BucketRecord

@@ -14,8 +14,8 @@ extension MetadataClient {
     /// Times that a change is repeated because its record is full.
     private static let fullRetriesMax = 3
 
-    /// Executes a change of an object, and again after a compaction if `refusal` shows that the
-    /// record is full (backpressure).
+    /// Executes a change of an object, and again after a compaction if `refusal` shows that the record is full
+    /// (backpressure).
     package func makingRoom<Outcome>(
         at target: ObjectLocation,
         _ change: () async throws(ClusterError) -> Outcome,

@@ -16,12 +16,8 @@ package struct UploadRegisters: Sendable {
     package init(_ metadata: MetadataClient) { self.metadata = metadata }
 
     /// Reads an upload; nil unless it is open.
-    package func find(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError)
-        -> Upload?
-    {
-        guard let record = try await self.record(id, of: target), !record.isClosed else {
-            return nil
-        }
+    package func find(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) -> Upload? {
+        guard let record = try await self.record(id, of: target), !record.isClosed else { return nil }
         if record.state == .open { return record.upload }
         if try await self.metadata.recordWithPendingRename(target).hasClosed(id) { return nil }
         // The key forgets a completion only after the upload is closed (rule U4).
@@ -30,8 +26,8 @@ package struct UploadRegisters: Sendable {
 
     /// Records a completion in the upload's register, after resolving any other (rules U2 and U5).
     ///
-    /// - Returns: a guard that raises the entry's ceiling to cover the ballots of the key's change,
-    ///   or throws an error caused by ``Preempted``; nil if the upload is closed.
+    /// - Returns: a guard that raises the entry's ceiling to cover the ballots of the key's change, or throws an error
+    ///   caused by ``Preempted``; nil if the upload is closed.
     package func enter(
         _ completion: UploadRecord.Completion,
         _ id: UploadID,
@@ -42,14 +38,9 @@ package struct UploadRegisters: Sendable {
             return ReferenceGuard(ceiling: completion.ceiling) { _ in }
         }
         #endif
-        guard try await self.changeOpen(id, of: target, { _ in .enter(completion) }) else {
-            return nil
-        }
+        guard try await self.changeOpen(id, of: target, { _ in .enter(completion) }) else { return nil }
         return ReferenceGuard(ceiling: completion.ceiling) { ballot in
-            let higher = UploadRecord.Completion(
-                version: completion.version,
-                ceiling: ballot.ceiling
-            )
+            let higher = UploadRecord.Completion(version: completion.version, ceiling: ballot.ceiling)
             guard try await self.change(id, of: target, change: .enter(higher)).isApplied else {
                 throw ClusterError(.busy, cause: Preempted())
             }
@@ -77,18 +68,12 @@ package struct UploadRegisters: Sendable {
     }
 
     /// Closes an upload that a chosen record of its key has in its garbage list (rule U4).
-    package func close(_ id: UploadID, of key: RegisterKey, generation: UInt64)
-        async throws(ClusterError)
-    {
+    package func close(_ id: UploadID, of key: RegisterKey, generation: UInt64) async throws(ClusterError) {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.entryRemovedBeforeUploadIsClosed) { return }
         #endif
         let close = UploadRegisterChange.close(at: self.metadata.ballots.now())
-        try await self.metadata.changeDespiteFence(
-            key.register(of: id),
-            change: close,
-            generation: generation
-        )
+        try await self.metadata.changeDespiteFence(key.register(of: id), change: close, generation: generation)
     }
 
     /// Applies a change to an open upload, after awaiting or resolving a completion in progress.
@@ -99,11 +84,7 @@ package struct UploadRegisters: Sendable {
     ) async throws(ClusterError) -> Bool {
         var awaited: VersionID?
         for attempt in 1...Self.attemptsMax {
-            let outcome = try await self.metadata.change(
-                target.upload(id),
-                WriteTerms(),
-                making: make
-            )
+            let outcome = try await self.metadata.change(target.upload(id), WriteTerms(), making: make)
             guard !outcome.isApplied, case .completing(let other)? = outcome.record?.state else {
                 return outcome.isApplied
             }
@@ -125,8 +106,7 @@ package struct UploadRegisters: Sendable {
         of target: ObjectLocation
     ) async throws(ClusterError) {
         let value = try await self.fence(completion, at: target).value
-        let isCompleted = try self.metadata.records.decoding(target.key) { try ObjectRecord(value) }
-            .hasClosed(id)
+        let isCompleted = try self.metadata.records.decoding(target.key) { try ObjectRecord(value) }.hasClosed(id)
         _ = try await self.change(
             id,
             of: target,
@@ -135,9 +115,10 @@ package struct UploadRegisters: Sendable {
     }
 
     /// Recommits the key above the completion's ceiling, so that no late accept of it can succeed.
-    private func fence(_ completion: UploadRecord.Completion, at target: ObjectLocation)
-        async throws(ClusterError) -> RegisterState
-    {
+    private func fence(
+        _ completion: UploadRecord.Completion,
+        at target: ObjectLocation
+    ) async throws(ClusterError) -> RegisterState {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.completionJudgedWithoutFence) {
             return try await self.metadata.state(target)
@@ -150,15 +131,15 @@ package struct UploadRegisters: Sendable {
         )
     }
 
-    private func change(_ id: UploadID, of target: ObjectLocation, change: UploadRegisterChange)
-        async throws(ClusterError) -> UploadRegisterChange.Outcome
-    {
+    private func change(
+        _ id: UploadID,
+        of target: ObjectLocation,
+        change: UploadRegisterChange
+    ) async throws(ClusterError) -> UploadRegisterChange.Outcome {
         try await self.metadata.change(target.upload(id), change, WriteTerms())
     }
 
-    private func record(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError)
-        -> UploadRecord?
-    {
+    private func record(_ id: UploadID, of target: ObjectLocation) async throws(ClusterError) -> UploadRecord? {
         let value = try await self.metadata.state(target.upload(id)).value
         return try self.metadata.records.decoding(target.upload(id).key) { try UploadRecord(value) }
     }

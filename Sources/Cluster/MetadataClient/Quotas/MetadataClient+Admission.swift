@@ -12,9 +12,9 @@ extension MetadataClient {
     /// - Throws: `storageFull` if too many replicas of the partition are full; costs no message.
     package func checkRoom(in partition: PartitionID) throws(ClusterError) {
         // In a joint layout the write needs a majority of the old and of the new replicas.
-        guard let sets = self.layouts.layout?.quorumSets(of: partition),
-            !sets.allSatisfy(self.local.hasRoom)
-        else { return }
+        guard let sets = self.layouts.layout?.quorumSets(of: partition), !sets.allSatisfy(self.local.hasRoom) else {
+            return
+        }
         throw ClusterError(.storageFull, facts: ["partition": "\(partition)"])
     }
 
@@ -54,12 +54,12 @@ extension MetadataClient {
     }
 
     /// Admits a new version of `bytes` bytes, nil if unknown, which may replace the null version.
-    package func admitVersion(of bytes: UInt64?, at target: ObjectLocation)
-        async throws(ClusterError) -> QuotaReservation?
-    {
+    package func admitVersion(
+        of bytes: UInt64?,
+        at target: ObjectLocation
+    ) async throws(ClusterError) -> QuotaReservation? {
         let amount = QuotaLedger.Amount(bytes: bytes ?? 0, objects: 1)
-        return try await self.admit(amount, at: target, mayGrow: bytes == nil) {
-            () throws(ClusterError) in
+        return try await self.admit(amount, at: target, mayGrow: bytes == nil) { () throws(ClusterError) in
             // A snapshot may keep the replaced version, also one that is created during the write.
             guard !target.bucket.keepsVersions, target.bucket.snapshots.isEmpty,
                 let old = try await self.record(target)[.null]
@@ -76,8 +76,7 @@ extension MetadataClient {
         at place: ObjectLocation,
         from source: ManifestID? = nil
     ) async throws(ClusterError) -> QuotaReservation? {
-        try await self.admit(.init(bytes: bytes ?? 0), at: place, mayGrow: bytes == nil) {
-            () throws(ClusterError) in
+        try await self.admit(.init(bytes: bytes ?? 0), at: place, mayGrow: bytes == nil) { () throws(ClusterError) in
             guard let body = try await self.state(place).body else { return QuotaLedger.Amount() }
             let old = try self.records.decoding(place.key) { try PartRecord(decoding: body) }
             return QuotaLedger.Amount(bytes: old.retains(whenReplacedFrom: source) ? 0 : old.size)

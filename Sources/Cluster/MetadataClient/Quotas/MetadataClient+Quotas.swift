@@ -39,9 +39,7 @@ extension MetadataClient {
         let measured = try await self.usage(of: buckets.map(\.record.id)).buckets
         var sums: [QuotaSubject: Usage] = [:]
         for (bucket, var usage) in zip(buckets, measured) {
-            if let job = jobs.restoring(bucket.record.id), job.definition.operation == .fork,
-                job.state == .running
-            {
+            if let job = jobs.restoring(bucket.record.id), job.definition.operation == .fork, job.state == .running {
                 // A fork counts with all that it is going to have (rule RESTORE-5).
                 let total = QuotaLedger.Amount(job.progress.total)
                 usage.bytes = total.bytes

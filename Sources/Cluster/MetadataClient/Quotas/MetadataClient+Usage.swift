@@ -16,9 +16,7 @@ extension MetadataClient {
     /// The sizes of buckets in their order, and those of all manifests.
     ///
     /// - Throws: `notReady` if no replica of some partition responds and has counted its rows.
-    package func usage(of buckets: [BucketID]) async throws(ClusterError) -> (
-        buckets: [Usage], manifests: Usage
-    ) {
+    package func usage(of buckets: [BucketID]) async throws(ClusterError) -> (buckets: [Usage], manifests: Usage) {
         var sizes = [Usage]()
         var manifests = Usage.zero
         repeat {

@@ -4,12 +4,12 @@ import Synchronization
 
 /// Enforces quotas on one coordinator: its own writes are added to the last measured sizes.
 ///
-/// Problem: a counter that all nodes share would cost each write a round trip. Idea: each node
-/// measures the sizes once a second, and adds its own writes since then in memory. So a write costs
-/// no message, and the writes of other nodes count from the next measurement on.
+/// Problem: a counter that all nodes share would cost each write a round trip. Idea: each node measures the sizes once
+/// a second, and adds its own writes since then in memory. So a write costs no message, and the writes of other nodes
+/// count from the next measurement on.
 ///
-/// Invariant: a successful write counts from its admission until a measurement includes it, so such
-/// writes through one node cannot exceed a quota.
+/// Invariant: a successful write counts from its admission until a measurement includes it, so such writes through one
+/// node cannot exceed a quota.
 ///
 /// Source: docs/operate/quotas.md, "How far a quota can be exceeded".
 package final class QuotaLedger: Sendable {
@@ -54,8 +54,8 @@ package final class QuotaLedger: Sendable {
 
         /// The limit that `more` would exceed; nil if it fits.
         ///
-        /// The write has reserved `held` before, and frees `replaced` when it takes effect. A write
-        /// that does not grow the account always fits.
+        /// The write has reserved `held` before, and frees `replaced` when it takes effect. A write that does not grow
+        /// the account always fits.
         func limit(exceededBy more: Amount, held: Amount, replaced: Amount) -> String? {
             var growth = more
             var total = more
@@ -66,8 +66,7 @@ package final class QuotaLedger: Sendable {
             growth.add(replaced, times: -1)
             total.add(replaced, times: -1)
             func exceeds(_ count: KeyPath<Amount, Int64>, limit: UInt64?) -> Bool {
-                more[keyPath: count] > 0 && growth[keyPath: count] > 0
-                    && total[keyPath: count] > limit ?? .max
+                more[keyPath: count] > 0 && growth[keyPath: count] > 0 && total[keyPath: count] > limit ?? .max
             }
             let bytes = self.quota.bytes
             let objects = self.quota.objects
@@ -88,8 +87,8 @@ package final class QuotaLedger: Sendable {
 
     /// Reserves room for a write; the write then runs in ``Swift/Optional/covering(_:)``.
     ///
-    /// The write keeps all of `amount` until the next measurement, although it may have needed
-    /// less: what it replaces can be deleted meanwhile.
+    /// The write keeps all of `amount` until the next measurement, although it may have needed less: what it replaces
+    /// can be deleted meanwhile.
     ///
     /// - Returns: nil if no quota applies.
     /// - Throws: `quotaExceeded`; `notReady` while the node starts.
@@ -97,15 +96,8 @@ package final class QuotaLedger: Sendable {
         _ amount: Amount,
         at target: ObjectLocation,
         replacing replaced: Amount = Amount()
-    ) throws(ClusterError)
-        -> QuotaReservation?
-    {
-        try self.reserve(
-            amount,
-            in: target.name.bucket.name,
-            of: target.bucket,
-            replacing: replaced
-        )
+    ) throws(ClusterError) -> QuotaReservation? {
+        try self.reserve(amount, in: target.name.bucket.name, of: target.bucket, replacing: replaced)
     }
 
     /// Reserves room in a bucket, as ``reserve(_:at:replacing:)`` does for one of its keys.
@@ -151,22 +143,14 @@ package final class QuotaLedger: Sendable {
     ) throws(ClusterError) {
         try self.accounts.withLock { accounts throws(ClusterError) in
             for subject in subjects {
-                let limit = accounts[subject]?.limit(
-                    exceededBy: amount,
-                    held: held,
-                    replaced: replaced
-                )
+                let limit = accounts[subject]?.limit(exceededBy: amount, held: held, replaced: replaced)
                 guard let limit else { continue }
-                let holder =
-                    if case .bucket = subject { "the bucket" } else { "the bucket's owner" }
+                let holder = if case .bucket = subject { "the bucket" } else { "the bucket's owner" }
                 throw ClusterError(.quotaExceeded, "\(holder) has a quota of \(limit)")
             }
             for subject in subjects {
                 accounts[subject]?.inFlight.add(amount)
-                assert(
-                    accounts[subject]?.inFlight.bytes ?? .max >= amount.bytes,
-                    "The write counts in full."
-                )
+                assert(accounts[subject]?.inFlight.bytes ?? .max >= amount.bytes, "The write counts in full.")
             }
         }
     }
@@ -227,11 +211,7 @@ package final class QuotaReservation: Sendable {
     private let amount = Mutex(QuotaLedger.Amount())
     private let isStored = Atomic(false)
 
-    fileprivate init(
-        of subjects: [QuotaSubject],
-        replacing replaced: QuotaLedger.Amount,
-        in ledger: QuotaLedger
-    ) {
+    fileprivate init(of subjects: [QuotaSubject], replacing replaced: QuotaLedger.Amount, in ledger: QuotaLedger) {
         self.replaced = replaced
         self.subjects = subjects
         self.ledger = ledger
@@ -262,9 +242,7 @@ extension QuotaReservation? {
     /// Runs the write that the reservation is for, and then ends it; no other module can end one.
     ///
     /// The room is free again afterwards, unless the write has called `markStored()`.
-    package func covering<Value>(_ write: () async throws(ClusterError) -> Value)
-        async throws(ClusterError) -> Value
-    {
+    package func covering<Value>(_ write: () async throws(ClusterError) -> Value) async throws(ClusterError) -> Value {
         defer { self?.end() }
         return try await write()
     }

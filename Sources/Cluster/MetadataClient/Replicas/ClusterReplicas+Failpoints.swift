@@ -8,8 +8,7 @@ extension RegisterRequest {
         switch (self, key) {
         case (.prepare, .object): .prepare
         case (.accept, .object), (.accept, .upload): .accept
-        case (.accept(let ballot, _, _, _), .manifest(let manifest))
-        where ballot == manifest.creationBallot:
+        case (.accept(let ballot, _, _, _), .manifest(let manifest)) where ballot == manifest.creationBallot:
             .creationBallot
         case (.erase, _): .erase
         default: nil

@@ -17,11 +17,7 @@ package struct ClusterReplicas: RegisterReplicas {
 
     func group(of key: RegisterKey) throws(RegisterError) -> ReplicaGroup {
         if !self.founders.isEmpty, key == .layout {
-            return ReplicaGroup(
-                epoch: 0,
-                members: self.founders,
-                quorum: Quorum(majorityOf: self.founders.count)
-            )
+            return ReplicaGroup(epoch: 0, members: self.founders, quorum: Quorum(majorityOf: self.founders.count))
         }
         // The layout register bypasses the cache, because non-members may access it too.
         guard self.pinned == nil, key != .layout else { return try self.makeGroup(of: key) }

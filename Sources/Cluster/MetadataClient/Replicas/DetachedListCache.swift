@@ -3,11 +3,11 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Detached segment lists that replicas have stored lately, by manifest: an accept names the list
-/// instead of carrying it.
+/// Detached segment lists that replicas have stored lately, by manifest: an accept names the list instead of carrying
+/// it.
 ///
-/// The cache only saves bandwidth: a replica without the list says so and gets the whole value.
-/// Source: docs/protocol/registers.md, "Detached lists".
+/// The cache only saves bandwidth: a replica without the list says so and gets the whole value. Source:
+/// docs/protocol/registers.md, "Detached lists".
 final class DetachedListCache: Sendable {
     private let leastBytes: Int
     private let names = Mutex(BoundedCache<RegisterKey, DetachedListName>(countMax: 4_096))
@@ -17,8 +17,7 @@ final class DetachedListCache: Sendable {
 
     /// An accept that names its detached segment list; nil if replicas may not have that list.
     func shortened(_ request: RegisterRequest, about key: RegisterKey) -> RegisterRequest? {
-        guard case .manifest = key,
-            case .accept(let ballot, let value, let generation, let next) = request,
+        guard case .manifest = key, case .accept(let ballot, let value, let generation, let next) = request,
             let known = self.name(of: key), let split = value.split(key, from: self.leastBytes),
             split.head.detachedList == known
         else { return nil }

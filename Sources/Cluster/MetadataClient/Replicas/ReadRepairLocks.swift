@@ -12,8 +12,8 @@ final class ReadRepairLocks: Sendable {
     /// Locked registers, each with the reads that wait for its release.
     private let locks = Mutex<[RegisterKey: [Wakeup<Void>]]>([:])
 
-    /// - Returns: true if the caller has the lock and must call ``release(_:)``; false once another
-    ///   read has released it, or if too many wait.
+    /// - Returns: true if the caller has the lock and must call ``release(_:)``; false once another read has released
+    ///   it, or if too many wait.
     func acquire(_ key: RegisterKey) async -> Bool {
         let isFree = self.locks.withLock { locks in
             guard locks[key] == nil else { return false }
@@ -23,9 +23,7 @@ final class ReadRepairLocks: Sendable {
         if isFree { return true }
         await suspended { (wakeup: Wakeup<Void>) in
             let isWaiting = self.locks.withLock { locks in
-                guard let waiting = locks[key], waiting.count < Self.waitingMax else {
-                    return false
-                }
+                guard let waiting = locks[key], waiting.count < Self.waitingMax else { return false }
                 locks[key, default: []].append(wakeup)
                 return true
             }

@@ -33,8 +33,7 @@ struct ReplicaRequest: Sendable {
     var first: RegisterRequest { self.short ?? self.whole }
 }
 
-/// Sends a register request to one replica: to the own one as a typed value, to others as a
-/// message.
+/// Sends a register request to one replica: to the own one as a typed value, to others as a message.
 final class ReplicaClient: Sendable {
     let caller: PeerCaller
     let environment: Environment
@@ -62,11 +61,7 @@ final class ReplicaClient: Sendable {
         self.selector = ReplicaSelector(
             own: caller.own,
             health: health,
-            slow: NodeHealth(
-                time: environment.time,
-                suspicion: health.suspicion,
-                hedgeDelay: health.hedgeDelay
-            ),
+            slow: NodeHealth(time: environment.time, suspicion: health.suspicion, hedgeDelay: health.hedgeDelay),
             roundTrips: local.roundTrips
         )
         self.hedgeTimer = HedgeTimer(after: settings.readHedgeDelay, environment: environment)
@@ -76,19 +71,15 @@ final class ReplicaClient: Sendable {
         self.detachedLists = DetachedListCache(leastBytes: settings.detachedListBytes)
     }
 
-    func request(
-        _ request: RegisterRequest,
-        about key: RegisterKey,
-        under epoch: UInt64
-    ) -> ReplicaRequest {
+    func request(_ request: RegisterRequest, about key: RegisterKey, under epoch: UInt64) -> ReplicaRequest {
         let short = self.detachedLists.shortened(request, about: key)
         return ReplicaRequest(request, about: key, under: epoch, short: short)
     }
 
     /// Builds a read request, which is conditional if the local replica, read here, has a row.
     ///
-    /// Other replicas with the same ballot then send no value, as in Cassandra's digest reads.
-    /// Source: docs/protocol/registers.md, "Reads".
+    /// Other replicas with the same ballot then send no value, as in Cassandra's digest reads. Source:
+    /// docs/protocol/registers.md, "Reads".
     func read(_ key: RegisterKey, of group: ReplicaGroup) -> ReplicaRequest {
         var ownRow: RegisterReply?
         var short: RegisterRequest?
@@ -104,30 +95,25 @@ final class ReplicaClient: Sendable {
     /// The local replica's reply; nil if that needs ``reply(to:from:after:)``.
     func tryOwnReply(to request: ReplicaRequest) -> RegisterReply? {
         request.ownRow
-            ?? self.local.tryExecute(request.first, on: request.key, under: request.epoch)
-            .flatMap { self.received($0, to: request, from: self.own) }
+            ?? self.local.tryExecute(request.first, on: request.key, under: request.epoch).flatMap {
+                self.received($0, to: request, from: self.own)
+            }
     }
 
     /// Decodes the reply to the first message; nil if ``reply(to:from:after:)`` must handle it.
-    func tryReply(in result: CallResult, to request: ReplicaRequest, from node: NodeID)
-        -> RegisterReply?
-    {
-        guard case .success(let message) = result,
-            case .register(let reply)? = try? PeerReply(message)
-        else { return nil }
+    func tryReply(in result: CallResult, to request: ReplicaRequest, from node: NodeID) -> RegisterReply? {
+        guard case .success(let message) = result, case .register(let reply)? = try? PeerReply(message) else {
+            return nil
+        }
         if case .detachedListMissing = reply { return nil }
         return self.received(reply, to: request, from: node)
     }
 
     /// Sends a request to a replica and returns its reply; nil if it fails or its row is corrupt.
     ///
-    /// A replica without the detached segment list gets the whole request after the short one.
-    /// `first` is the result of the first message, if that has been sent already.
-    func reply(
-        to request: ReplicaRequest,
-        from node: NodeID,
-        after first: CallResult? = nil
-    ) async -> RegisterReply? {
+    /// A replica without the detached segment list gets the whole request after the short one. `first` is the result of
+    /// the first message, if that has been sent already.
+    func reply(to request: ReplicaRequest, from node: NodeID, after first: CallResult? = nil) async -> RegisterReply? {
         let key = request.key
         do throws(PeerCallError) {
             let reply = try await self.call(node, request: request, after: first)
@@ -163,17 +149,11 @@ final class ReplicaClient: Sendable {
     }
 
     /// Records a reply, and returns it unless the row is corrupt.
-    private func received(
-        _ reply: RegisterReply,
-        to request: ReplicaRequest,
-        from node: NodeID
-    ) -> RegisterReply? {
+    private func received(_ reply: RegisterReply, to request: ReplicaRequest, from node: NodeID) -> RegisterReply? {
         self.health.heard(node)
         if case .unchanged = reply { return request.short == nil ? nil : request.ownRow }
         #if INJECTED_BUGS
-        if self.settings.injects(.changedRowCountsAsUnchanged), request.short != nil,
-            let own = request.ownRow
-        {
+        if self.settings.injects(.changedRowCountsAsUnchanged), request.short != nil, let own = request.ownRow {
             return own
         }
         if self.settings.injects(.absentIsTombstone), reply.isTombstone { return .noRow }

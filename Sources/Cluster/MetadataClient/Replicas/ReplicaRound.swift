@@ -1,8 +1,8 @@
 import Register
 import Runtime
 
-/// One round of requests to the replicas of a register: decides which replicas get the request, and
-/// when the round ends.
+/// One round of requests to the replicas of a register: decides which replicas get the request, and when the round
+/// ends.
 ///
 /// Pure: ``RoundExchange`` performs the actions and delivers the events.
 ///
@@ -37,8 +37,7 @@ struct ReplicaRound {
     private var requestedCount = 0
     /// Number of requested replicas that have neither replied nor failed.
     private var pendingCount = 0
-    /// Time from the start of the round until the remaining replicas were asked because the first
-    /// replies disagreed.
+    /// Time from the start of the round until the remaining replicas were asked because the first replies disagreed.
     private var headStart = Duration.zero
     private var hasStragglerTimer = false
 

@@ -2,8 +2,8 @@ import PeerProtocol
 import Register
 import StoreModel
 
-/// The order in which a read requests replicas: the local node first, then near ones in the order
-/// of the layout, then far ones, and slow ones last.
+/// The order in which a read requests replicas: the local node first, then near ones in the order of the layout, then
+/// far ones, and slow ones last.
 ///
 /// The order affects only latency: other replicas are asked as soon as needed (hedged requests).
 final class ReplicaSelector: Sendable {
@@ -25,8 +25,7 @@ final class ReplicaSelector: Sendable {
         if node != self.own { self.slow.suspect(node) }
     }
 
-    /// The indices of a group's members, best first, and how many to request first: a quorum, or
-    /// all in a joint layout.
+    /// The indices of a group's members, best first, and how many to request first: a quorum, or all in a joint layout.
     func order(of group: ReplicaGroup) -> (order: [Int], first: Int) {
         let members = group.members
         if group.isJoint { return (Array(members.indices), members.count) }

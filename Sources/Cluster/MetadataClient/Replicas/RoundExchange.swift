@@ -4,13 +4,12 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Executes one ``ReplicaRound``: sends its requests, and delivers replies and timers to the one
-/// task that waits for them.
+/// Executes one ``ReplicaRound``: sends its requests, and delivers replies and timers to the one task that waits for
+/// them.
 ///
-/// Usually it starts no task: the local replica answers reads and prepares without blocking, and
-/// the replies of others arrive by completion handlers. A task serves only a request that waits for
-/// the local disk, has failed, or needs a further message. Requests continue after the round has
-/// ended.
+/// Usually it starts no task: the local replica answers reads and prepares without blocking, and the replies of others
+/// arrive by completion handlers. A task serves only a request that waits for the local disk, has failed, or needs a
+/// further message. Requests continue after the round has ended.
 final class RoundExchange: Sendable {
     private typealias Event = ReplicaRound.Event
 
@@ -30,12 +29,7 @@ final class RoundExchange: Sendable {
     private let context = RequestContext.current
     private let inbox = Mutex(Inbox())
 
-    init(
-        _ request: RegisterRequest,
-        about key: RegisterKey,
-        of group: ReplicaGroup,
-        client: ReplicaClient
-    ) {
+    init(_ request: RegisterRequest, about key: RegisterKey, of group: ReplicaGroup, client: ReplicaClient) {
         let request =
             if case .read = request { client.read(key, of: group) } else {
                 client.request(request, about: key, under: group.epoch)
@@ -56,8 +50,7 @@ final class RoundExchange: Sendable {
         let group = self.group
         var round = ReplicaRound(group, stragglerTimeout: options.stragglerTimeout, at: time.now)
         let (order, first) =
-            options.quorumFirst
-            ? self.client.selector.order(of: group) : (Array(group.members.indices), group.count)
+            options.quorumFirst ? self.client.selector.order(of: group) : (Array(group.members.indices), group.count)
         var actions = round.begin(order, first: first)
         while true {
             var event: Event?
@@ -66,9 +59,7 @@ final class RoundExchange: Sendable {
             }
             if event == nil { event = await self.nextEvent() }
             // There is no event if the caller's task was cancelled.
-            guard let event, let next = round.receive(event, at: time.now, enough: enough) else {
-                return round.replies
-            }
+            guard let event, let next = round.receive(event, at: time.now, enough: enough) else { return round.replies }
             actions = next
         }
     }

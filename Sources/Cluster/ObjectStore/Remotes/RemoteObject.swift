@@ -32,8 +32,7 @@ package struct RemoteObject: Hashable, Sendable {
     /// The number of parts with which the ETag ends, 1 to `Limit.parts`; nil if it has none.
     package var partCount: Int? {
         let halves = self.etag?.split(separator: "-") ?? []
-        guard halves.count == 2, let count = Int(halves[1]), (1...Limit.parts).contains(count)
-        else { return nil }
+        guard halves.count == 2, let count = Int(halves[1]), (1...Limit.parts).contains(count) else { return nil }
         return count
     }
 }

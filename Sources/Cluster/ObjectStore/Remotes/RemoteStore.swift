@@ -5,9 +5,11 @@ package protocol RemoteConnector: Sendable {
     /// Sends nothing yet; the secret of `remote` is plain.
     ///
     /// All requests fail if they reach this cluster in place of the source (rule UP-11).
-    func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
-        throws(RemoteError)
-        -> any RemoteStore
+    func store(
+        _ bucket: String,
+        at remote: RemoteRecord,
+        for target: ImportTarget
+    ) throws(RemoteError) -> any RemoteStore
 }
 
 /// The bucket into which an import reads; no other cluster has its id.
@@ -32,8 +34,7 @@ package protocol RemoteStore: Sendable {
     /// If `copy` has tags or a lock, the store has to confirm that those are gone.
     ///
     /// - Returns: nil only if the store says that this key or version does not exist.
-    func describe(_ key: ObjectKey, version: String?, copy: Version?) async throws(RemoteError)
-        -> RemoteObject?
+    func describe(_ key: ObjectKey, version: String?, copy: Version?) async throws(RemoteError) -> RemoteObject?
 
     /// Starts to read a version; nil as in ``describe(_:version:copy:)``.
     func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)?
@@ -72,16 +73,15 @@ package struct RemoteListing: Sendable {
     package mutating func append(_ name: [UInt8], object: RemoteObject?, for request: ListRequest) {
         let group = request.group(of: name)
         let last = self.entries.last?.name ?? request.after ?? []
-        guard name.starts(with: request.prefix), last.lexicographicallyPrecedes(group ?? name)
-        else { return }
+        guard name.starts(with: request.prefix), last.lexicographicallyPrecedes(group ?? name) else { return }
         self.entries.append((group ?? name, group == nil ? object : nil))
     }
 }
 
 /// The bytes of an object of another store; ``BodySource/next()`` throws ``RemoteError``.
 ///
-/// ``BodySource/checksumsAtEnd()`` has what was computed here: the object's own checksum if it
-/// is right, and last the CRC64NVME.
+/// ``BodySource/checksumsAtEnd()`` has what was computed here: the object's own checksum if it is right, and last the
+/// CRC64NVME.
 package protocol RemoteContent: BodySource {
     var object: RemoteObject { get }
     /// The sizes of the object's parts, which add up to its size; empty if they are not known.

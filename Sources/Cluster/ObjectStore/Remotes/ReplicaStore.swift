@@ -4,10 +4,13 @@ package import StoreModel
 package protocol ReplicaConnector: Sendable {
     /// Asks the target what it is; so this fails if its bucket or its key does not work.
     ///
-    /// The secret of `remote` is plain. The problem `sourceDenied` says that the store has
-    /// answered, and lacks the bucket or refuses the key.
-    func open(_ target: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
-        async throws(RemoteError) -> any ReplicaStore
+    /// The secret of `remote` is plain. The problem `sourceDenied` says that the store has answered, and lacks the
+    /// bucket or refuses the key.
+    func open(
+        _ target: ReplicationTarget,
+        at remote: RemoteRecord,
+        throttle: UploadThrottle?
+    ) async throws(RemoteError) -> any ReplicaStore
 }
 
 /// What a target can do.
@@ -65,32 +68,25 @@ package struct TargetObject: Sendable {
 
     /// The state, in which an object with a version's mark and other content is an older replica.
     package func state(beside version: Version?) -> TargetState {
-        guard let version, let object = self.object, let mark = self.mark,
-            mark.version == version.id
-        else { return self.state }
+        guard let version, let object = self.object, let mark = self.mark, mark.version == version.id else {
+            return self.state
+        }
         let hasOtherChecksum = version.checksums.contains {
-            $0.parts == 0 && object.checksum?.parts == 0
-                && $0.algorithm == object.checksum?.algorithm && $0 != object.checksum
+            $0.parts == 0 && object.checksum?.parts == 0 && $0.algorithm == object.checksum?.algorithm
+                && $0 != object.checksum
         }
         // Only the ETag of a plain object that was written at once follows from its content.
         let md5s = [version.etag, object.etag].compactMap { $0.flatMap { Hexadecimal.bytes($0) } }
-        let hasOtherMD5 =
-            md5s.count == 2 && md5s[0] != md5s[1] && !version.hasOpaqueETag
-            && object.encryption == nil
-        guard object.size != version.size || hasOtherChecksum || hasOtherMD5 else {
-            return self.state
-        }
-        return .replica(
-            ReplicaMark(source: mark.source, version: .unstored, time: version.modified)
-        )
+        let hasOtherMD5 = md5s.count == 2 && md5s[0] != md5s[1] && !version.hasOpaqueETag && object.encryption == nil
+        guard object.size != version.size || hasOtherChecksum || hasOtherMD5 else { return self.state }
+        return .replica(ReplicaMark(source: mark.source, version: .unstored, time: version.modified))
     }
 }
 
 /// The target of a replication.
 ///
-/// Each call is bounded in time and memory. It throws a ``RemoteError``: `sourceUnavailable` if it
-/// may succeed later, and `targetChanged` if the key does not have what was found there any more.
-/// Some stores do not check the latter.
+/// Each call is bounded in time and memory. It throws a ``RemoteError``: `sourceUnavailable` if it may succeed later,
+/// and `targetChanged` if the key does not have what was found there any more. Some stores do not check the latter.
 package protocol ReplicaStore: Sendable {
     var profile: TargetProfile { get }
 
@@ -121,9 +117,11 @@ package protocol ReplicaStore: Sendable {
     /// The first keys after a position that have an object.
     ///
     /// - Precondition: the target has ``TargetProfile/points``.
-    func keys(of bucket: String, after position: ObjectKey?, limit: Int) async throws -> (
-        keys: [ObjectKey], isTruncated: Bool
-    )
+    func keys(
+        of bucket: String,
+        after position: ObjectKey?,
+        limit: Int
+    ) async throws -> (keys: [ObjectKey], isTruncated: Bool)
 
     /// Executes a step of a round, under the same precondition.
     func perform(_ request: RoundRequest, in bucket: String) async throws

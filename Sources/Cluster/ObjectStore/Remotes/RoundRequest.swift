@@ -23,13 +23,7 @@ package struct RoundRequest: Hashable, Sendable, BinaryRecord {
     /// For a point: how long ago the source has had that state, in microseconds.
     package var age: UInt64 = 0
 
-    package init(
-        _ step: Step,
-        of source: BucketID,
-        in epoch: Epoch,
-        identity: UInt64,
-        seconds: UInt32
-    ) {
+    package init(_ step: Step, of source: BucketID, in epoch: Epoch, identity: UInt64, seconds: UInt32) {
         self.step = step
         self.source = source
         self.epoch = epoch
@@ -44,8 +38,7 @@ package struct RoundRequest: Hashable, Sendable, BinaryRecord {
         self.identity = try reader.read()
         self.seconds = try reader.read()
         self.age = try reader.read()
-        guard ReplicationSettings.pointSeconds.contains(Int(self.seconds)),
-            self.step == .begin || self.epoch.isOdd
+        guard ReplicationSettings.pointSeconds.contains(Int(self.seconds)), self.step == .begin || self.epoch.isOdd
         else { throw .invalid("request of a round") }
     }
 

@@ -4,8 +4,8 @@ import Synchronization
 
 /// Keeps the uploads to one target within a limit of bandwidth, without starving any of them.
 ///
-/// A store ends a request whose body is too slow. So only few long bodies are on their way, in
-/// small pieces, and a short body waits for its turn before its request begins.
+/// A store ends a request whose body is too slow. So only few long bodies are on their way, in small pieces, and a
+/// short body waits for its turn before its request begins.
 package final class UploadThrottle: Sendable {
     private static let pieceBytes = 32 << 10
 

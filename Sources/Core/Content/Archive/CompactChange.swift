@@ -3,8 +3,8 @@ package import StoreModel
 
 /// The commit point of a compaction: the record names the new pages in place of what they contain.
 ///
-/// The key has the same versions before and after. The outcome is false if the compaction is given
-/// up; nothing changes then. Source: docs/protocol/archive.md, rules V4 to V6 and V10.
+/// The key has the same versions before and after. The outcome is false if the compaction is given up; nothing changes
+/// then. Source: docs/protocol/archive.md, rules V4 to V6 and V10.
 package struct CompactChange: RegisterChange {
     package var plan: CompactionPlan
     /// ``CompactionPlan/pages``, all durable; new ones with their minimum ceilings.
@@ -16,9 +16,7 @@ package struct CompactChange: RegisterChange {
         self.pages = pages
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Bool>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Bool> {
         var record = try ObjectRecord(value)
         let newest = record.newest?.id
         guard record.pending == nil, record.archive?.pages ?? [] == self.plan.base,
@@ -61,8 +59,7 @@ package struct CompactChange: RegisterChange {
             let version = record.versions[index]
             planned = planned.drop { $0 != version.id }
             let isPlanned = planned.popFirst() != nil
-            record.versions[index].sequence =
-                isPlanned ? UInt64(planned.startIndex) : root.number(version)
+            record.versions[index].sequence = isPlanned ? UInt64(planned.startIndex) : root.number(version)
         }
         return root
     }

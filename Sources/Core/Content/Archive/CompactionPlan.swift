@@ -15,8 +15,7 @@ package enum PlannedPage: Sendable {
     }
 }
 
-/// A compaction: moves old versions from a record to new pages, and rewrites pages without their
-/// deleted versions.
+/// A compaction: moves old versions from a record to new pages, and rewrites pages without their deleted versions.
 ///
 /// Source: docs/protocol/archive.md, "Compaction".
 package struct CompactionPlan: Sendable {
@@ -70,10 +69,7 @@ package struct CompactionPlan: Sendable {
         let pages = Self.pages(of: self.moved) + self.rewrite(self.base, read: &read)
         self.pages = Self.indexed(pages, by: thresholds.pages)
         assert(self.moved.allSatisfy { !$0.isNull }, "The null version stays.")
-        assert(
-            self.moved.allSatisfy { $0.sequence < versions[0].sequence },
-            "The newest version stays."
-        )
+        assert(self.moved.allSatisfy { $0.sequence < versions[0].sequence }, "The newest version stays.")
         guard self.pages.count <= Limit.recordPages else { return nil }
     }
 
@@ -93,8 +89,7 @@ package struct CompactionPlan: Sendable {
             case .versions(let old)?:
                 self.rewritesLeft -= 1
                 let kept = old.filter { version in
-                    !self.masks.contains(version.sequence)
-                        && !returned.contains { $0.sequence == version.sequence }
+                    !self.masks.contains(version.sequence) && !returned.contains { $0.sequence == version.sequence }
                 }
                 self.moved += returned
                 planned += Self.pages(of: (kept + returned).sorted { $0.sequence > $1.sequence })

@@ -18,8 +18,7 @@ package struct CompactionThresholds: Hashable, Sendable {
     package func mayBeExceeded(by body: [UInt8]) -> Bool {
         // Changes report a record that cannot be decoded.
         guard let outline = try? RecordOutline(of: body) else { return false }
-        return outline.versions > self.versions
-            || outline.versions > 1 && body.count - outline.fixedBytes > self.bytes
+        return outline.versions > self.versions || outline.versions > 1 && body.count - outline.fixedBytes > self.bytes
             || outline.archive.map { self.areExceeded(by: $0.masks) } ?? false
     }
 

@@ -36,10 +36,7 @@ extension ObjectRecord {
         let room = min(Self.returnedVersions, Limit.versions - self.versions.count)
         assert(room > 0, "A version has just left the record.")
         let newer = (self.newest?.sequence ?? 0) + 1..<UInt64.max
-        self.versions.insert(
-            contentsOf: pages.versions(of: self, in: newer, .newestFirst, limit: room),
-            at: 0
-        )
+        self.versions.insert(contentsOf: pages.versions(of: self, in: newer, .newestFirst, limit: room), at: 0)
         guard self.versions.isEmpty, pages.missing.isEmpty else { return .dropped }
         return self.replacePages(by: [], at: ballot)
     }

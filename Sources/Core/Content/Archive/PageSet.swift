@@ -2,9 +2,9 @@ package import StoreModel
 
 /// The archive pages of a key that an operation has read, and searches in them.
 ///
-/// Each search starts at the record that it is given, so it uses a page only if that record names
-/// it (rule V7). A page that is not in the set is added to ``missing``; the result is then void,
-/// and the caller repeats the search after reading these pages. Source: docs/protocol/archive.md.
+/// Each search starts at the record that it is given, so it uses a page only if that record names it (rule V7). A page
+/// that is not in the set is added to ``missing``; the result is then void, and the caller repeats the search after
+/// reading these pages. Source: docs/protocol/archive.md.
 package struct PageSet: Sendable {
     package enum Order: Sendable {
         case newestFirst, oldestFirst
@@ -67,20 +67,14 @@ package struct PageSet: Sendable {
     /// The versions that a listing shows after `marker`, or from the newest on; at most `limit`.
     ///
     /// If the marker's version is deleted, its time is the position.
-    package mutating func versions(
-        of record: ObjectRecord,
-        after marker: VersionMarker?,
-        limit: Int
-    )
-        -> [Version]
-    {
+    package mutating func versions(of record: ObjectRecord, after marker: VersionMarker?, limit: Int) -> [Version] {
         assert(limit > 0, "A listing makes progress.")
         guard let root = record.archive else {
             let start =
                 marker.map { marker in
-                    record.versions.firstIndex(where: marker.names).map { $0 + 1 }
-                        ?? record.versions.firstIndex { $0.modified < marker.time }
-                        ?? record.versions.count
+                    record.versions.firstIndex(where: marker.names).map { $0 + 1 } ?? record.versions.firstIndex {
+                        $0.modified < marker.time
+                    } ?? record.versions.count
                 } ?? 0
             return Array(record.versions[start...].prefix(limit))
         }
@@ -98,11 +92,10 @@ package struct PageSet: Sendable {
     ) -> Version? {
         func isWanted(_ version: Version) -> Bool { version.modified >= time && selects(version) }
         let recent =
-            order == .newestFirst
-            ? record.versions.first(where: isWanted) : record.versions.last(where: isWanted)
-        guard let root = record.archive,
-            order == .oldestFirst || recent?.sequence ?? 0 <= root.highestArchived
-        else { return recent }
+            order == .newestFirst ? record.versions.first(where: isWanted) : record.versions.last(where: isWanted)
+        guard let root = record.archive, order == .oldestFirst || recent?.sequence ?? 0 <= root.highestArchived else {
+            return recent
+        }
         let start = self.position(of: time, in: record, root)
         guard self.missing.isEmpty else { return nil }
         let archived = self.search(
@@ -115,17 +108,12 @@ package struct PageSet: Sendable {
         // The record has the edited form of an archived version.
         guard let found = archived.first, let recent else { return recent ?? archived.first }
         let isArchivedFirst =
-            order == .newestFirst
-            ? found.sequence > recent.sequence : found.sequence < recent.sequence
+            order == .newestFirst ? found.sequence > recent.sequence : found.sequence < recent.sequence
         return isArchivedFirst ? found : recent
     }
 
     /// A number above those of all versions that are older than this one.
-    private mutating func position(
-        of marker: VersionMarker,
-        in record: ObjectRecord,
-        _ root: ArchiveRoot
-    ) -> UInt64 {
+    private mutating func position(of marker: VersionMarker, in record: ObjectRecord, _ root: ArchiveRoot) -> UInt64 {
         var unmasked = record
         unmasked.archive?.masks = SequenceSet()
         if let version = self.version(marker.name, of: unmasked), marker.names(version) {
@@ -135,26 +123,16 @@ package struct PageSet: Sendable {
     }
 
     /// A number above those of all versions from before a time.
-    private mutating func position(
-        of time: HybridTime,
-        in record: ObjectRecord,
-        _ root: ArchiveRoot
-    ) -> UInt64 {
+    private mutating func position(of time: HybridTime, in record: ObjectRecord, _ root: ArchiveRoot) -> UInt64 {
         let latest = time.milliseconds
         func isOlder(_ version: Version) -> Bool { version.modified < time }
-        let archived = self.search(
-            root,
-            limit: 1,
-            entering: { $0.times.lowerBound <= latest },
-            selecting: isOlder
-        )
+        let archived = self.search(root, limit: 1, entering: { $0.times.lowerBound <= latest }, selecting: isOlder)
         return (record.versions.filter(isOlder) + archived).map { $0.sequence + 1 }.max() ?? 0
     }
 
     /// Depth-first search for archived versions without a mask.
     ///
-    /// A missing page counts with all its versions, so that one search finds most of the pages that
-    /// the next one needs.
+    /// A missing page counts with all its versions, so that one search finds most of the pages that the next one needs.
     private mutating func search(
         _ root: ArchiveRoot,
         order: Order = .newestFirst,

@@ -6,8 +6,11 @@ package protocol PagedChange: Sendable {
     associatedtype Outcome: Sendable
 
     /// As ``RegisterChange/apply(to:ballot:)``; the decision is void if pages are missing.
-    func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet) throws(RecordError)
-        -> ChangeDecision<Outcome>
+    func apply(
+        to value: RegisterValue?,
+        ballot: Ballot,
+        pages: inout PageSet
+    ) throws(RecordError) -> ChangeDecision<Outcome>
 
     /// See ``RegisterChange/effects(of:)``.
     func effects(of outcome: Outcome) -> [ObjectEffect]
@@ -33,9 +36,7 @@ package struct ChangeWithPages<Base: PagedChange>: RegisterChange {
         self.pages = pages
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var pages = self.pages
         let decision = try self.base.apply(to: value, ballot: ballot, pages: &pages)
         return pages.missing.isEmpty ? decision.map { .executed($0) } : .keep(.needsPages(value))

@@ -1,7 +1,7 @@
 package import StoreModel
 
-// These are all changes that raise events. Imports, recoveries, compactions and rotations of keys
-// raise none. Source: docs/protocol/events.md, rule FEED-2.
+// These are all changes that raise events. Imports, recoveries, compactions and rotations of keys raise none. Source:
+// docs/protocol/events.md, rule FEED-2.
 
 extension PutChange {
     /// The ``FeedContext`` knows whether the put is that of a copy or of a form.

@@ -49,10 +49,9 @@ package final class FeedContext: Sendable, BinaryRecord {
         of change: Change,
         at ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Change.Outcome>? {
-        guard
-            case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome) =
-                decision
-        else { return decision }
+        guard case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome) = decision else {
+            return decision
+        }
         let entries = change.effects(of: outcome).compactMap(self.entry)
         let effect = self.replication == nil ? nil : change.replicationEffect(of: outcome)
         guard !entries.isEmpty || effect != nil else { return decision }
@@ -68,13 +67,7 @@ package final class FeedContext: Sendable, BinaryRecord {
         assert(record.outbox.entries.count <= KeyOutbox.entriesMax, "A change has bounded effects.")
         let announced = record.body
         guard announced?.count ?? 0 <= Limit.registerValueBytes else { return nil }
-        return .write(
-            body: announced,
-            hasGarbage: hasGarbage,
-            nextAbove: nextAbove,
-            requests: requests,
-            outcome
-        )
+        return .write(body: announced, hasGarbage: hasGarbage, nextAbove: nextAbove, requests: requests, outcome)
     }
 
     /// Nil if no subscriber wants the effect.
@@ -90,8 +83,7 @@ package final class FeedContext: Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.recipients = try reader.readList(limit: Limit.subscribers) {
-            reader throws(RecordError) in
+        self.recipients = try reader.readList(limit: Limit.subscribers) { reader throws(RecordError) in
             (try SubscriberID(from: &reader), EventTypes(rawValue: try reader.read()))
         }
         self.sender = try EventSender(from: &reader)

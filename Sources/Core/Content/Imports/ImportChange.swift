@@ -3,8 +3,8 @@ package import StoreModel
 
 /// One write of an import: a compare-and-swap on the key's origin.
 ///
-/// Each write counts in the origin, so the comparison fails after any change by a client or by
-/// another runner. Source: docs/protocol/imports.md, rule UP-2.
+/// Each write counts in the origin, so the comparison fails after any change by a client or by another runner. Source:
+/// docs/protocol/imports.md, rule UP-2.
 package struct ImportChange: RegisterChange, PagedChange {
     package enum Step: Hashable, Sendable {
         /// Adds a version or a delete marker as the newest one; it keeps its time and its lock.
@@ -34,17 +34,17 @@ package struct ImportChange: RegisterChange, PagedChange {
     }
 
     /// - Precondition: the step adds a version, which needs no archive pages.
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var pages = PageSet()
         defer { precondition(pages.missing.isEmpty, "The step needs no pages.") }
         return try self.apply(to: value, ballot: ballot, pages: &pages)
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet)
-        throws(RecordError) -> ChangeDecision<Outcome>
-    {
+    package func apply(
+        to value: RegisterValue?,
+        ballot: Ballot,
+        pages: inout PageSet
+    ) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
         guard record.effectiveOrigin == self.expected else { return .keep(.overtaken) }
         switch self.apply(to: &record, at: ballot, &pages) {
@@ -53,16 +53,17 @@ package struct ImportChange: RegisterChange, PagedChange {
         case .refused(let refusal): return .keep(.refused(refusal))
         }
         record.origin = self.expected.next
-        return record.decision(
-            Outcome.done(newest: record.newest),
-            orIfTooLong: .refused(.tooManyVersions)
+        return record.decision(Outcome.done(newest: record.newest), orIfTooLong: .refused(.tooManyVersions)).checked(
+            after: value,
+            at: ballot
         )
-        .checked(after: value, at: ballot)
     }
 
-    private func apply(to record: inout ObjectRecord, at ballot: Ballot, _ pages: inout PageSet)
-        -> ObjectRecord.Dropping
-    {
+    private func apply(
+        to record: inout ObjectRecord,
+        at ballot: Ballot,
+        _ pages: inout PageSet
+    ) -> ObjectRecord.Dropping {
         switch self.step {
         case .add(let version):
             let room = record.makeRoom(for: version, at: ballot)
@@ -92,13 +93,9 @@ package enum OriginChange: RegisterChange {
     /// Turns a remembered deletion or a named key into a tombstone, after the move (rule UP-7).
     case forget
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Void>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         var record = try ObjectRecord(value)
-        guard record.versions.isEmpty, (record.origin == nil) == (self == .name) else {
-            return .keep(())
-        }
+        guard record.versions.isEmpty, (record.origin == nil) == (self == .name) else { return .keep(()) }
         record.origin = self == .name ? .untouched : nil
         return record.decision(()).checked(after: value, at: ballot)
     }

@@ -3,9 +3,9 @@ package import StoreModel
 
 /// Gives a version new stored bytes with the same content, after the old ones were lost.
 ///
-/// Clients see no difference: id, position, time, tags, lock and origin stay as they are when the
-/// change is applied, so it cannot undo theirs. It is a compare-and-swap on the manifest, and also
-/// reaches the revisions that snapshots show. Source: docs/protocol/imports.md, rule UP-10.
+/// Clients see no difference: id, position, time, tags, lock and origin stay as they are when the change is applied, so
+/// it cannot undo theirs. It is a compare-and-swap on the manifest, and also reaches the revisions that snapshots show.
+/// Source: docs/protocol/imports.md, rule UP-10.
 package struct ReplaceContentChange: PagedChange {
     package enum Outcome: Hashable, Sendable {
         case replaced(Version)
@@ -23,14 +23,15 @@ package struct ReplaceContentChange: PagedChange {
         self.new = new
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot, pages: inout PageSet)
-        throws(RecordError) -> ChangeDecision<Outcome>
-    {
+    package func apply(
+        to value: RegisterValue?,
+        ballot: Ballot,
+        pages: inout PageSet
+    ) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
         let id = self.new.id
         let version =
-            record.versions.first { $0.id == id }
-            ?? (self.new.isNull ? nil : pages.version(.id(id), of: record))
+            record.versions.first { $0.id == id } ?? (self.new.isNull ? nil : pages.version(.id(id), of: record))
         guard let old = version ?? record.revisions.first(where: { $0.version.id == id })?.version,
             case .manifest(self.lost, _, _, let ceiling) = old.content
         else { return .keep(.overtaken) }
@@ -43,11 +44,10 @@ package struct ReplaceContentChange: PagedChange {
         for (index, revision) in record.revisions.enumerated() where revision.version.id == id {
             record.revisions[index].version = self.renewed(revision.version, at: ballot)
         }
-        return record.decision(
-            Outcome.replaced(replaced),
-            orIfTooLong: .refused(.tooManyVersions)
+        return record.decision(Outcome.replaced(replaced), orIfTooLong: .refused(.tooManyVersions)).checked(
+            after: value,
+            at: ballot
         )
-        .checked(after: value, at: ballot)
     }
 
     package func effects(of outcome: Outcome) -> [ObjectEffect] { [] }

@@ -16,8 +16,7 @@ extension WriteContext {
     }
 
     func concernsOrigin(_ value: RegisterValue?) -> Bool {
-        self.origins == .marked
-            || self.origins == .removed && ObjectRecord.hasOrigin(in: value?.body)
+        self.origins == .marked || self.origins == .removed && ObjectRecord.hasOrigin(in: value?.body)
     }
 
     /// The decision of `change`, with the origin that its record has to get.
@@ -37,12 +36,7 @@ extension WriteContext {
             else { return decision }
             old.origin = .local
             // In a live move it has deleted an object, so its retry must not delete a later one.
-            let gone = Version(
-                marker: .unstored,
-                isNull: true,
-                modified: delete.now,
-                access: AccessList()
-            )
+            let gone = Version(marker: .unstored, isNull: true, modified: delete.now, access: AccessList())
             let request = delete.attempt.map {
                 RecentRequest($0.key, .deleted, gone, at: delete.now)
             }
@@ -57,13 +51,7 @@ extension WriteContext {
                 // The rename may still be cancelled; its arrival turns any origin into `local`.
                 record.origin = old.effectiveOrigin
             }
-            return .write(
-                body: record.body,
-                hasGarbage: hasGarbage,
-                nextAbove: nextAbove,
-                requests: requests,
-                outcome
-            )
+            return .write(body: record.body, hasGarbage: hasGarbage, nextAbove: nextAbove, requests: requests, outcome)
         }
     }
 }

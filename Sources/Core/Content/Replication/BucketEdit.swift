@@ -3,8 +3,8 @@ package import StoreModel
 
 /// A change of the record of an active bucket by a pure function; recovery points use it.
 ///
-/// A step of a round changes documents and snapshots together. An edit of a document that binds
-/// writes starts the next generation.
+/// A step of a round changes documents and snapshots together. An edit of a document that binds writes starts the next
+/// generation.
 package struct BucketEdit: RegisterChange {
     package enum Outcome: Sendable {
         /// The record afterwards.
@@ -24,9 +24,7 @@ package struct BucketEdit: RegisterChange {
         self.edit = edit
     }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         guard let body = value?.body else { return .keep(.inactive) }
         let old = try BucketRecord(decoding: body)
         guard old.generation < .max - 1 else { throw .invalid("generation") }

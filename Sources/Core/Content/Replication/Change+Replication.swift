@@ -1,7 +1,7 @@
 package import StoreModel
 
-// These are all changes that concern replication. Recoveries, compactions, access lists and
-// rotations of keys do not. Source: docs/protocol/replication.md.
+// These are all changes that concern replication. Recoveries, compactions, access lists and rotations of keys do not.
+// Source: docs/protocol/replication.md.
 
 extension PutChange {
     package func replicationEffect(of outcome: Outcome) -> ReplicationEffect? {

@@ -2,10 +2,10 @@ package import StoreModel
 
 /// Decides from the notes of a bucket which deletions may be sent; pure.
 ///
-/// Problem: programs write the data of old objects into a new one, and then delete the old ones. If
-/// the deletion arrives first, the target has neither. Idea: a deletion waits for all earlier
-/// writes. One of those may be deleted before it is sent, since its data has moved on again. That
-/// leaves a *gap*, and a deletion within a gap waits for all writes up to the end of the gap.
+/// Problem: programs write the data of old objects into a new one, and then delete the old ones. If the deletion
+/// arrives first, the target has neither. Idea: a deletion waits for all earlier writes. One of those may be deleted
+/// before it is sent, since its data has moved on again. That leaves a *gap*, and a deletion within a gap waits for all
+/// writes up to the end of the gap.
 ///
 ///     write b ──────── delete b                  a gap: b is never sent
 ///             delete a          write c          the deletion of a waits for c, too
@@ -82,16 +82,12 @@ package struct DeletionOrder: Sendable {
     ///
     /// The lists had all writes up to `known`.
     package func limit(known: UInt64, cut: Cut? = nil) -> UInt64 {
-        self.limit(
-            before: min(Self.withMargin(self.firstWrite), min(known, .max - 1) + 1),
-            cut: cut
-        )
+        self.limit(before: min(Self.withMargin(self.firstWrite), min(known, .max - 1) + 1), cut: cut)
     }
 
     /// The deletions from this time on wait for a write that has failed; the maximum if none has.
     package var heldFrom: UInt64 {
-        self.firstFailure == .max
-            ? .max : self.limit(before: Self.withMargin(self.firstFailure), cut: nil)
+        self.firstFailure == .max ? .max : self.limit(before: Self.withMargin(self.firstFailure), cut: nil)
     }
 
     /// The limit if all writes before `bound` have arrived; an operator's release is a cut, too.

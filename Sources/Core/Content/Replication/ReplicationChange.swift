@@ -14,9 +14,7 @@ package enum ReplicationChange: RegisterChange {
     /// Removes a note, since the bucket has no rule for it in this generation.
     case discard(through: UInt64)
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Outcome>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
         let old = record.replication
         switch self {
@@ -47,9 +45,7 @@ package enum ReplicationChange: RegisterChange {
             else { break }
             note.pass(sent)
             // The only change has replaced or deleted the only version, which has now arrived.
-            if step.note.gap == nil, step.rest?.hasVersions != true,
-                note.changes == step.note.changes &+ 1
-            {
+            if step.note.gap == nil, step.rest?.hasVersions != true, note.changes == step.note.changes &+ 1 {
                 note.gap = nil
             }
             // A later object answers the comparison, which a hot key would keep for ever.
@@ -68,11 +64,8 @@ package enum ReplicationChange: RegisterChange {
             if old?.generation ?? 0 <= generation { record.replication = nil }
         }
         guard record.replication != old else { return .keep((old, old)) }
-        return record.decision(
-            (old, record.replication),
-            orIfTooLong: (old, old),
-            bytesMax: Limit.registerValueBytes
-        ).checked(after: value, at: ballot)
+        return record.decision((old, record.replication), orIfTooLong: (old, old), bytesMax: Limit.registerValueBytes)
+            .checked(after: value, at: ballot)
     }
 }
 

@@ -16,9 +16,7 @@ package struct ReplicationContext: Sendable, BinaryRecord {
 
     /// Nil if no rule covers the key; `origin` is the source of a copy.
     package init?(of key: ObjectKey, in bucket: BucketRecord, origin: CopyOrigin? = nil) {
-        guard let settings = bucket.settings.replication, settings.rule(for: key) != nil else {
-            return nil
-        }
+        guard let settings = bucket.settings.replication, settings.rule(for: key) != nil else { return nil }
         self.generation = bucket.generation
         self.passesDeletions = settings.passesDeletions(of: key)
         self.ordersDeletions = settings.allowsDeletions
@@ -28,16 +26,9 @@ package struct ReplicationContext: Sendable, BinaryRecord {
     }
 
     /// Merges an effect into the note of the record in which it has taken place.
-    func note(
-        _ effect: ReplicationEffect,
-        in record: inout ObjectRecord,
-        ballot: Ballot,
-        at now: HybridTime
-    ) {
+    func note(_ effect: ReplicationEffect, in record: inout ObjectRecord, ballot: Ballot, at now: HybridTime) {
         if case .edit(_, ofReplica: true) = effect, self.scope == .originals { return }
-        var note =
-            record.replication
-            ?? PendingReplication(created: ballot, generation: self.generation, at: now)
+        var note = record.replication ?? PendingReplication(created: ballot, generation: self.generation, at: now)
         if !note.concernsRounds { note.first = self.generation }
         // An earlier change that has arrived, or that a write supersedes, is no lag any more.
         if !note.hasVersions, note.edited == nil, note.deleted == nil || effect.addsObject {

@@ -2,8 +2,8 @@ package import StoreModel
 
 /// Decides the next request that brings a key's target closer to its record; pure.
 ///
-/// Versions come first, oldest first, then tags and locks, and last the deletion. The target's
-/// state has to be read before the record (rule REPL-2). Source: docs/protocol/replication.md.
+/// Versions come first, oldest first, then tags and locks, and last the deletion. The target's state has to be read
+/// before the record (rule REPL-2). Source: docs/protocol/replication.md.
 package struct ReplicationStep: Sendable {
     package enum Action: Hashable, Sendable {
         case send(Version)
@@ -68,8 +68,8 @@ package struct ReplicationStep: Sendable {
 
     /// The step that only records why the key cannot be sent.
     ///
-    /// `attempt` is the step that has failed. Its version waits from now on, even if it is older
-    /// than the replication, and later versions wait behind it (rule REPL-11).
+    /// `attempt` is the step that has failed. Its version waits from now on, even if it is older than the replication,
+    /// and later versions wait behind it (rule REPL-11).
     package init(
         refusing note: PendingReplication,
         in attempt: ReplicationStep?,
@@ -98,8 +98,8 @@ package struct ReplicationStep: Sendable {
 
     /// The step with which an operator gives up what has failed; void if `pages` lacks some.
     ///
-    /// That is the version which the target has refused, or all versions that wait if the key
-    /// itself has a problem. Without versions it is the edit, and else the deletion.
+    /// That is the version which the target has refused, or all versions that wait if the key itself has a problem.
+    /// Without versions it is the edit, and else the deletion.
     package init(
         skipping note: PendingReplication,
         of record: ObjectRecord,
@@ -109,13 +109,7 @@ package struct ReplicationStep: Sendable {
         self.init(clearingProblemOf: note)
         self.scope = scope
         let since = note.since ?? record.newest?.modified ?? record.modified
-        if note.hasVersions,
-            let first = pages.firstVersion(
-                of: record,
-                since: since,
-                .oldestFirst,
-                where: self.sends
-            ),
+        if note.hasVersions, let first = pages.firstVersion(of: record, since: since, .oldestFirst, where: self.sends),
             let last = pages.firstVersion(of: record, since: since, .newestFirst, where: self.sends)
         {
             let end = note.problem == .refused ? first : last
@@ -148,12 +142,7 @@ package struct ReplicationStep: Sendable {
     }
 
     /// The result is void if `pages` lacks some afterwards.
-    package init(
-        for note: PendingReplication,
-        of record: ObjectRecord,
-        in situation: Situation,
-        pages: inout PageSet
-    ) {
+    package init(for note: PendingReplication, of record: ObjectRecord, in situation: Situation, pages: inout PageSet) {
         self.init(clearingProblemOf: note)
         self.nullVersion = record[.null]?.id
         self.scope = situation.settings.scope
@@ -175,8 +164,7 @@ package struct ReplicationStep: Sendable {
         } else {
             self.remaining.gap = nil
             if let time = self.remaining.deleted.take(), record.current == nil,
-                situation.settings.passesDeletions(of: situation.key),
-                ![.empty, .deleted].contains(situation.target)
+                situation.settings.passesDeletions(of: situation.key), ![.empty, .deleted].contains(situation.target)
             {
                 self.action = .delete(time)
             }
@@ -187,8 +175,8 @@ package struct ReplicationStep: Sendable {
 
     /// The next step that makes the target equal to the snapshot which closes a generation.
     ///
-    /// Every such step of an epoch leads to the same state, so a late one does no harm. The result
-    /// is void if `pages` lacks some afterwards. Source: docs/protocol/recovery-points.md, POINT-6.
+    /// Every such step of an epoch leads to the same state, so a late one does no harm. The result is void if `pages`
+    /// lacks some afterwards. Source: docs/protocol/recovery-points.md, POINT-6.
     package init(
         confirming note: PendingReplication,
         of record: ObjectRecord,
@@ -211,8 +199,7 @@ package struct ReplicationStep: Sendable {
             if situation.mark?.version != goal.id {
                 if situation.sendsHistory, let since = note.since {
                     let start = max(since, situation.mark?.time.next ?? since)
-                    let oldest = pages.firstVersion(of: record, since: start, .oldestFirst) {
-                        [self] in
+                    let oldest = pages.firstVersion(of: record, since: start, .oldestFirst) { [self] in
                         self.sends($0) && !$0.needsCustomerKey
                     }
                     if let oldest, oldest.modified < goal.modified { next = oldest }
@@ -258,11 +245,7 @@ package struct ReplicationStep: Sendable {
         if self.remaining.gap == nil { self.remaining.copy = nil }
     }
 
-    private mutating func planComparison(
-        of record: ObjectRecord,
-        in situation: Situation,
-        pages: inout PageSet
-    ) {
+    private mutating func planComparison(of record: ObjectRecord, in situation: Situation, pages: inout PageSet) {
         self.remaining.compares = false
         guard let current = record.current, self.sends(current) else { return }
         guard situation.mark?.version != current.id else {
@@ -270,9 +253,7 @@ package struct ReplicationStep: Sendable {
             return
         }
         if let mark = situation.mark, self.scope != .mirror {
-            let isAhead =
-                situation.hasVersions
-                ? mark.time > record.modified : mark.version.time > current.id.time
+            let isAhead = situation.hasVersions ? mark.time > record.modified : mark.version.time > current.id.time
             if isAhead, mark.time < situation.settings.started { return self.fail(.newerAtTarget) }
             // The target keeps a version that was destroyed here (rule REPL-6).
             if situation.hasVersions, !isAhead, mark.time > current.modified { return }
@@ -287,14 +268,7 @@ package struct ReplicationStep: Sendable {
         in situation: Situation,
         pages: inout PageSet
     ) {
-        guard
-            let last = pages.firstVersion(
-                of: record,
-                since: since,
-                .newestFirst,
-                where: self.sends
-            )
-        else {
+        guard let last = pages.firstVersion(of: record, since: since, .newestFirst, where: self.sends) else {
             self.remaining.since = nil
             return
         }

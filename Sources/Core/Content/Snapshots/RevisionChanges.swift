@@ -3,8 +3,8 @@ package import StoreModel
 
 /// Removes the revisions of a key that no snapshot shows; it is idempotent.
 ///
-/// Any record of the bucket will do, however old: snapshots that it lacks close its generation or a
-/// later one. Source: docs/protocol/snapshots.md, rule S4.
+/// Any record of the bucket will do, however old: snapshots that it lacks close its generation or a later one. Source:
+/// docs/protocol/snapshots.md, rule S4.
 package struct PruneChange: RegisterChange {
     /// The generations that the listed snapshots close.
     private let shown: [UInt64]
@@ -18,14 +18,11 @@ package struct PruneChange: RegisterChange {
     }
 
     package func removes(_ revision: Revision) -> Bool {
-        revision.generations.upperBound <= self.generation
-            && !self.shown.contains(where: revision.generations.contains)
+        revision.generations.upperBound <= self.generation && !self.shown.contains(where: revision.generations.contains)
     }
 
     /// - Returns: the number of revisions removed; those without room in the garbage list stay.
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Int>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Int> {
         var record = try ObjectRecord(value)
         let before = record.revisions.count
         if let ceiling = record.prune(at: ballot, self.removes) { return .retry(above: ceiling) }
@@ -40,9 +37,7 @@ package struct RewrapRevisionsChange: RegisterChange {
 
     package init(_ replacements: [WrappedKey: WrappedKey]) { self.replacements = replacements }
 
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<Void>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         var record = try ObjectRecord(value)
         let before = record.revisions
         for (index, revision) in before.enumerated() {

@@ -39,9 +39,7 @@ package struct SnapshotChange: RegisterChange {
     }
 
     /// - Returns: the record after the step; nil if the bucket is not in the state for it.
-    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError)
-        -> ChangeDecision<BucketRecord?>
-    {
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<BucketRecord?> {
         guard let body = value?.body else { return .keep(nil) }
         var record = try BucketRecord(decoding: body)
         guard record.generation < .max - 1 else { throw .invalid("generation") }
@@ -62,15 +60,11 @@ package struct SnapshotChange: RegisterChange {
             record.state = .active
             record.generation = generation + 1
             guard let snapshot else { break }
-            assert(
-                snapshot.generation + 1 == generation,
-                "A snapshot closes the paused generation."
-            )
+            assert(snapshot.generation + 1 == generation, "A snapshot closes the paused generation.")
             assert(record.snapshots.count < 3 * Limit.snapshots, "Only a pause adds a snapshot.")
             record.snapshots.append(snapshot)
         case .seal(let generation), .startJob(let generation):
-            guard let index = record.snapshots.firstIndex(where: { $0.generation == generation })
-            else { return false }
+            guard let index = record.snapshots.firstIndex(where: { $0.generation == generation }) else { return false }
             if self.step == .seal(generation) {
                 record.snapshots[index].isSealed = true
             } else {

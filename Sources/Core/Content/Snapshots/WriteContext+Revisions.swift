@@ -18,15 +18,11 @@ extension WriteContext {
         after value: RegisterValue?,
         at ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Outcome>? {
-        guard case .write(let body, _, let nextAbove, let requests, let outcome) = decision else {
-            return decision
-        }
+        guard case .write(let body, _, let nextAbove, let requests, let outcome) = decision else { return decision }
         let old = try ObjectRecord(value)
         var record = try ObjectRecord(body: body)
         // The offer of a rename stands for its arrival, which knows no bucket (rule S5).
-        guard record.incoming != nil || !Self.isSame(old.current, record.current) else {
-            return decision
-        }
+        guard record.incoming != nil || !Self.isSame(old.current, record.current) else { return decision }
         guard self.closed < self.generation else { throw .invalid("generation of a change") }
         record.modified = max(record.modified, old.modified)
         if let version = old.current, self.closed > 0, old.since <= self.closed {
@@ -34,9 +30,7 @@ extension WriteContext {
             if isDropped {
                 record.garbage.removeAll { $0.entry == .version(version.id) && $0.fence == ballot }
             }
-            record.revisions.append(
-                Revision(version, in: old.since..<self.generation, isOwner: isDropped)
-            )
+            record.revisions.append(Revision(version, in: old.since..<self.generation, isOwner: isDropped))
         }
         let isNeeded = self.closed > 0 || !record.revisions.isEmpty
         record.since = isNeeded ? max(old.since, self.generation) : 0

@@ -4,9 +4,9 @@ package import StoreModel
 ///
 ///     needed u8 | list of (list of node id)
 ///
-/// A replicated chunk is one piece on several nodes. A stripe has one piece for each of its
-/// chunks, and a row one for each replica. Much content shares one copyset, so a few of them
-/// describe a whole store. Source: Cidon et al., "Copysets", USENIX ATC 2013.
+/// A replicated chunk is one piece on several nodes. A stripe has one piece for each of its chunks, and a row one for
+/// each replica. Much content shares one copyset, so a few of them describe a whole store. Source: Cidon et al.,
+/// "Copysets", USENIX ATC 2013.
 package struct Copyset: Hashable, Comparable, Sendable, BinaryRecord {
     /// The different copysets in one report; ``any`` stands for all further ones.
     package static let countMax = 1_024

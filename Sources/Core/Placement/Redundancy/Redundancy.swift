@@ -2,14 +2,13 @@ package import StoreModel
 
 /// The one answer to "what may fail now?", for status, may-stop, the console and the metrics; pure.
 ///
-/// Problem: the layout says where content should be, not where it is. Idea: repair rounds survey
-/// where the incomplete content is, and each survey names the events that it has seen. Invariant:
-/// a failure counts as safe only if, in every partition, a survey that follows all known losses
-/// shows that it leaves readable whatever is readable now.
+/// Problem: the layout says where content should be, not where it is. Idea: repair rounds survey where the incomplete
+/// content is, and each survey names the events that it has seen. Invariant: a failure counts as safe only if, in every
+/// partition, a survey that follows all known losses shows that it leaves readable whatever is readable now.
 ///
-/// Every write survives the loss of any single node. So with all nodes up, a survey answers for
-/// single nodes until the next loss, also across restarts. For several nodes the incomplete writes
-/// count as well, which coordinators know only in memory. Source: docs/protocol/redundancy.md.
+/// Every write survives the loss of any single node. So with all nodes up, a survey answers for single nodes until the
+/// next loss, also across restarts. For several nodes the incomplete writes count as well, which coordinators know only
+/// in memory. Source: docs/protocol/redundancy.md.
 package struct Redundancy: Sendable {
     /// Whether some further nodes may fail.
     package enum Verdict: Hashable, Sendable {
@@ -53,8 +52,8 @@ package struct Redundancy: Sendable {
             if let survey = report.lastSurvey, self.isCurrent(survey) {
                 current.formUnion(survey.partitions)
                 self.deficits[node] = survey.deficit
-            } else if let survey = report.fullSurvey, self.up == members,
-                members.isSuperset(of: survey.nodes.keys), self.followsLosses(survey)
+            } else if let survey = report.fullSurvey, self.up == members, members.isSuperset(of: survey.nodes.keys),
+                self.followsLosses(survey)
             {
                 lasting.formUnion(survey.partitions)
                 self.deficits[node] = survey.deficit
@@ -119,26 +118,24 @@ package struct Redundancy: Sendable {
 
     /// The partitions whose repair and lifecycle rules are a node's share of the work.
     ///
-    /// They are those with a quorum in which it is the first replica that responds and has its
-    /// rows, or the first that responds if none has.
+    /// They are those with a quorum in which it is the first replica that responds and has its rows, or the first that
+    /// responds if none has.
     package func share(of node: NodeID) -> Set<PartitionID> {
         Set(
             PartitionID.all.filter { partition in
                 // A replica that is joining the partition may lack rows.
                 let up = self.layout.quorumSets(of: partition)[0].filter(self.up.contains)
                 let first = up.first { self.reports[$0]?.canTakeShare == true } ?? up.first
-                return first == node && partition != .system
-                    && self.hasQuorum(partition, on: self.up)
+                return first == node && partition != .system && self.hasQuorum(partition, on: self.up)
             }
         )
     }
 
-    /// Whether the counts of ``deficit`` may be shown: not if a survey may still find the first
-    /// missing copy, which a restarted node lacks or a write has left out.
+    /// Whether the counts of ``deficit`` may be shown: not if a survey may still find the first missing copy, which a
+    /// restarted node lacks or a write has left out.
     package var isCounted: Bool {
         guard self.isKnown, self.deficit.missingCopies == 0 else { return self.isKnown }
-        return self.isCurrent
-            && self.reports.allSatisfy { $1.events.droppedWrite <= self.surveyedWrites(of: $0) }
+        return self.isCurrent && self.reports.allSatisfy { $1.events.droppedWrite <= self.surveyedWrites(of: $0) }
     }
 
     /// Whether ``deficit`` has all lost content: no survey covers a partition without a quorum.
@@ -168,19 +165,14 @@ package struct Redundancy: Sendable {
         guard stalled.isEmpty else { return .needsStalled(stalled.sorted()) }
 
         let isSingle = rest.count == self.layout.members.count - 1
-        let copysets =
-            self.completeStripes + self.deficit.copysets + (isSingle ? [] : self.incompleteWrites)
-        guard !copysets.contains(where: { $0.isLost(from: self.up, to: rest) }) else {
-            return .losesContent
-        }
+        let copysets = self.completeStripes + self.deficit.copysets + (isSingle ? [] : self.incompleteWrites)
+        guard !copysets.contains(where: { $0.isLost(from: self.up, to: rest) }) else { return .losesContent }
         guard isSingle ? self.isKnown : self.isCurrent else { return .unknown }
         // Handoffs let any nodes with room stand in for the primary replicas.
         let refusing = rest.filter { self.reports[$0]?.takesNoChunks == true }
         let needed = StorageClass.standard.writeQuorum
         let isWritable = self.reports.values.count { !$0.takesNoChunks } >= needed
-        guard isWritable, !refusing.isEmpty, rest.count - refusing.count < needed else {
-            return .safe
-        }
+        guard isWritable, !refusing.isEmpty, rest.count - refusing.count < needed else { return .safe }
         return .losesWrites(refusing.sorted())
     }
 
@@ -192,8 +184,8 @@ package struct Redundancy: Sendable {
 
     /// The impaired replicas that the `rest` of the nodes would need for a quorum.
     ///
-    /// A full replica counts for no write, and for no read if it lacks rows, since it refuses
-    /// read repair. A damaged row counts for nothing.
+    /// A full replica counts for no write, and for no read if it lacks rows, since it refuses read repair. A damaged
+    /// row counts for nothing.
     private func impaired(neededBy rest: Set<NodeID>) -> Set<NodeID> {
         let full = Set(self.reports.filter(\.value.isFull).keys)
         let behind = full.filter { self.reports[$0]?.lacksRows == true }

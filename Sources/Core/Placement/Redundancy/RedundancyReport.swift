@@ -48,8 +48,7 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
         self.isStalled = try reader.readBool()
         self.takesNoChunks = try reader.readBool()
         self.damagedPartitions = try Set(from: &reader)
-        let writes = try reader.readList(limit: Copyset.countMax + 1) {
-            reader throws(RecordError) in
+        let writes = try reader.readList(limit: Copyset.countMax + 1) { reader throws(RecordError) in
             (try Copyset(from: &reader), try reader.read(UInt64.self))
         }
         self.writes = Dictionary(writes, uniquingKeysWith: max)

@@ -4,8 +4,8 @@ package import StoreModel
 ///
 ///     incarnation u32 | disk loss u64 | damage u64 | incomplete write u64 | dropped write u64
 ///
-/// A later event has a higher number. Those of losses grow across restarts, too; those of writes
-/// begin anew with each start.
+/// A later event has a higher number. Those of losses grow across restarts, too; those of writes begin anew with each
+/// start.
 package struct NodeEvents: Hashable, Sendable, BinaryRecord {
     package var incarnation: UInt32 = 0
     /// The last loss of a disk or of volumes; 0 if there was none.
@@ -86,9 +86,7 @@ package struct Deficit: Hashable, Sendable, BinaryRecord {
         self.lostChunks = try reader.readCount()
         self.lostBytes = UInt64(try reader.readCount())
         self.copysets = Set(try reader.readList(limit: Copyset.countMax + 1, Copyset.init(from:)))
-        self.lostManifests = Set(
-            try reader.readList(limit: Self.manifestsMax, ManifestID.init(from:))
-        )
+        self.lostManifests = Set(try reader.readList(limit: Self.manifestsMax, ManifestID.init(from:)))
         let stripes = try reader.readList(limit: 256) { reader throws(RecordError) in
             (Int(try reader.read(UInt8.self)) - 1, try reader.readCount())
         }

@@ -46,9 +46,7 @@ package struct PageReference: Hashable, Sendable, BinaryRecord {
         self.times = try reader.readRange()
         let manifest = try ManifestID(from: &reader)
         let bytes = Int(try reader.read(UInt32.self))
-        guard self.height <= Limit.pageHeight, self.versions > 0,
-            (1...Limit.chunkBytes).contains(bytes)
-        else {
+        guard self.height <= Limit.pageHeight, self.versions > 0, (1...Limit.chunkBytes).contains(bytes) else {
             throw .invalid("page reference")
         }
         self.segment = SegmentRun(manifest: manifest, length: UInt64(bytes))

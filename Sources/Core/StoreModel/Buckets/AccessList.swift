@@ -13,8 +13,8 @@ package enum Permission: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
 ///
 ///     1 | canonical id text, 2 (all users), or 3 (all users with a valid signature)
 ///
-/// The group LogDelivery is encoded as a user with the group's URI as id: releases that do not know
-/// the group can read its grants, and match no request with them.
+/// The group LogDelivery is encoded as a user with the group's URI as id: releases that do not know the group can read
+/// its grants, and match no request with them.
 package enum Grantee: Hashable, Sendable, BinaryRecord {
     /// A user, by canonical id; not ``logDeliveryID``.
     case user(String)

@@ -4,16 +4,14 @@ package struct BucketName: Hashable, Comparable, Sendable, BinaryRecord, CustomS
 
     /// Validates the name.
     ///
-    /// 3 to 63 of `a-z 0-9 . -`, a letter or digit at both ends, no `..`, and not an IPv4 address.
-    /// Source: S3, "General purpose bucket naming rules".
+    /// 3 to 63 of `a-z 0-9 . -`, a letter or digit at both ends, no `..`, and not an IPv4 address. Source: S3, "General
+    /// purpose bucket naming rules".
     package init?(_ text: String) {
         let bytes = text.utf8
         func isAlphanumeric(_ byte: UInt8) -> Bool {
             (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
         }
-        guard
-            (3...Limit.bucketNameBytes).contains(bytes.count),
-            let first = bytes.first, let last = bytes.last,
+        guard (3...Limit.bucketNameBytes).contains(bytes.count), let first = bytes.first, let last = bytes.last,
             isAlphanumeric(first), isAlphanumeric(last),
             bytes.allSatisfy({ isAlphanumeric($0) || $0 == 0x2E || $0 == 0x2D }),
             !bytes.contains(0x2E) || Self.hasValidDots(text)

@@ -4,10 +4,9 @@
 ///     | from version 2: origin? | deleted snapshots u64 | snapshots: u32 count, each
 ///     | version 3: freeze | version 4: freeze? | undecided below u64
 ///
-/// The generation grows with each snapshot, each attempt to delete the bucket and each change of
-/// its versioning, lifecycle rules or object lock. Every accept of an object carries the generation
-/// that its coordinator has read; replicas refuse it if they know a newer one (fencing). Source:
-/// docs/protocol/registers.md, "Deleting a bucket".
+/// The generation grows with each snapshot, each attempt to delete the bucket and each change of its versioning,
+/// lifecycle rules or object lock. Every accept of an object carries the generation that its coordinator has read;
+/// replicas refuse it if they know a newer one (fencing). Source: docs/protocol/registers.md, "Deleting a bucket".
 package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package enum State: UInt8, Hashable, Sendable {
         case active = 1

@@ -101,11 +101,7 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
     /// Sorted by kind, without duplicates.
     private var documents: [BucketDocument]
 
-    package init(
-        versioning: Versioning = .never,
-        access: AccessList = AccessList(),
-        documents: [BucketDocument] = []
-    ) {
+    package init(versioning: Versioning = .never, access: AccessList = AccessList(), documents: [BucketDocument] = []) {
         self.versioning = versioning
         self.access = access
         self.documents = []
@@ -129,10 +125,7 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
         guard let versioning = Versioning(rawValue: tag) else { throw .unknownTag(tag) }
         self.versioning = versioning
         self.access = try AccessList(from: &reader)
-        self.documents = try reader.readList(
-            limit: BucketDocument.Kind.allCases.count,
-            BucketDocument.init(from:)
-        )
+        self.documents = try reader.readList(limit: BucketDocument.Kind.allCases.count, BucketDocument.init(from:))
         guard Self.areOrdered(self.documents) else { throw .invalid("order of documents") }
     }
 
@@ -158,8 +151,8 @@ package enum BucketSetting: Hashable, Sendable {
 }
 
 extension BucketSetting {
-    /// Whether writes of objects depend on the setting: its change starts a new generation, which
-    /// fences writes under the old value.
+    /// Whether writes of objects depend on the setting: its change starts a new generation, which fences writes under
+    /// the old value.
     package var bindsWrites: Bool {
         switch self {
         case .versioning: true

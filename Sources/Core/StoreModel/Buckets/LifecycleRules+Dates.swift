@@ -1,7 +1,7 @@
 /// The length of a day in lifecycle rules.
 ///
-/// Days begin at multiples of their length since 1970, so days of 24 hours begin at midnight UTC.
-/// Tests use shorter days.
+/// Days begin at multiples of their length since 1970, so days of 24 hours begin at midnight UTC. Tests use shorter
+/// days.
 package struct LifecycleDay: Hashable, Sendable {
     /// Not 0.
     package let microseconds: UInt64
@@ -26,10 +26,7 @@ package struct LifecycleDay: Hashable, Sendable {
         guard past > 0 else { return HybridTime(microseconds: end) }
         let (rounded, isBeyond) = (end - past).addingReportingOverflow(self.microseconds)
         assert(isBeyond || rounded.isMultiple(of: self.microseconds), "A day begins there.")
-        assert(
-            isBeyond || (1..<self.microseconds).contains(rounded - end),
-            "It is the next beginning of a day."
-        )
+        assert(isBeyond || (1..<self.microseconds).contains(rounded - end), "It is the next beginning of a day.")
         return HybridTime(microseconds: isBeyond ? .max : rounded)
     }
 }
@@ -63,8 +60,7 @@ extension LifecycleFilter {
         guard self.matches(key) else { return false }
         guard self.isAboutContent else { return true }
         return !version.isMarker && self.tags.allSatisfy { version.tags.contains($0) }
-            && self.sizeAbove.map { version.size > $0 } ?? true
-            && self.sizeBelow.map { version.size < $0 } ?? true
+            && self.sizeAbove.map { version.size > $0 } ?? true && self.sizeBelow.map { version.size < $0 } ?? true
     }
 }
 
@@ -82,16 +78,10 @@ extension LifecycleRule {
 
 extension LifecycleRules {
     /// The earliest expiry of the current version of a key; nil if it never expires.
-    package func expiry(
-        of version: Version,
-        _ key: ObjectKey,
-        _ day: LifecycleDay
-    ) -> LifecycleExpiry? {
+    package func expiry(of version: Version, _ key: ObjectKey, _ day: LifecycleDay) -> LifecycleExpiry? {
         var first: LifecycleExpiry?
         for rule in self.rules {
-            guard let time = rule.expiry(of: version, key, day),
-                first.map({ time < $0.time }) ?? true
-            else { continue }
+            guard let time = rule.expiry(of: version, key, day), first.map({ time < $0.time }) ?? true else { continue }
             first = LifecycleExpiry(time: time, rule: rule.id)
         }
         assert(
@@ -104,12 +94,9 @@ extension LifecycleRules {
     }
 
     /// When the first rule aborts an upload of a key; nil if none does.
-    package func abort(ofUploadTo key: ObjectKey, initiated: HybridTime, day: LifecycleDay)
-        -> LifecycleExpiry?
-    {
+    package func abort(ofUploadTo key: ObjectKey, initiated: HybridTime, day: LifecycleDay) -> LifecycleExpiry? {
         self.rules.compactMap { rule -> LifecycleExpiry? in
-            guard rule.isEnabled, rule.filter.matches(key), !rule.filter.isAboutContent,
-                let days = rule.abortDays
+            guard rule.isEnabled, rule.filter.matches(key), !rule.filter.isAboutContent, let days = rule.abortDays
             else { return nil }
             return LifecycleExpiry(time: day.end(of: days, after: initiated), rule: rule.id)
         }.min { $0.time < $1.time }

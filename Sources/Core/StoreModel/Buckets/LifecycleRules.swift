@@ -14,10 +14,7 @@ package struct LifecycleRules: Hashable, Sendable, BinaryRecord {
     /// - Precondition: at most ``Limit/lifecycleRules``, with distinct ids.
     package init(_ rules: [LifecycleRule], variesByStorageClass: Bool = false) {
         precondition(rules.count <= Limit.lifecycleRules, "Rules are bounded.")
-        precondition(
-            Set(rules.map { ExactText($0.id) }).count == rules.count,
-            "Rule ids are distinct."
-        )
+        precondition(Set(rules.map { ExactText($0.id) }).count == rules.count, "Rule ids are distinct.")
         self.rules = rules
         self.variesByStorageClass = variesByStorageClass
     }
@@ -104,9 +101,7 @@ package struct LifecycleRule: Hashable, Sendable, BinaryRecord {
         self.filter = try LifecycleFilter(from: &reader)
         self.expiration = try reader.readOptional(Expiration.init(from:))
         self.noncurrent = try reader.readOptional(Noncurrent.init(from:))
-        self.abortDays = try reader.readOptional {
-            reader throws(RecordError) in try reader.read()
-        }
+        self.abortDays = try reader.readOptional { reader throws(RecordError) in try reader.read() }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -197,23 +192,16 @@ package struct LifecycleFilter: Hashable, Sendable, BinaryRecord {
         let tag: UInt8 = try reader.read()
         guard let form = Form(rawValue: tag) else { throw .unknownTag(tag) }
         self.form = form
-        self.prefix = try reader.readOptional {
-            reader throws(RecordError) in try reader.readString(limit: Limit.keyBytes)
+        self.prefix = try reader.readOptional { reader throws(RecordError) in
+            try reader.readString(limit: Limit.keyBytes)
         }
         self.tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
-        self.sizeAbove = try reader.readOptional {
-            reader throws(RecordError) in try reader.read()
-        }
-        self.sizeBelow = try reader.readOptional {
-            reader throws(RecordError) in try reader.read()
-        }
+        self.sizeAbove = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.sizeBelow = try reader.readOptional { reader throws(RecordError) in try reader.read() }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        assert(
-            (self.prefix?.utf8.count ?? 0) <= Limit.keyBytes,
-            "A prefix is not longer than a key."
-        )
+        assert((self.prefix?.utf8.count ?? 0) <= Limit.keyBytes, "A prefix is not longer than a key.")
         assert(self.tags.count <= Limit.objectTags, "No object has more tags.")
         writer.write(self.form.rawValue)
         writer.writeOptional(self.prefix) { $0.writeString($1) }

@@ -41,12 +41,7 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
     /// Stored by ``QuotasRecord``.
     package fileprivate(set) var buckets: UInt64?
 
-    package init(
-        of subject: QuotaSubject,
-        bytes: UInt64? = nil,
-        objects: UInt64? = nil,
-        buckets: UInt64? = nil
-    ) {
+    package init(of subject: QuotaSubject, bytes: UInt64? = nil, objects: UInt64? = nil, buckets: UInt64? = nil) {
         self.buckets = buckets
         self.subject = subject
         self.bytes = bytes
@@ -91,8 +86,7 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
             if try reader.readBool() { quota.buckets = try reader.read(UInt64.self) }
             return quota
         }
-        guard zip(self.quotas, self.quotas.dropFirst()).allSatisfy({ $0.subject < $1.subject })
-        else {
+        guard zip(self.quotas, self.quotas.dropFirst()).allSatisfy({ $0.subject < $1.subject }) else {
             throw .invalid("order of quotas")
         }
     }

@@ -2,8 +2,8 @@
 ///
 ///     eight counts, u64 each, in the order of the properties
 ///
-/// Bytes are logical: a copy by reference counts in full, and neither replicas nor compression
-/// count. Arithmetic wraps, since counts come from other nodes.
+/// Bytes are logical: a copy by reference counts in full, and neither replicas nor compression count. Arithmetic wraps,
+/// since counts come from other nodes.
 ///
 /// Source: docs/internals/sizes.md.
 package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
@@ -39,8 +39,8 @@ package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
 
     package func encode(into writer: inout ByteWriter) {
         for count in [
-            self.objects, self.bytes, self.oldVersions, self.oldBytes, self.uploads,
-            self.uploadBytes, self.ownedBytes, self.markers,
+            self.objects, self.bytes, self.oldVersions, self.oldBytes, self.uploads, self.uploadBytes, self.ownedBytes,
+            self.markers,
         ] {
             writer.write(UInt64(bitPattern: count))
         }
@@ -103,9 +103,7 @@ extension Usage {
     }
 
     /// Reads the segments of a manifest's record only: each copy changes its references.
-    private static func ownedBytes(of manifest: ManifestID, in body: [UInt8]) throws(RecordError)
-        -> Int64
-    {
+    private static func ownedBytes(of manifest: ManifestID, in body: [UInt8]) throws(RecordError) -> Int64 {
         var reader = ByteReader(body.dropFirst())
         guard try reader.read(UInt8.self) == ManifestRecord.State.sealed.rawValue else { return 0 }
         _ = try StorageClass(from: &reader)

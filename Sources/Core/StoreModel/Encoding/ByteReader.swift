@@ -35,8 +35,7 @@ package struct ByteReader: Sendable {
         Integer(truncatingIfNeeded: try self.readWord(Integer.bitWidth / 8))
     }
 
-    /// Reads an integer of up to eight bytes; not generic, so that other modules need no
-    /// specialised code.
+    /// Reads an integer of up to eight bytes; not generic, so that other modules need no specialised code.
     private mutating func readWord(_ count: Int) throws(RecordError) -> UInt64 {
         precondition(count <= 8, "Integers have at most 64 bits.")
         let start = self.offset
@@ -110,8 +109,8 @@ package struct ByteReader: Sendable {
         try self.skip(try self.readLength(limit: limit))
     }
 
-    /// Skips a u32 length and that many bytes of text; throws the errors of ``readString(limit:)``,
-    /// and refuses text beyond ASCII.
+    /// Skips a u32 length and that many bytes of text; throws the errors of ``readString(limit:)``, and refuses text
+    /// beyond ASCII.
     mutating func skipASCII(limit: Int) throws(RecordError) {
         let start = self.offset + 4
         try self.skipBytes(limit: limit)
@@ -130,8 +129,8 @@ package struct ByteReader: Sendable {
 
     /// Reads a u32 count and that many elements.
     ///
-    /// Each element takes at least one byte, so a count above the remaining bytes is refused before
-    /// memory is allocated.
+    /// Each element takes at least one byte, so a count above the remaining bytes is refused before memory is
+    /// allocated.
     package mutating func readList<Element>(
         limit: Int,
         _ read: (inout ByteReader) throws(RecordError) -> Element

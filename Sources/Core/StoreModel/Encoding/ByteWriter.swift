@@ -1,7 +1,7 @@
 /// Encoder of records: big-endian integers, and byte strings after their length.
 ///
-/// Layouts are documented with each record (docs/format/). Writing cannot fail; a record that
-/// breaks a rule of its decoder is never proposed (``RegisterKey/checkRecord(_:)``).
+/// Layouts are documented with each record (docs/format/). Writing cannot fail; a record that breaks a rule of its
+/// decoder is never proposed (``RegisterKey/checkRecord(_:)``).
 package struct ByteWriter: Sendable {
     package private(set) var bytes: [UInt8]
 
@@ -14,14 +14,11 @@ package struct ByteWriter: Sendable {
         self.writeWord(UInt64(value), bytes: Integer.bitWidth / 8)
     }
 
-    /// Appends the last bytes of an integer; not generic, so that other modules need no specialised
-    /// code.
+    /// Appends the last bytes of an integer; not generic, so that other modules need no specialised code.
     private mutating func writeWord(_ value: UInt64, bytes count: Int) {
         precondition(count <= 8, "Integers have at most 64 bits.")
         unsafe withUnsafeBytes(of: value.bigEndian) { word in
-            unsafe self.bytes.append(
-                contentsOf: UnsafeRawBufferPointer(rebasing: word[(8 - count)...])
-            )
+            unsafe self.bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: word[(8 - count)...]))
         }
     }
 
@@ -42,10 +39,7 @@ package struct ByteWriter: Sendable {
     package mutating func writeString(_ string: String) { self.writeBytes(string.utf8) }
 
     /// Appends a u8 flag, and the value if there is one.
-    package mutating func writeOptional<Value>(
-        _ value: Value?,
-        _ write: (inout ByteWriter, Value) -> Void
-    ) {
+    package mutating func writeOptional<Value>(_ value: Value?, _ write: (inout ByteWriter, Value) -> Void) {
         self.write(value != nil)
         if let value { write(&self, value) }
     }

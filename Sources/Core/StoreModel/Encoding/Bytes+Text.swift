@@ -10,12 +10,7 @@ extension [UInt8] {
     }
 
     package mutating func append(literal: StaticString) {
-        unsafe self.append(
-            contentsOf: UnsafeBufferPointer(
-                start: literal.utf8Start,
-                count: literal.utf8CodeUnitCount
-            )
-        )
+        unsafe self.append(contentsOf: UnsafeBufferPointer(start: literal.utf8Start, count: literal.utf8CodeUnitCount))
     }
 
     /// Appends decimal digits.

@@ -42,10 +42,7 @@ package enum Hexadecimal {
     package static func bytes(_ text: Substring) -> [UInt8]? {
         var text = text
         let bytes = text.withUTF8 { unsafe Self.bytes($0) }
-        assert(
-            bytes.map { Self.text($0) == text.lowercased() } ?? true,
-            "Decoding reverses encoding."
-        )
+        assert(bytes.map { Self.text($0) == text.lowercased() } ?? true, "Decoding reverses encoding.")
         return bytes
     }
 
@@ -55,9 +52,7 @@ package enum Hexadecimal {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(digits.count / 2)
         for index in stride(from: 0, to: digits.count, by: 2) {
-            guard
-                let high = unsafe Self.value(of: digits[index]),
-                let low = unsafe Self.value(of: digits[index + 1])
+            guard let high = unsafe Self.value(of: digits[index]), let low = unsafe Self.value(of: digits[index + 1])
             else { return nil }
             bytes.append(high << 4 | low)
         }

@@ -1,6 +1,5 @@
 /// A stored secret that no log or debugger output reveals.
-package struct SecretText: Hashable, Sendable, CustomStringConvertible,
-    CustomDebugStringConvertible, CustomReflectable
+package struct SecretText: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable
 {
     /// The secret itself: for records and for signature checks.
     package let revealed: String

@@ -1,7 +1,7 @@
 /// A 64-bit hash that is the same on every node and in every release.
 ///
-/// FNV-1a over the bytes, then the finaliser of MurmurHash3, which spreads the few differing bits
-/// of similar names over the whole word. Neither cryptographic nor a checksum.
+/// FNV-1a over the bytes, then the finaliser of MurmurHash3, which spreads the few differing bits of similar names over
+/// the whole word. Neither cryptographic nor a checksum.
 /// Source: FNV, draft-eastlake-fnv; MurmurHash3 `fmix64`.
 package struct StableHash: Sendable {
     private var state: UInt64 = 0xcbf2_9ce4_8422_2325
@@ -32,8 +32,8 @@ package struct StableHash: Sendable {
 
     /// Adds a long string, eight bytes at a time, big-endian.
     ///
-    /// Each step is a bijection: strings of equal length that differ in a single word have
-    /// different hashes. The remaining bytes are added one by one.
+    /// Each step is a bijection: strings of equal length that differ in a single word have different hashes. The
+    /// remaining bytes are added one by one.
     package mutating func combine(words bytes: [UInt8]) {
         let words = bytes.count / 8
         var state = self.state

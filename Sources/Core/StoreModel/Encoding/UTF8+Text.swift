@@ -3,8 +3,7 @@ extension UTF8 {
     ///
     /// Allocates nothing for ASCII, the usual case.
     package static func isText(_ bytes: [UInt8]) -> Bool {
-        unsafe bytes.withUnsafeBytes { unsafe Self.isASCII($0) }
-            || String(validating: bytes, as: UTF8.self) != nil
+        unsafe bytes.withUnsafeBytes { unsafe Self.isASCII($0) } || String(validating: bytes, as: UTF8.self) != nil
     }
 
     /// Whether no byte is above 0x7F, eight at a time.
@@ -20,10 +19,7 @@ extension UTF8 {
             index += 1
         }
         let isASCII = seen & 0x8080_8080_8080_8080 == 0
-        assert(
-            unsafe isASCII == bytes.allSatisfy { $0 < 0x80 },
-            "Words and bytes give the same result."
-        )
+        assert(unsafe isASCII == bytes.allSatisfy { $0 < 0x80 }, "Words and bytes give the same result.")
         return isASCII
     }
 }

@@ -101,9 +101,7 @@ package struct ClusterKeysRecord: Hashable, Sendable, BinaryRecord {
 
     /// Identifies the rotation in progress under a layout; nil if each name has one version.
     package func rotation(under epoch: UInt64) -> UInt64? {
-        guard self.active.contains(where: { self.current(named: $0.name) != $0 }) else {
-            return nil
-        }
+        guard self.active.contains(where: { self.current(named: $0.name) != $0 }) else { return nil }
         return StableHash.value(ofWords: self.active.flatMap(\.encoded)) ^ epoch
     }
 
@@ -120,12 +118,7 @@ package struct ClusterKeysRecord: Hashable, Sendable, BinaryRecord {
     ///   - keys: The versions in that node's file.
     ///   - members: All members of the layout.
     ///   - epoch: That of the layout; nil during a layout change, which retires nothing.
-    package mutating func add(
-        _ report: Report,
-        keys: [KeyVersion],
-        members: [NodeID],
-        epoch: UInt64?
-    ) {
+    package mutating func add(_ report: Report, keys: [KeyVersion], members: [NodeID], epoch: UInt64?) {
         self.reports.removeAll { $0.node == report.node || !members.contains($0.node) }
         if members.contains(report.node) { self.reports.append(report) }
         self.reports.sort { $0.node < $1.node }
@@ -135,8 +128,8 @@ package struct ClusterKeysRecord: Hashable, Sendable, BinaryRecord {
             self.active = self.active.filter { self.current(named: $0.name) == $0 }
         }
         for key in keys.sorted(by: { $0.number > $1.number })
-        where key.number > self.current(named: key.name)?.number ?? 0
-            && self.members(members, lacking: key).isEmpty && self.active.count < Limit.clusterKeys
+        where key.number > self.current(named: key.name)?.number ?? 0 && self.members(members, lacking: key).isEmpty
+            && self.active.count < Limit.clusterKeys
         {
             self.active.append(key)
         }

@@ -3,8 +3,8 @@
 ///     data key (40 bytes; all zero for plain bytes) | offset in the body u64
 ///     | offset in the segments u64 | length u64
 ///
-/// The segments of an encrypted object are whole chunks, and may hold bytes that no extent uses.
-/// Source: docs/protocol/encryption.md.
+/// The segments of an encrypted object are whole chunks, and may hold bytes that no extent uses. Source:
+/// docs/protocol/encryption.md.
 package struct Extent: Hashable, Sendable, BinaryRecord {
     package static let byteCount = WrappedBytes.byteCount + 3 * 8
 
@@ -34,9 +34,9 @@ package struct Extent: Hashable, Sendable, BinaryRecord {
         self.bodyOffset = try reader.read()
         self.storedOffset = try reader.read()
         self.length = try reader.read()
-        guard self.length > 0,
-            max(self.bodyOffset, self.storedOffset, self.length) <= Self.offsetMax
-        else { throw .invalid("extent") }
+        guard self.length > 0, max(self.bodyOffset, self.storedOffset, self.length) <= Self.offsetMax else {
+            throw .invalid("extent")
+        }
     }
 
     package func encode(into writer: inout ByteWriter) {

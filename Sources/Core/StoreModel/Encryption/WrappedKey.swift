@@ -1,7 +1,6 @@
 /// A key of 256 bits under AES key wrap (RFC 3394): 40 bytes.
 ///
-/// Equal keys under one wrapping key give equal bytes. It holds no reference, so versions stay
-/// cheap to copy.
+/// Equal keys under one wrapping key give equal bytes. It holds no reference, so versions stay cheap to copy.
 package struct WrappedBytes: Hashable, Sendable, BinaryRecord {
     package static let byteCount = 40
 
@@ -100,8 +99,7 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
 ///     wrapped key | is partial flag | extent? | tag?
 package struct VersionEncryption: Hashable, Sendable, BinaryRecord {
     package var key: WrappedKey
-    /// Whether some extents are plain: the upload was plain, and some of its parts were copies of
-    /// encrypted objects.
+    /// Whether some extents are plain: the upload was plain, and some of its parts were copies of encrypted objects.
     package var isPartial = false
     /// The only extent; nil if the content is empty, or if the manifest lists several.
     package var extent: Extent?

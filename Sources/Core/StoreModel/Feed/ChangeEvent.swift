@@ -18,8 +18,7 @@ package struct EventSender: Hashable, Sendable, BinaryRecord {
     package let isForm: Bool
 
     /// A text that is too long for its field is left out.
-    package init(principal: String, address: String = "", request: UInt64 = 0, isForm: Bool = false)
-    {
+    package init(principal: String, address: String = "", request: UInt64 = 0, isForm: Bool = false) {
         self.principal = principal.utf8.count <= Limit.accessKeyBytes ? principal : ""
         self.address = address.utf8.count <= Self.addressBytes ? address : ""
         self.request = request
@@ -27,8 +26,7 @@ package struct EventSender: Hashable, Sendable, BinaryRecord {
     }
 
     /// Runs `work` with this sender as the ``current`` one.
-    package func acting<Value, Failure: Error>(_ work: () async throws(Failure) -> Value)
-        async throws(Failure) -> Value
+    package func acting<Value, Failure: Error>(_ work: () async throws(Failure) -> Value) async throws(Failure) -> Value
     {
         try await Self.$current.withValue(self) { () -> Result<Value, Failure> in
             do throws(Failure) { return .success(try await work()) } catch {

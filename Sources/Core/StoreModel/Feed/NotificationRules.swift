@@ -51,8 +51,7 @@ package struct NotificationRule: Hashable, Sendable, BinaryRecord {
     }
 
     package func covers(_ key: ObjectKey) -> Bool {
-        key.bytes.starts(with: self.prefix)
-            && key.bytes.reversed().starts(with: self.suffix.reversed())
+        key.bytes.starts(with: self.prefix) && key.bytes.reversed().starts(with: self.suffix.reversed())
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -98,16 +97,12 @@ package struct NotificationRules: Hashable, Sendable, BinaryRecord {
         self.subscribers = [:]
         for (index, webhook) in self.webhooks.enumerated() {
             let kept = given[webhook] == .renewed ? nil : old?.subscribers[webhook]
-            self.subscribers[webhook] =
-                kept ?? SubscriberID(generation: generation, index: UInt8(index))
+            self.subscribers[webhook] = kept ?? SubscriberID(generation: generation, index: UInt8(index))
         }
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.rules = try reader.readList(
-            limit: Limit.notificationRules,
-            NotificationRule.init(from:)
-        )
+        self.rules = try reader.readList(limit: Limit.notificationRules, NotificationRule.init(from:))
         self.subscribers = try reader.readTable()
         guard self.subscribers.count <= Limit.subscribers else { throw .invalid("subscribers") }
     }
@@ -125,11 +120,8 @@ extension BucketSettings {
     }
 
     /// Gives the webhooks of new rules their ids, with the generation that the change begins.
-    package mutating func assignSubscribers(after old: BucketSettings?, in generation: UInt64)
-        throws(RecordError)
-    {
-        guard self[.notification] != old?[.notification], var rules = try self.notificationRules()
-        else { return }
+    package mutating func assignSubscribers(after old: BucketSettings?, in generation: UInt64) throws(RecordError) {
+        guard self[.notification] != old?[.notification], var rules = try self.notificationRules() else { return }
         rules.assignSubscribers(after: try? old?.notificationRules(), in: generation)
         let bytes = rules.encoded
         guard bytes.count <= Limit.bucketDocumentBytes else {

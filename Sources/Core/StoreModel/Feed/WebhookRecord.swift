@@ -40,8 +40,7 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
 
     package func allows(_ bucket: BucketName) -> Bool {
         self.buckets.contains {
-            $0.utf8.last == UInt8(ascii: "*")
-                ? bucket.text.utf8.starts(with: $0.utf8.dropLast()) : $0 == bucket.text
+            $0.utf8.last == UInt8(ascii: "*") ? bucket.text.utf8.starts(with: $0.utf8.dropLast()) : $0 == bucket.text
         }
     }
 

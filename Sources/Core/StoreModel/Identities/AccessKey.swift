@@ -25,14 +25,12 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
 
     /// 1 to ``AccessList/ownerBytes`` printable characters.
     package static func isID(_ text: String) -> Bool {
-        (1...AccessList.ownerBytes).contains(text.utf8.count)
-            && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+        (1...AccessList.ownerBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
 
     /// 1 to ``Limit/userNameBytes`` bytes without control characters.
     package static func isName(_ text: String) -> Bool {
-        (1...Limit.userNameBytes).contains(text.utf8.count)
-            && text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
+        (1...Limit.userNameBytes).contains(text.utf8.count) && text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
     }
 
     package static func isAccount(_ text: String) -> Bool {
@@ -111,8 +109,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SecretHolder {
 
     /// 8 to 128 printable characters.
     package static func isSecret(_ text: String) -> Bool {
-        (8...Limit.accessKeyBytes).contains(text.utf8.count)
-            && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+        (8...Limit.accessKeyBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
 
     package static func isLabel(_ text: String) -> Bool { text.isEmpty || KeyUser.isName(text) }

@@ -4,8 +4,8 @@
 ///     | from version 2: for each key an optional expiry u64 and an optional policy | identities
 ///     | from version 3: remotes | in version 4: webhooks
 ///
-/// Version 1 is written as long as it can express the record, since release 0.2.0 reads only that.
-/// Source: docs/protocol/identities.md.
+/// Version 1 is written as long as it can express the record, since release 0.2.0 reads only that. Source:
+/// docs/protocol/identities.md.
 package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     /// Sorted by id, without duplicates; at most ``Limit/accessKeys``.
     package var keys: [AccessKey] {
@@ -32,8 +32,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     /// The oldest cluster format whose nodes read the record.
     package var format: ClusterFormat {
         self.identities == Identities() && self.remotes.isEmpty && self.webhooks.isEmpty
-            && self.keys.allSatisfy { $0.expiry == nil && $0.policy == nil && $0.user != .root }
-            ? .first : .second
+            && self.keys.allSatisfy { $0.expiry == nil && $0.policy == nil && $0.user != .root } ? .first : .second
     }
 
     private var version: UInt8 {

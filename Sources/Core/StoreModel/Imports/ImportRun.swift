@@ -47,8 +47,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package var phase = Phase.listedKeys
     /// The position in the source's list; nil at its beginning.
     package var cursor: [UInt8]?
-    /// A hash of the responding nodes and their losses when the search for lost content began;
-    /// another one at its end means that keys before the position may have lost content.
+    /// A hash of the responding nodes and their losses when the search for lost content began; another one at its end
+    /// means that keys before the position may have lost content.
     package var losses: UInt64 = 0
     package var counts = ImportCounts()
     /// What is done of the page in progress, including the bytes of unfinished objects.
@@ -106,8 +106,8 @@ package struct ImportCounts: Hashable, Sendable {
         case copiedBytes
         // These count keys.
         case unchanged, writtenHere, vanished, deleted, absent
-        // These count versions: those whose ETag is doubtful, and those whose content was lost
-        // here and has arrived again, or has not.
+        // These count versions: those whose ETag is doubtful, and those whose content was lost here and has arrived
+        // again, or has not.
         case opaqueETags, refetched, lost
     }
 

@@ -2,8 +2,8 @@
 ///
 ///     0 | writes u32, or 1 (local)
 ///
-/// A record that has an origin is no tombstone, even without versions: that is how a deletion is
-/// remembered. Source: docs/protocol/imports.md.
+/// A record that has an origin is no tombstone, even without versions: that is how a deletion is remembered. Source:
+/// docs/protocol/imports.md.
 package enum KeyOrigin: Hashable, Sendable, BinaryRecord {
     /// Only the import has changed the key, and has done so this many times.
     case imported(writes: UInt32)
@@ -37,8 +37,8 @@ extension ObjectRecord {
     /// Whether the import has written the key, and no client has.
     package var isAsImported: Bool { ![.untouched, .local].contains(self.effectiveOrigin) }
 
-    /// What a list of a live move gets: the current version without its content, no bytes for a
-    /// deleted key, and nil if the source answers for the key.
+    /// What a list of a live move gets: the current version without its content, no bytes for a deleted key, and nil if
+    /// the source answers for the key.
     package var listedDuringMove: [UInt8]? {
         self.effectiveOrigin == .untouched ? nil : self.current?.withoutContent.encoded ?? []
     }

@@ -34,8 +34,7 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        for text in [self.url, self.region, self.accessKey, self.authorities, self.secret.revealed]
-        {
+        for text in [self.url, self.region, self.accessKey, self.authorities, self.secret.revealed] {
             writer.writeString(text)
         }
         writer.writeOptional(self.encryptedSecret) { $1.encode(into: &$0) }

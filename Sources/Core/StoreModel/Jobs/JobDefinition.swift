@@ -89,8 +89,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
     package var overlaps: Bool {
         guard let target = self.target, target.bucket == self.source.bucket else { return false }
         if self.isSingleKey { return target == self.source }
-        return target.bytes.starts(with: self.source.bytes)
-            || self.source.bytes.starts(with: target.bytes)
+        return target.bytes.starts(with: self.source.bytes) || self.source.bytes.starts(with: target.bytes)
     }
 
     /// The target of a key that begins with the source's prefix; nil if it is empty or too long.
@@ -217,9 +216,9 @@ package struct JobSender: Hashable, Sendable, BinaryRecord {
     /// - Returns: nil if there are too many attributes, or their text is too long.
     package init?(accessKey: String, user: String, context: [Attribute] = []) {
         let texts = [accessKey, user] + context.flatMap { [$0.name, $0.value] }
-        guard context.count <= Self.attributesMax,
-            texts.reduce(0, { $0 + $1.utf8.count }) <= Self.textBytesMax
-        else { return nil }
+        guard context.count <= Self.attributesMax, texts.reduce(0, { $0 + $1.utf8.count }) <= Self.textBytesMax else {
+            return nil
+        }
         self.accessKey = accessKey
         self.user = user
         self.context = context
@@ -228,8 +227,7 @@ package struct JobSender: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.accessKey = try reader.readString(limit: Self.textBytesMax)
         self.user = try reader.readString(limit: Self.textBytesMax)
-        self.context = try reader.readList(limit: Self.attributesMax) {
-            reader throws(RecordError) in
+        self.context = try reader.readList(limit: Self.attributesMax) { reader throws(RecordError) in
             Attribute(
                 name: try reader.readString(limit: Self.textBytesMax),
                 value: try reader.readString(limit: Self.textBytesMax)

@@ -31,10 +31,7 @@ package struct KeyCount: Hashable, Sendable, BinaryRecord {
 
     /// The difference, which stays at 0.
     package static func - (left: Self, right: Self) -> Self {
-        Self(
-            keys: left.keys - min(left.keys, right.keys),
-            bytes: left.bytes - min(left.bytes, right.bytes)
-        )
+        Self(keys: left.keys - min(left.keys, right.keys), bytes: left.bytes - min(left.bytes, right.bytes))
     }
 }
 
@@ -114,8 +111,8 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {
         [
-            .targetExists, .targetIdentical, .targetIsBucket, .writtenLater, .writtenHere,
-            .vanished, .opaqueETag, .notAtSource, .versionsLeftBehind,
+            .targetExists, .targetIdentical, .targetIsBucket, .writtenLater, .writtenHere, .vanished, .opaqueETag,
+            .notAtSource, .versionsLeftBehind,
         ].contains(self)
     }
 }
@@ -151,8 +148,7 @@ package struct JobProgress: Hashable, Sendable, BinaryRecord {
     package mutating func report(_ problem: JobProblem, of key: ObjectKey) {
         let share = problem.isSkip ? 2 : 1
         let bytes = self.report.reduce(key.bytes.count) { $0 + $1.key.bytes.count }
-        guard self.report.count < Self.entriesMax / share, bytes <= Self.reportBytesMax / share
-        else { return }
+        guard self.report.count < Self.entriesMax / share, bytes <= Self.reportBytesMax / share else { return }
         self.report.append(Entry(key: key, problem: problem))
     }
 

@@ -6,9 +6,7 @@ package struct JobID: Hashable, Sendable, CustomStringConvertible {
 
     /// Parses 16 hexadecimal digits in lower case.
     package init?(_ text: String) {
-        guard let value = UInt64(text, radix: 16), Hexadecimal.text(value) == text else {
-            return nil
-        }
+        guard let value = UInt64(text, radix: 16), Hexadecimal.text(value) == text else { return nil }
         self.value = value
     }
 
@@ -142,10 +140,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.progress = try JobProgress(from: &reader)
         if self.definition.operation == .import { self.run = try ImportRun(from: &reader) }
         guard flags & 2 != 0 else { return }
-        self.formats = try reader.readList(
-            limit: PathBoundFormat.allCases.count,
-            PathBoundFormat.init(from:)
-        )
+        self.formats = try reader.readList(limit: PathBoundFormat.allCases.count, PathBoundFormat.init(from:))
         guard !self.formats.isEmpty else { throw .invalid("formats of a job") }
     }
 
@@ -169,10 +164,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
             page.count.encode(into: &writer)
         }
         self.progress.encode(into: &writer)
-        assert(
-            (self.definition.operation == .import) == (self.run != nil),
-            "The operation decides."
-        )
+        assert((self.definition.operation == .import) == (self.run != nil), "The operation decides.")
         self.run?.encode(into: &writer)
         if !self.formats.isEmpty { writer.writeList(self.formats) { $1.encode(into: &$0) } }
     }

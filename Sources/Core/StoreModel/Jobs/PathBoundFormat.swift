@@ -1,7 +1,7 @@
 /// A data format whose files are named by absolute paths, or by a catalog outside the bucket.
 ///
-/// A copy of such data still points at the original, so a clean-up in the copy deletes the
-/// original's files. Source: docs/reference/tables.md.
+/// A copy of such data still points at the original, so a clean-up in the copy deletes the original's files. Source:
+/// docs/reference/tables.md.
 package enum PathBoundFormat: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
     case iceberg = 1
     case duckLake = 2
@@ -46,16 +46,13 @@ package enum PathBoundFormat: UInt8, CaseIterable, Hashable, Sendable, BinaryRec
         switch operation {
         case .delete, .import: return nil
         case .copy, .fork:
-            effect =
-                "The copy still points at the original: a clean-up in it deletes the"
-                + " original's files."
+            effect = "The copy still points at the original: a clean-up in it deletes the" + " original's files."
         case .move:
             effect =
                 "It still points at the old place: it cannot be read after a move, and a clean-up"
                 + " deletes files there."
         case .rollback:
-            effect =
-                "What lies outside these keys is not rolled back, and may then name deleted files."
+            effect = "What lies outside these keys is not rolled back, and may then name deleted files."
         }
         return "Some keys look like \(self.subject). \(effect) See docs/reference/tables.md."
     }

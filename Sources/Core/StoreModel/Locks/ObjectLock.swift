@@ -65,10 +65,9 @@ package struct LockAuthority: Hashable, Sendable, BinaryRecord {
 
 /// Retention and legal hold of a version, and the rules that they impose.
 ///
-/// Problem: a locked version must survive its own users, the root user, background jobs and one
-/// wrong clock. Idea: the lock is part of the version, and is evaluated inside the change that
-/// would destroy the version or weaken the lock, by a time that a majority of members has
-/// confirmed.
+/// Problem: a locked version must survive its own users, the root user, background jobs and one wrong clock. Idea: the
+/// lock is part of the version, and is evaluated inside the change that would destroy the version or weaken the lock,
+/// by a time that a majority of members has confirmed.
 ///
 ///     retention? | legal hold u8?
 ///
@@ -112,8 +111,7 @@ package struct ObjectLock: Hashable, Sendable, BinaryRecord {
     }
 
     /// Why the retention must not be replaced by `new`; nil if it may be (rule K2).
-    package func refusal(ofRetention new: Retention?, by authority: LockAuthority) -> WriteRefusal?
-    {
+    package func refusal(ofRetention new: Retention?, by authority: LockAuthority) -> WriteRefusal? {
         guard let old = self.retention else { return nil }
         if let new, new.mode == old.mode, new.until >= old.until { return nil }
         if old.mode == .governance, authority.bypassesGovernance { return nil }

@@ -43,8 +43,7 @@ package struct ChunkName: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     }
 
     package static func < (left: Self, right: Self) -> Bool {
-        (left.manifest, left.part, left.attempt, left.index)
-            < (right.manifest, right.part, right.attempt, right.index)
+        (left.manifest, left.part, left.attempt, left.index) < (right.manifest, right.part, right.attempt, right.index)
     }
 
     package var description: String {

@@ -1,7 +1,7 @@
 /// The id of a manifest: the partition of its register, and its creation ballot.
 ///
-/// The creation ballot is that of the one accept that may create the manifest, so an id is unique
-/// and names the node that drew it.
+/// The creation ballot is that of the one accept that may create the manifest, so an id is unique and names the node
+/// that drew it.
 /// Source: docs/protocol/content.md, "Creation".
 package struct ManifestID: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     package static let byteCount = 2 + Ballot.byteCount

@@ -4,8 +4,7 @@ package enum ReferenceOwner: Hashable, Comparable, Sendable, BinaryRecord {
     case version(RegisterKey, VersionID)
     /// Another manifest that borrows chunks from this one.
     case manifest(ManifestID)
-    /// A multipart upload in this register: it references the manifest of its parts while it is
-    /// open.
+    /// A multipart upload in this register: it references the manifest of its parts while it is open.
     case upload(RegisterKey, UploadID)
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -47,12 +46,10 @@ package enum ReferenceOwner: Hashable, Comparable, Sendable, BinaryRecord {
     }
 }
 
-/// A reference to a manifest: its owner, and the highest ballot at which the owner may start to
-/// name the manifest.
+/// A reference to a manifest: its owner, and the highest ballot at which the owner may start to name the manifest.
 ///
-/// A borrowing manifest is not an entry of a register that could name this one later, so its
-/// ceiling lies below every ballot: ``childCeiling``, or ``uploadCeiling`` if it borrows for an
-/// upload.
+/// A borrowing manifest is not an entry of a register that could name this one later, so its ceiling lies below every
+/// ballot: ``childCeiling``, or ``uploadCeiling`` if it borrows for an upload.
 package struct Reference: Hashable, Sendable, BinaryRecord {
     /// Ceiling of a child: a manifest with the same segments, created when this one is full.
     package static let childCeiling = Ballot.zero
@@ -103,9 +100,9 @@ package struct Reference: Hashable, Sendable, BinaryRecord {
 ///     | segments: u32 count, each | version 2: part list | borrows: u32 count, each
 ///     | references: u32 count, each
 ///
-/// Version 2 has a part list. Segments and parts never change
-/// once sealed. A deleted manifest keeps them, so that the deletion of its chunks can be repeated
-/// until every node has confirmed it. Source: docs/protocol/content.md, "Manifests".
+/// Version 2 has a part list. Segments and parts never change once sealed. A deleted manifest keeps them, so that the
+/// deletion of its chunks can be repeated until every node has confirmed it. Source: docs/protocol/content.md,
+/// "Manifests".
 package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
     package enum State: UInt8, Hashable, Sendable {
         case open = 1

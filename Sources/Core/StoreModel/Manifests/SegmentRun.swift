@@ -1,7 +1,6 @@
 /// An extent: consecutive chunks of one manifest, all of `chunkBytes` except the last.
 ///
-/// The content has `length` bytes; chunk i of the run is named (manifest, part, attempt, first +
-/// i).
+/// The content has `length` bytes; chunk i of the run is named (manifest, part, attempt, first + i).
 package struct SegmentRun: Hashable, Sendable, BinaryRecord {
     package let manifest: ManifestID
     package let part: UInt16
@@ -74,10 +73,7 @@ package struct SegmentRun: Hashable, Sendable, BinaryRecord {
         precondition((0..<self.count).contains(index), "The index is valid.")
         let before = UInt64(index) * UInt64(self.chunkBytes)
         let bytes = Int(min(UInt64(self.chunkBytes), self.length - before))
-        assert(
-            (1...Limit.chunkBytes).contains(bytes),
-            "The size of a chunk is between 1 byte and the limit."
-        )
+        assert((1...Limit.chunkBytes).contains(bytes), "The size of a chunk is between 1 byte and the limit.")
         return bytes
     }
 }

@@ -2,8 +2,8 @@
 ///
 ///     number u8
 ///
-/// A coordinator writes a newer format only after all members have stated that they read it, so
-/// nodes can be upgraded one by one. Source: docs/protocol/layout.md, "Cluster format".
+/// A coordinator writes a newer format only after all members have stated that they read it, so nodes can be upgraded
+/// one by one. Source: docs/protocol/layout.md, "Cluster format".
 package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     /// The format of release 0.2.0; lower numbers were those of development builds.
     package static let first = ClusterFormat(6)

@@ -97,8 +97,8 @@ package struct ReplicaEntry: Hashable, Sendable, BinaryRecord {
 
 /// The agreed layout of the cluster: stable, or joint while replica sets change (joint consensus).
 ///
-/// A change takes two steps, and each adds one to the epoch: stable e, joint e + 1, stable e + 2.
-/// In a joint layout every quorum needs a majority of the old replica set and one of the new.
+/// A change takes two steps, and each adds one to the epoch: stable e, joint e + 1, stable e + 2. In a joint layout
+/// every quorum needs a majority of the old replica set and one of the new.
 ///
 ///     version u8 = 2 or 3 | epoch u64 | nodes: u32 count, each
 ///     | replica sets: u32 count (256), each u8 count and node indices u16
@@ -110,8 +110,7 @@ package struct ReplicaEntry: Hashable, Sendable, BinaryRecord {
 /// Source: docs/protocol/layout.md.
 package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
     /// Maximum number of entries: an old and a new replica set for each partition.
-    package static let entriesMax =
-        2 * (Limit.partitions * Limit.replicas + Limit.systemReplicas)
+    package static let entriesMax = 2 * (Limit.partitions * Limit.replicas + Limit.systemReplicas)
     private static let version: UInt8 = 2
     private static let codedVersion: UInt8 = 3
 
@@ -119,8 +118,8 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
     package let epoch: UInt64
     /// A node's index in this list is its number in ballots, for ever.
     ///
-    /// Nodes that have left stay in the list with a capacity of 0 and are in no set, except in the
-    /// old sets of a joint layout.
+    /// Nodes that have left stay in the list with a capacity of 0 and are in no set, except in the old sets of a joint
+    /// layout.
     package let nodes: [LayoutNode]
     /// The replica sets; in a joint layout the new ones.
     package let sets: ReplicaSets
@@ -141,10 +140,7 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
         old: ReplicaSets? = nil,
         entries: [ReplicaEntry] = []
     ) {
-        assert(
-            old.map { $0.ring.count == replicaSets.count } ?? true,
-            "Old and new sets have the same partitions."
-        )
+        assert(old.map { $0.ring.count == replicaSets.count } ?? true, "Old and new sets have the same partitions.")
         self.epoch = epoch
         self.nodes = nodes
         self.sets = ReplicaSets(ring: replicaSets, system: systemSet)
@@ -181,9 +177,9 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
         }
         self.defaultCode = try BucketCode(from: &reader).code
         let codes = Set(self.codes.map(\.code))
-        guard !codes.isEmpty, codes.count == self.codes.count,
-            self.defaultCode.map(codes.contains) ?? true
-        else { throw .invalid("codes") }
+        guard !codes.isEmpty, codes.count == self.codes.count, self.defaultCode.map(codes.contains) ?? true else {
+            throw .invalid("codes")
+        }
     }
 
     /// The sets of a code; nil if it is not enabled.
@@ -207,19 +203,13 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
             var indices: [UInt16] = []
             for _ in 0..<count {
                 let index: UInt16 = try reader.read()
-                guard index < nodes.count, !indices.contains(index) else {
-                    throw .invalid("replica set")
-                }
-                guard mayHaveLeft || nodes[Int(index)].capacityBytes > 0 else {
-                    throw .invalid("capacity")
-                }
+                guard index < nodes.count, !indices.contains(index) else { throw .invalid("replica set") }
+                guard mayHaveLeft || nodes[Int(index)].capacityBytes > 0 else { throw .invalid("capacity") }
                 indices.append(index)
             }
             return indices
         }
-        let ring = try reader.readList(limit: Limit.partitions) {
-            reader throws(RecordError) in try indices(&reader)
-        }
+        let ring = try reader.readList(limit: Limit.partitions) { reader throws(RecordError) in try indices(&reader) }
         guard ring.count == Limit.partitions else { throw .invalid("partitions") }
         return ReplicaSets(ring: ring, system: try indices(&reader))
     }

@@ -1,7 +1,6 @@
 /// Random 128-bit id of a data directory, drawn when the directory is first used.
 ///
-/// A new or emptied directory gets a new id: it lacks the promises of the old one, so it must not
-/// act as the same node.
+/// A new or emptied directory gets a new id: it lacks the promises of the old one, so it must not act as the same node.
 package struct NodeID: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64
@@ -18,10 +17,8 @@ package struct NodeID: Hashable, Comparable, Sendable, BinaryRecord, CustomStrin
 
     /// Reads the 32 hexadecimal digits of ``description``.
     package init?(_ text: String) {
-        guard
-            text.utf8.count == 32, text.utf8.allSatisfy({ $0 != 0x2B && $0 != 0x2D }),
-            let high = UInt64(text.prefix(16), radix: 16),
-            let low = UInt64(text.suffix(16), radix: 16)
+        guard text.utf8.count == 32, text.utf8.allSatisfy({ $0 != 0x2B && $0 != 0x2D }),
+            let high = UInt64(text.prefix(16), radix: 16), let low = UInt64(text.suffix(16), radix: 16)
         else { return nil }
         self.init(high: high, low: low)
         assert(self.description == text.lowercased(), "Decoding reverses encoding.")

@@ -2,8 +2,8 @@
 ///
 ///     incarnation u32 | number u64
 ///
-/// Two starts have the same incarnation only if the directory was restored from a backup in
-/// between; a random number distinguishes them.
+/// Two starts have the same incarnation only if the directory was restored from a backup in between; a random number
+/// distinguishes them.
 package struct NodeIncarnation: Hashable, Sendable, BinaryRecord {
     package let incarnation: UInt32
     package let number: UInt64

@@ -2,8 +2,8 @@
 ///
 ///     incarnation | sequence u64
 ///
-/// Other nodes remember the mark. A directory that lacks it was restored to an earlier state.
-/// Source: docs/protocol/registers.md, "Rollback detection".
+/// Other nodes remember the mark. A directory that lacks it was restored to an earlier state. Source:
+/// docs/protocol/registers.md, "Rollback detection".
 package struct NodeProgress: Hashable, Sendable, BinaryRecord {
     package static let byteCount = 20
 
@@ -27,7 +27,6 @@ package struct NodeProgress: Hashable, Sendable, BinaryRecord {
 
     /// Whether this mark is later than the other one in the history of one directory.
     package func follows(_ other: NodeProgress) -> Bool {
-        self.start.incarnation > other.start.incarnation
-            || self.start == other.start && self.sequence > other.sequence
+        self.start.incarnation > other.start.incarnation || self.start == other.start && self.sequence > other.sequence
     }
 }

@@ -67,8 +67,8 @@ package struct SignOutsRecord: Hashable, Sendable, BinaryRecord {
 
     /// Ends a session, and drops the entries that have expired at `now`, in seconds since 1970.
     ///
-    /// If its key has ``keyEntriesMax`` entries, the two oldest become one that also ends the
-    /// older sessions of that key. So a session that has ended never becomes valid again.
+    /// If its key has ``keyEntriesMax`` entries, the two oldest become one that also ends the older sessions of that
+    /// key. So a session that has ended never becomes valid again.
     ///
     /// - Returns: false if the record is full; the session is not added then.
     @discardableResult
@@ -78,8 +78,7 @@ package struct SignOutsRecord: Hashable, Sendable, BinaryRecord {
         let key = session.accessKey
         guard key.utf8.count <= Limit.accessKeyBytes else { return false }
 
-        var own = (self.entries.filter { $0.accessKey == key } + [session])
-            .sorted { $0.expiry < $1.expiry }
+        var own = (self.entries.filter { $0.accessKey == key } + [session]).sorted { $0.expiry < $1.expiry }
         if own.count > Self.keyEntriesMax {
             let both = Entry(accessKey: key, session: Entry.allSessions, expiry: own[1].expiry)
             own.replaceSubrange(0...1, with: [both])

@@ -19,8 +19,8 @@ package struct Checksum: Hashable, Sendable, BinaryRecord {
     private static let valueBytes = 64
     package let algorithm: Algorithm
     package let value: [UInt8]
-    /// Number of parts of a composite checksum (a checksum of the parts' checksums), at most
-    /// ``Limit/parts``; 0 for a checksum of the whole content.
+    /// Number of parts of a composite checksum (a checksum of the parts' checksums), at most ``Limit/parts``; 0 for a
+    /// checksum of the whole content.
     package let parts: UInt16
 
     package init(algorithm: Algorithm, value: [UInt8], parts: UInt16 = 0) {

@@ -7,9 +7,7 @@ package enum CommonPrefix {
         guard let first = delimiter.first, key.starts(with: prefix) else { return nil }
         var start = prefix.count
         while start + delimiter.count <= key.count {
-            if key[start] == first,
-                key[start..<(start + delimiter.count)].elementsEqual(delimiter)
-            {
+            if key[start] == first, key[start..<(start + delimiter.count)].elementsEqual(delimiter) {
                 return Array(key[..<(start + delimiter.count)])
             }
             start += 1

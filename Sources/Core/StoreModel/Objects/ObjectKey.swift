@@ -1,7 +1,6 @@
 /// A key of an object: 1 to ``Limit/keyBytes`` bytes of UTF-8, ordered by bytes as S3 lists them.
 ///
-/// Not a `String`: strings compare by canonical equivalence, and keys that differ only in that are
-/// different objects.
+/// Not a `String`: strings compare by canonical equivalence, and keys that differ only in that are different objects.
 package struct ObjectKey: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     package let bytes: [UInt8]
 

@@ -20,8 +20,7 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
         let value: ExactText
     }
 
-    /// The headers that have a value, in order: most objects have one, and versions are copied
-    /// often.
+    /// The headers that have a value, in order: most objects have one, and versions are copied often.
     private var fields: [Field] = []
     /// Names in lower case without `x-amz-meta-`, sorted, each once.
     package var user: [NamedValue]
@@ -47,8 +46,7 @@ package struct ObjectMetadata: Hashable, Sendable, BinaryRecord {
             }
             if let value { self.fields.append(Field(header: header, value: ExactText(value))) }
         }
-        self.user = try reader.readList(limit: Limit.userMetadataBytes) {
-            reader throws(RecordError) in
+        self.user = try reader.readList(limit: Limit.userMetadataBytes) { reader throws(RecordError) in
             NamedValue(
                 name: try reader.readString(limit: Limit.userMetadataBytes),
                 value: try reader.readString(limit: Limit.userMetadataBytes)

@@ -11,14 +11,11 @@ package enum ListedRecord: Hashable, Sendable {
 extension ObjectRecord {
     /// Reduces an encoded record to its part in a listing.
     ///
-    /// Fast path: most records are a single version, whose bytes are copied without decoding. Both
-    /// paths refuse invalid records.
+    /// Fast path: most records are a single version, whose bytes are copied without decoding. Both paths refuse invalid
+    /// records.
     package static func listed(in body: [UInt8]) throws(RecordError) -> ListedRecord {
         if let version = try? Self.onlyVersion(in: body) {
-            assert(
-                (try? Self.decoded(body)) == .version(version),
-                "The fast path returns what decoding returns."
-            )
+            assert((try? Self.decoded(body)) == .version(version), "The fast path returns what decoding returns.")
             return .version(version)
         }
         return try Self.decoded(body)
@@ -48,15 +45,13 @@ extension ObjectRecord {
         let upload = reader.offset
         if try reader.readBool() { try reader.skip(UploadID.byteCount) }
         // Parts, and then tags.
-        guard try reader.read(UInt32.self) == 0, try reader.read(UInt32.self) == 0 else {
-            return nil
-        }
+        guard try reader.read(UInt32.self) == 0, try reader.read(UInt32.self) == 0 else { return nil }
         try reader.skipASCII(limit: AccessList.ownerBytes)
         let limits = reader.offset
         // Whether the owner is limited, grants, garbage.
-        guard try !reader.readBool(), try reader.read(UInt32.self) == 0,
-            try reader.read(UInt32.self) == 0
-        else { return nil }
+        guard try !reader.readBool(), try reader.read(UInt32.self) == 0, try reader.read(UInt32.self) == 0 else {
+            return nil
+        }
         _ = try HybridTime(from: &reader)
         try reader.finish()
         var writer = ByteWriter(reserving: body.count)
@@ -77,11 +72,7 @@ extension Version {
     static func skipDescription(_ reader: inout ByteReader) throws(RecordError) -> Bool {
         _ = try VersionID(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard
-            flags
-                & ~(Self.keptTimeFlag | Self.opaqueETagFlag | Self.millisecondsFlag
-                | Self.replicaFlag) < 2
-        else {
+        guard flags & ~(Self.keptTimeFlag | Self.opaqueETagFlag | Self.millisecondsFlag | Self.replicaFlag) < 2 else {
             return false
         }
         try reader.skipASCII(limit: Self.etagBytes)

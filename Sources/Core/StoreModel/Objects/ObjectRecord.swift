@@ -72,9 +72,9 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///
 /// In a record with an archive root each version follows its sequence number.
 ///
-/// Versions are newest first and include delete markers; at most one is the null version, and a
-/// bucket that was never versioned has no other. A record without versions exists only
-/// while it has garbage, revisions, an origin, events, a note for replication or a pending rename.
+/// Versions are newest first and include delete markers; at most one is the null version, and a bucket that was never
+/// versioned has no other. A record without versions exists only while it has garbage, revisions, an origin, events, a
+/// note for replication or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.
@@ -225,8 +225,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         writer.write(Self.formatVersion)
         writer.write(
             (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
-                | (self.since == 0 ? 0 : Self.snapshotFlag)
-                | (self.origin == nil ? 0 : Self.originFlag)
+                | (self.since == 0 ? 0 : Self.snapshotFlag) | (self.origin == nil ? 0 : Self.originFlag)
                 | (self.outbox.isEmpty ? 0 : Self.outboxFlag) | self.replicationFlags
         )
         if isRenaming {

@@ -1,7 +1,6 @@
 /// A rename that has not finished, as the record of its source or its target stores it.
 ///
-/// A rename is identified by the id of the version that it creates at the target. Source:
-/// docs/protocol/renaming.md.
+/// A rename is identified by the id of the version that it creates at the target. Source: docs/protocol/renaming.md.
 package enum PendingRename: Hashable, Sendable, BinaryRecord {
     /// Write intent at the target: the source decides whether the version becomes current.
     case incoming(IncomingVersion)
@@ -39,16 +38,10 @@ package struct IncomingVersion: Hashable, Sendable, BinaryRecord {
     package let source: ObjectKey
     /// The version id at the source.
     package let sourceVersion: VersionID
-    /// The source's ``ObjectRecord/fence`` when it was read: the rename commits only if it is
-    /// unchanged.
+    /// The source's ``ObjectRecord/fence`` when it was read: the rename commits only if it is unchanged.
     package let fence: UInt64
 
-    package init(
-        _ version: Version,
-        from source: ObjectKey,
-        _ sourceVersion: VersionID,
-        fence: UInt64
-    ) {
+    package init(_ version: Version, from source: ObjectKey, _ sourceVersion: VersionID, fence: UInt64) {
         self.version = version
         self.source = source
         self.sourceVersion = sourceVersion
@@ -84,8 +77,7 @@ extension ObjectRecord {
     package var holders: [Version] {
         let live = self.liveHolders
         guard !self.revisions.isEmpty else { return live }
-        return live
-            + self.revisions.ownedVersions.filter { old in !live.contains { $0.id == old.id } }
+        return live + self.revisions.ownedVersions.filter { old in !live.contains { $0.id == old.id } }
     }
 
     /// The record's versions, that of a pending rename, and its pages.

@@ -67,9 +67,7 @@ extension Version {
     }
 
     /// The size of an encoded version; nil for a delete marker.
-    fileprivate static func size(at start: ByteReader) throws(RecordError) -> (
-        bytes: Int64?, isInline: Bool
-    ) {
+    fileprivate static func size(at start: ByteReader) throws(RecordError) -> (bytes: Int64?, isInline: Bool) {
         var reader = start
         var content = start
         guard (try? Self.skipDescription(&content)) == true else {
@@ -103,9 +101,6 @@ extension Version {
         _ = try reader.readList(limit: Limit.partSizes, PartRun.init(from:))
         _ = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
         _ = try AccessList(from: &reader)
-        assert(
-            (try? Version(from: &start)) == nil || start.left == reader.left,
-            "Decoding reads the same bytes."
-        )
+        assert((try? Version(from: &start)) == nil || start.left == reader.left, "Decoding reads the same bytes.")
     }
 }

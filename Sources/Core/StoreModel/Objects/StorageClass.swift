@@ -23,7 +23,6 @@ package enum StorageClass: String, Hashable, Sendable, BinaryRecord, CaseIterabl
         }
     }
 
-    /// Durable replicas of a chunk when its write is acknowledged: 2, or 1 in a cluster of one
-    /// node.
+    /// Durable replicas of a chunk when its write is acknowledged: 2, or 1 in a cluster of one node.
     package var writeQuorum: Int { 2 }
 }

@@ -2,8 +2,8 @@
 ///
 ///     key text | value text
 ///
-/// Source: S3, "Categorizing your storage using tags": keys of 1 to 128 characters, values of up to
-/// 256, distinct keys; at most four bytes a character.
+/// Source: S3, "Categorizing your storage using tags": keys of 1 to 128 characters, values of up to 256, distinct keys;
+/// at most four bytes a character.
 package struct Tag: Hashable, Sendable, BinaryRecord {
     /// Longest key, in characters.
     package static let keyCharacters = 128

@@ -6,8 +6,8 @@ package enum VersionContent: Hashable, Sendable, BinaryRecord {
     ///
     /// `ceiling` is that of the version's reference to the manifest.
     ///
-    /// A list of more than ``Limit/inlineRuns`` segments is stored in the manifest only, and is
-    /// empty here: content in a manifest is never empty.
+    /// A list of more than ``Limit/inlineRuns`` segments is stored in the manifest only, and is empty here: content in
+    /// a manifest is never empty.
     case manifest(ManifestID, segments: [SegmentRun], digest: UInt64, ceiling: Ballot)
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -34,10 +34,7 @@ package enum VersionContent: Hashable, Sendable, BinaryRecord {
             writer.writeBytes(bytes)
         case .manifest(let manifest, let segments, let digest, let ceiling):
             writer.write(UInt8(2))
-            assert(
-                segments.count <= Limit.inlineRuns,
-                "A longer list is stored in the manifest only."
-            )
+            assert(segments.count <= Limit.inlineRuns, "A longer list is stored in the manifest only.")
             manifest.encode(into: &writer)
             writer.writeList(segments) { $1.encode(into: &$0) }
             writer.write(digest)
@@ -137,12 +134,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     }
 
     /// A delete marker.
-    package init(
-        marker id: VersionID,
-        isNull: Bool,
-        modified: HybridTime,
-        access: AccessList
-    ) {
+    package init(marker id: VersionID, isNull: Bool, modified: HybridTime, access: AccessList) {
         self.init(
             id: id,
             etag: "",

@@ -2,9 +2,8 @@
 ///
 ///     milliseconds since 1970 (48 bits) | microseconds (16 bits) | 64 random bits
 ///
-/// The time selects the archive pages that may have the version (rule V13), and is the position in
-/// a listing of a version that is deleted. A job's copy has a mark instead of the random bits
-/// (docs/protocol/jobs.md).
+/// The time selects the archive pages that may have the version (rule V13), and is the position in a listing of a
+/// version that is deleted. A job's copy has a mark instead of the random bits (docs/protocol/jobs.md).
 package struct VersionID: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64

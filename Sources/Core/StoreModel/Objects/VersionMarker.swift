@@ -1,8 +1,7 @@
 /// A position among the versions of a key: after a version, which may be deleted by now.
 ///
-/// The times of a key's versions ascend strictly, so a time is a position. That of a version id is
-/// usually one, too: it lies between the times of the version and of the one before. Source:
-/// docs/protocol/versions.md, "Listing".
+/// The times of a key's versions ascend strictly, so a time is a position. That of a version id is usually one, too: it
+/// lies between the times of the version and of the one before. Source: docs/protocol/versions.md, "Listing".
 package struct VersionMarker: Hashable, Sendable, CustomStringConvertible {
     package let name: VersionName
     /// The version's time; nil if its name is enough.
@@ -24,9 +23,7 @@ package struct VersionMarker: Hashable, Sendable, CustomStringConvertible {
     package init?(_ text: String) {
         let parts = text.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
         let time = parts.count == 2 ? UInt64(parts[1]) : nil
-        guard let name = VersionName(String(parts[0])), parts.count == 1 || time != nil else {
-            return nil
-        }
+        guard let name = VersionName(String(parts[0])), parts.count == 1 || time != nil else { return nil }
         self.init(name, modified: time.map(HybridTime.init(microseconds:)))
     }
 

@@ -11,10 +11,8 @@ package enum VersionName: Hashable, Sendable, CustomStringConvertible {
             return
         }
         let digits = text.utf8
-        guard digits.count == 32,
-            digits.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }),
-            let high = UInt64(text.prefix(16), radix: 16),
-            let low = UInt64(text.dropFirst(16), radix: 16)
+        guard digits.count == 32, digits.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }),
+            let high = UInt64(text.prefix(16), radix: 16), let low = UInt64(text.dropFirst(16), radix: 16)
         else { return nil }
         self = .id(VersionID(high: high, low: low))
         assert(self.description == text, "Decoding reverses encoding.")

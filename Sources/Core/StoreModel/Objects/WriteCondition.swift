@@ -3,8 +3,7 @@ package enum WriteCondition: Hashable, Sendable {
     case none
     /// `If-None-Match: *`.
     case absent
-    /// `If-Match`: the ETag without quotes. Without an object the write fails with
-    /// `objectNotFound`.
+    /// `If-Match`: the ETag without quotes. Without an object the write fails with `objectNotFound`.
     case matches(etag: String)
     /// The conditions of a deletion.
     case expects(ExpectedVersion)
@@ -35,12 +34,7 @@ package struct ExpectedVersion: Hashable, Sendable {
     /// In whole seconds since 1970, as HTTP writes times; nil for any.
     package var modifiedSeconds: UInt64?
 
-    package init(
-        etag: String? = nil,
-        isRequired: Bool,
-        size: UInt64? = nil,
-        modifiedSeconds: UInt64? = nil
-    ) {
+    package init(etag: String? = nil, isRequired: Bool, size: UInt64? = nil, modifiedSeconds: UInt64? = nil) {
         self.etag = etag
         self.isRequired = isRequired
         self.size = size
@@ -72,27 +66,18 @@ extension WriteCondition {
             return version?.comparable == expected ? nil : .preconditionFailed
         }
         if case .replica(let id) = self {
-            return version?.replica?.version == id && version?.isMarker == false
-                ? nil : .preconditionFailed
+            return version?.replica?.version == id && version?.isMarker == false ? nil : .preconditionFailed
         }
         guard let version, !version.isMarker else {
             return self.refusal(onETag: nil, size: nil, modified: nil)
         }
-        return self.refusal(
-            onETag: version.etag,
-            size: version.size,
-            modified: version.lastModified
-        )
+        return self.refusal(onETag: version.etag, size: version.size, modified: version.lastModified)
     }
 
     /// The refusal of a write, given the current version's fields; nil if the condition holds.
     ///
     /// All three fields are nil if there is none. They never show that a version is unchanged.
-    package func refusal(
-        onETag current: String?,
-        size: UInt64?,
-        modified: HybridTime?
-    ) -> WriteRefusal? {
+    package func refusal(onETag current: String?, size: UInt64?, modified: HybridTime?) -> WriteRefusal? {
         switch self {
         case .none, .changed, .newest: return nil
         case .unchanged, .replica: return .preconditionFailed

@@ -2,8 +2,8 @@
 ///
 ///     incarnation u64 | number u64
 ///
-/// Each write carries the ``ticket`` of its epoch, and the target refuses all others. Changes flow
-/// in an even epoch. In an odd one the source only makes the target equal to one snapshot.
+/// Each write carries the ``ticket`` of its epoch, and the target refuses all others. Changes flow in an even epoch. In
+/// an odd one the source only makes the target equal to one snapshot.
 ///
 /// Source: docs/protocol/recovery-points.md, rule POINT-2.
 package struct Epoch: Hashable, Sendable, BinaryRecord {

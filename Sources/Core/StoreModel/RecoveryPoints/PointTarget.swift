@@ -99,8 +99,7 @@ package struct PointTarget: Hashable, Sendable, BinaryRecord {
             // Only an even epoch that is fully open is followed by an odd one.
             return epoch == self.epoch
                 || (epoch.isOdd
-                    ? epoch == self.epoch.next && self.state == .following
-                    : epoch.number > self.epoch.number)
+                    ? epoch == self.epoch.next && self.state == .following : epoch.number > self.epoch.number)
         }
         return !epoch.isOdd && (self.mayRebind || self.state == .binding)
     }
@@ -159,7 +158,6 @@ extension BucketSettings {
         }
         guard self.acceptedSource != nil else { return nil }
         if self.pointTarget?.promotion != nil { return "a promoted bucket takes no replicas" }
-        return self.replication?.hasPoints == true
-            ? "a bucket that sends recovery points takes no replicas" : nil
+        return self.replication?.hasPoints == true ? "a bucket that sends recovery points takes no replicas" : nil
     }
 }

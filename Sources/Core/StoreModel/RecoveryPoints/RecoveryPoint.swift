@@ -52,9 +52,9 @@ package struct PointRetention: Hashable, Sendable, BinaryRecord {
     /// Nil unless the newest point stays, and at most ``SnapshotSchedule/keptMax`` do in all.
     package init?(last: Int, hourly: Int, daily: Int) {
         let valid = 0...SnapshotSchedule.keptMax
-        guard last > 0, [last, hourly, daily].allSatisfy(valid.contains),
-            valid.contains(last + hourly + daily)
-        else { return nil }
+        guard last > 0, [last, hourly, daily].allSatisfy(valid.contains), valid.contains(last + hourly + daily) else {
+            return nil
+        }
         self.last = UInt8(last)
         self.hourly = UInt8(hourly)
         self.daily = UInt8(daily)

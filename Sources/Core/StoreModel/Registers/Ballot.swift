@@ -1,8 +1,8 @@
 /// Paxos ballot number of a proposal on one register: totally ordered, and used for one value only.
 ///
-/// `round` counts on from the highest seen, and is seeded from the clock (microseconds) only so
-/// that new ballots lie above old floors. The other fields make it unique: the proposer's index in
-/// the layout, its incarnation (one more at each start of the process), and a counter.
+/// `round` counts on from the highest seen, and is seeded from the clock (microseconds) only so that new ballots lie
+/// above old floors. The other fields make it unique: the proposer's index in the layout, its incarnation (one more at
+/// each start of the process), and a counter.
 /// Source: docs/protocol/registers.md, "Ballots".
 package struct Ballot: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     package static let zero = Ballot(round: 0, node: 0, incarnation: 0, sequence: 0)
@@ -41,8 +41,9 @@ package struct Ballot: Hashable, Comparable, Sendable, BinaryRecord, CustomStrin
     }
 
     package static func < (left: Ballot, right: Ballot) -> Bool {
-        (left.round, left.node, left.incarnation, left.sequence)
-            < (right.round, right.node, right.incarnation, right.sequence)
+        (left.round, left.node, left.incarnation, left.sequence) < (
+            right.round, right.node, right.incarnation, right.sequence
+        )
     }
 
     package var description: String {

@@ -1,12 +1,10 @@
-/// A partition: one of the ``Limit/partitions`` equal parts of the hash ring, or the system
-/// partition.
+/// A partition: one of the ``Limit/partitions`` equal parts of the hash ring, or the system partition.
 package struct PartitionID: Hashable, Comparable, Sendable, BinaryRecord, CustomStringConvertible {
     /// Contains the registers of the cluster: layout, buckets and access keys.
     package static let system = PartitionID(unchecked: 0xFFFF)
 
     /// The partitions of the ring in order, then the system partition.
-    package static let all: [PartitionID] =
-        (0..<Limit.partitions).map { PartitionID(index: $0) } + [.system]
+    package static let all: [PartitionID] = (0..<Limit.partitions).map { PartitionID(index: $0) } + [.system]
 
     package let number: UInt16
 
@@ -25,9 +23,7 @@ package struct PartitionID: Hashable, Comparable, Sendable, BinaryRecord, Custom
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let number: UInt16 = try reader.read()
-        guard number < Limit.partitions || number == Self.system.number else {
-            throw .invalid("partition")
-        }
+        guard number < Limit.partitions || number == Self.system.number else { throw .invalid("partition") }
         self.number = number
     }
 

@@ -107,9 +107,7 @@ package struct RecentRequest: Hashable, Sendable, BinaryRecord {
         guard count <= Version.etagBytes else {
             throw .tooLong(bytes: count, limit: Version.etagBytes)
         }
-        guard let etag = String(validating: try reader.readRaw(count), as: UTF8.self) else {
-            throw .notUTF8
-        }
+        guard let etag = String(validating: try reader.readRaw(count), as: UTF8.self) else { throw .notUTF8 }
         self.etag = etag
         self.effect = try Effect(from: &reader)
     }

@@ -2,8 +2,8 @@
 ///
 ///     u32 length | for each: u8 length, recent request
 ///
-/// At most ``Limit/recentRequests``. They stay encoded, since replicas and readers pass them on
-/// unread, and a change needs at most one. Source: docs/protocol/idempotency.md.
+/// At most ``Limit/recentRequests``. They stay encoded, since replicas and readers pass them on unread, and a change
+/// needs at most one. Source: docs/protocol/idempotency.md.
 package struct RecentRequests: Hashable, Sendable, BinaryRecord {
     /// Longest table, in bytes: with the longest ETag a request takes 124.
     private static let bytesMax = Limit.recentRequests * 128
@@ -46,8 +46,7 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
 
     /// The first try of a request, unless it had expired at `now`.
     ///
-    /// `etag` is that of the request's content, which the first try must have had, too; nil if it
-    /// brings none.
+    /// `etag` is that of the request's content, which the first try must have had, too; nil if it brings none.
     package func find(
         _ key: IdempotencyKey,
         etag: String? = nil,
@@ -102,8 +101,7 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
 
     private func isExpired(_ start: Int, at now: HybridTime) -> Bool {
         let time = self.word(2, of: start)
-        return now.microseconds > time
-            && now.microseconds - time > Limit.recentRequestSeconds * 1_000_000
+        return now.microseconds > time && now.microseconds - time > Limit.recentRequestSeconds * 1_000_000
     }
 
     /// One of the first three integers of the request at `start`.

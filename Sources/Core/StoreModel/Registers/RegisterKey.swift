@@ -1,7 +1,6 @@
 /// The name of a register.
 ///
-/// Its binary form orders the rows on disk, so that the keys of a bucket and all buckets are each
-/// one range:
+/// Its binary form orders the rows on disk, so that the keys of a bucket and all buckets are each one range:
 ///
 ///     object   0x10 | bucket u64 | key bytes
 ///     upload   0x14 | bucket u64 | key and upload id (``UploadRowName``)
@@ -49,8 +48,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     }
 
     /// Longest binary form: that of a part of the longest object key.
-    package static let longestRow =
-        1 + 8 + UploadID.byteCount + PartNumber.byteCount + Limit.keyBytes
+    package static let longestRow = 1 + 8 + UploadID.byteCount + PartNumber.byteCount + Limit.keyBytes
 
     /// The key of the row on disk; sorts like the register keys.
     package var row: [UInt8] {
@@ -121,9 +119,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case 0x30:
             self = .deadLetter(try EventID(from: &reader))
         case 0x40:
-            guard let name = BucketName(try Self.text(&reader)) else {
-                throw .invalid("bucket name")
-            }
+            guard let name = BucketName(try Self.text(&reader)) else { throw .invalid("bucket name") }
             self = .bucket(name)
         case 0x50:
             self = .layout
@@ -151,9 +147,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     }
 
     private static func text(_ reader: inout ByteReader) throws(RecordError) -> String {
-        guard let text = String(validating: try reader.readRaw(reader.left), as: UTF8.self) else {
-            throw .notUTF8
-        }
+        guard let text = String(validating: try reader.readRaw(reader.left), as: UTF8.self) else { throw .notUTF8 }
         return text
     }
 
@@ -172,11 +166,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         assert(writer.bytes.suffix(count) == self.row[...], "A register key has one binary form.")
     }
 
-    private static func writeObject(
-        _ bucket: BucketID,
-        _ key: ObjectKey,
-        into writer: inout ByteWriter
-    ) {
+    private static func writeObject(_ bucket: BucketID, _ key: ObjectKey, into writer: inout ByteWriter) {
         writer.write(Self.objectTag)
         bucket.encode(into: &writer)
         writer.writeRaw(key.bytes)
@@ -201,8 +191,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     }
 
     package static func < (left: Self, right: Self) -> Bool {
-        if case .object(let bucket, let key) = left,
-            case .object(let otherBucket, let otherKey) = right, bucket == otherBucket
+        if case .object(let bucket, let key) = left, case .object(let otherBucket, let otherKey) = right,
+            bucket == otherBucket
         {
             return key < otherKey
         }
@@ -213,9 +203,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package var bucket: BucketID? {
         switch self {
         case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
-        case .manifest, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
-            .clusterKeys:
-            nil
+        case .manifest, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: nil
         }
     }
 

@@ -8,10 +8,7 @@ package struct DetachedListName: Hashable, Sendable, BinaryRecord {
     package let digest: UInt64
 
     package init(byteCount: Int, digest: UInt64) {
-        precondition(
-            (1...Limit.registerValueBytes).contains(byteCount),
-            "Detached lists are bounded."
-        )
+        precondition((1...Limit.registerValueBytes).contains(byteCount), "Detached lists are bounded.")
         self.byteCount = byteCount
         self.digest = digest
     }
@@ -42,12 +39,10 @@ package struct SplitValue: Hashable, Sendable {
     package let detachedList: [UInt8]
 }
 
-/// Detached segment lists: the segments and parts of a sealed manifest never change, its references
-/// often do.
+/// Detached segment lists: the segments and parts of a sealed manifest never change, its references often do.
 ///
-/// So a long list is stored once, in a row of its own, and later values carry only its name:
-/// replicas that have the list neither receive nor write it again. Source:
-/// docs/protocol/registers.md, "Detached lists".
+/// So a long list is stored once, in a row of its own, and later values carry only its name: replicas that have the
+/// list neither receive nor write it again. Source: docs/protocol/registers.md, "Detached lists".
 extension RegisterValue {
     /// Detaches the segments and parts of a manifest that take `least` bytes or more.
     ///
@@ -70,14 +65,10 @@ extension RegisterValue {
     /// - Precondition: the bytes have the digest of the name.
     package func joined(_ detachedList: [UInt8]) -> RegisterValue? {
         let start = ManifestRecord.listStart
-        guard let name = self.detachedList, name.byteCount == detachedList.count,
-            let body = self.body,
+        guard let name = self.detachedList, name.byteCount == detachedList.count, let body = self.body,
             body.count >= start
         else { return nil }
-        return self.with(
-            body: Array(body[..<start] + detachedList + body[start...]),
-            detachedList: nil
-        )
+        return self.with(body: Array(body[..<start] + detachedList + body[start...]), detachedList: nil)
     }
 
     private func with(body: [UInt8], detachedList: DetachedListName?) -> RegisterValue {
@@ -93,8 +84,7 @@ extension RegisterValue {
 }
 
 extension ManifestRecord {
-    /// Offset of the segment runs in an encoded record: after version, state, class and their
-    /// count.
+    /// Offset of the segment runs in an encoded record: after version, state, class and their count.
     package static let listStart = 1 + 1 + 1 + 4
 
     /// The range of the segment runs and the part list in an encoded record; nil if it is invalid.
@@ -104,8 +94,7 @@ extension ManifestRecord {
         guard count <= Limit.segmentRuns else { return nil }
         let end = Self.listStart + count * SegmentList.runBytes
         guard end <= body.count else { return nil }
-        let partBytes =
-            body[0] == Self.versionWithParts ? PartList.byteCount(in: body[end...]) ?? 0 : 0
+        let partBytes = body[0] == Self.versionWithParts ? PartList.byteCount(in: body[end...]) ?? 0 : 0
         return Self.listStart..<end + partBytes
     }
 }

@@ -3,8 +3,8 @@
 ///     version u8 = 1 or 2 | flags u8 | change number u64 | recent operations: u32 count, u64 each
 ///     | body: u32 length, bytes | detached list name, if flagged | version 2: recent requests
 ///
-/// flags: bit 0 tombstone (the record is deleted), bit 1 garbage (the record has work for garbage
-/// collection), bit 2 the segment list of the body is detached.
+/// flags: bit 0 tombstone (the record is deleted), bit 1 garbage (the record has work for garbage collection), bit 2
+/// the segment list of the body is detached.
 /// Source: docs/protocol/registers.md, "Outcome".
 package struct RegisterValue: Hashable, Sendable, BinaryRecord {
     /// Higher change numbers are refused, so that none can overflow.
@@ -42,10 +42,7 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
         recentRequests: RecentRequests = RecentRequests()
     ) {
         precondition(body != nil || detachedList == nil, "A tombstone has no detached list.")
-        precondition(
-            recentOperations.count <= Limit.recentOperations,
-            "Recent operations are bounded."
-        )
+        precondition(recentOperations.count <= Limit.recentOperations, "Recent operations are bounded.")
         precondition(body != nil || !hasGarbage, "A tombstone has no garbage.")
         assert(changeNumber <= Self.highestChange, "A higher number cannot be decoded.")
         self.changeNumber = changeNumber
@@ -81,10 +78,7 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         assert((self.body?.count ?? 0) <= Limit.registerValueBytes, "A value is bounded.")
-        assert(
-            self.recentOperations.count <= Limit.recentOperations,
-            "Recent operations are bounded."
-        )
+        assert(self.recentOperations.count <= Limit.recentOperations, "Recent operations are bounded.")
         writer.write(UInt8(self.recentRequests.isEmpty ? 1 : 2))
         let history = (self.body == nil ? 1 : 0) | (self.hasGarbage ? 2 : 0)
         writer.write(UInt8(history | (self.detachedList == nil ? 0 : 4)))

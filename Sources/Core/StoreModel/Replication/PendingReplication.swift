@@ -107,8 +107,8 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
 
     /// It selects one of the two indexes.
     ///
-    /// A note never returns to the first index. So a list of that one, followed by a list of the
-    /// second, misses no note.
+    /// A note never returns to the first index. So a list of that one, followed by a list of the second, misses no
+    /// note.
     package var hasFailed: Bool { self.failed != nil }
 
     /// Whether the target may need a request.
@@ -161,9 +161,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         guard self.hasFailed || self.problem == nil else { throw .invalid("problem of a note") }
     }
 
-    private static func times(from reader: inout ByteReader) throws(RecordError)
-        -> ClosedRange<HybridTime>?
-    {
+    private static func times(from reader: inout ByteReader) throws(RecordError) -> ClosedRange<HybridTime>? {
         guard try reader.readBool() else { return nil }
         let first = try HybridTime(from: &reader)
         let last = try HybridTime(from: &reader)
@@ -212,8 +210,7 @@ extension ObjectRecord {
 
     /// The flag of the binary form that announces ``replication``; 0 without one.
     var replicationFlags: UInt8 {
-        self.replicationNotes.isEmpty
-            ? 0 : Self.replicationFlag(failed: self.replicationNotes[0].hasFailed)
+        self.replicationNotes.isEmpty ? 0 : Self.replicationFlag(failed: self.replicationNotes[0].hasFailed)
     }
 
     static func replicationFlag(failed: Bool) -> UInt8 { failed ? 64 : 32 }
@@ -240,9 +237,7 @@ extension ObjectRecord {
         if version.encryption?.key.kind == .customer || self.replication?.skips(version) == true {
             return .failed
         }
-        if let note = self.replication,
-            note.awaits(version) || note.edited?.contains(version.modified) == true
-        {
+        if let note = self.replication, note.awaits(version) || note.edited?.contains(version.modified) == true {
             return note.problem == nil ? .pending : .failed
         }
         // The first copy leaves out the old versions of deleted objects.

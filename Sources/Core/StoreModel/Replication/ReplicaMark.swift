@@ -63,14 +63,13 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
 
     /// Turns a new version into the replica.
     ///
-    /// It shows only checksums that this cluster has computed. If its bucket `isLocked`, the same
-    /// holds for an ETag that clients would take for an MD5 (rule REPL-9).
+    /// It shows only checksums that this cluster has computed. If its bucket `isLocked`, the same holds for an ETag
+    /// that clients would take for an MD5 (rule REPL-9).
     ///
     /// - Returns: false, with nothing changed, if its content has another checksum.
     package func apply(to version: inout Version, isLocked: Bool) -> Bool {
         let isRefuted = self.checksums.contains { claimed in
-            claimed.parts == 0
-                && version.checksums[ofContent: claimed.algorithm] ?? claimed != claimed
+            claimed.parts == 0 && version.checksums[ofContent: claimed.algorithm] ?? claimed != claimed
         }
         guard !isRefuted else { return false }
         version.replica = self.mark
@@ -83,9 +82,7 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
         }
         guard !isLocked || Hexadecimal.bytes(self.etag) == nil else { return true }
         // Only the dash in its ETag says that the manifest of a version has a list of parts.
-        guard !version.isMultipart || self.etag.utf8.contains(UInt8(ascii: "-")) else {
-            return true
-        }
+        guard !version.isMultipart || self.etag.utf8.contains(UInt8(ascii: "-")) else { return true }
         if self.etag != version.etag { version.hasOpaqueETag = true }
         version.etag = self.etag
         return true

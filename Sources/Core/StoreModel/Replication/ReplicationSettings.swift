@@ -122,12 +122,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package private(set) var started: HybridTime
 
     /// Unless it `isDelegated`, it has one rule for all keys.
-    package init(
-        to target: ReplicationTarget,
-        allowsDeletions: Bool,
-        isDelegated: Bool = false,
-        at now: HybridTime
-    ) {
+    package init(to target: ReplicationTarget, allowsDeletions: Bool, isDelegated: Bool = false, at now: HybridTime) {
         self.target = target
         self.allowsDeletions = allowsDeletions
         self.isDelegated = isDelegated
@@ -159,9 +154,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package mutating func succeed(_ old: ReplicationSettings?, at now: HybridTime) {
         self.generation = 0
         self.started = now
-        guard let old, old.target == self.target, old.prefixes == self.prefixes,
-            old.scope == self.scope
-        else { return }
+        guard let old, old.target == self.target, old.prefixes == self.prefixes, old.scope == self.scope else { return }
         self.generation = old.generation
         self.started = old.started
     }

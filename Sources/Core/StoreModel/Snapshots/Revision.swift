@@ -65,8 +65,8 @@ extension ObjectRecord {
 
     /// What a rollback to a snapshot does with this key; nil if it has nothing to restore.
     ///
-    /// A rollback can neither set nor end a lock, so another lock is no difference. Neither is the
-    /// new id of a version that an earlier rollback has restored.
+    /// A rollback can neither set nor end a lock, so another lock is no difference. Neither is the new id of a version
+    /// that an earlier rollback has restored.
     package func difference(from generation: UInt64) -> KeyDifference? {
         guard self.since > generation else { return nil }
         let old = self.version(at: generation)

@@ -4,8 +4,7 @@
 package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
     package static let bytesMax = 40
     /// The rule, for error messages.
-    package static let rule =
-        "1 to \(Self.bytesMax) of a-z, 0-9 and single hyphens, not only digits"
+    package static let rule = "1 to \(Self.bytesMax) of a-z, 0-9 and single hyphens, not only digits"
 
     /// The SDKs of AWS take buckets with these endings for other services.
     private static let endingsOfAWS = ["x-s3", "ol-s3", "table-s3"]
@@ -18,8 +17,7 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
         guard text.utf8.count <= Self.bytesMax, !Self.endingsOfAWS.contains(text),
             words.allSatisfy({ word in
                 !word.isEmpty && word.allSatisfy { (0x61...0x7A).contains($0) || Self.isDigit($0) }
-            }),
-            !text.utf8.allSatisfy(Self.isDigit)
+            }), !text.utf8.allSatisfy(Self.isDigit)
         else { return nil }
         self.text = text
     }

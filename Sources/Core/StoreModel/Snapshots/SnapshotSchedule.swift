@@ -18,8 +18,7 @@ package struct SnapshotSchedule: Hashable, Sendable, BinaryRecord {
     package let weekly: UInt8
 
     /// Nil unless the interval is positive, and 1 to ``keptMax`` snapshots stay in all.
-    package init?(seconds: UInt32, last: Int = 0, hourly: Int = 0, daily: Int = 0, weekly: Int = 0)
-    {
+    package init?(seconds: UInt32, last: Int = 0, hourly: Int = 0, daily: Int = 0, weekly: Int = 0) {
         let counts = [last, hourly, daily, weekly]
         guard seconds > 0, counts.allSatisfy((0...Self.keptMax).contains),
             (1...Self.keptMax).contains(counts.reduce(0, +))
@@ -36,14 +35,7 @@ package struct SnapshotSchedule: Hashable, Sendable, BinaryRecord {
         guard version == 1 else { throw .unsupportedVersion(version) }
         let seconds: UInt32 = try reader.read()
         let kept: [Int] = try reader.readRaw(4).map(Int.init)
-        guard
-            let schedule = Self(
-                seconds: seconds,
-                last: kept[0],
-                hourly: kept[1],
-                daily: kept[2],
-                weekly: kept[3]
-            )
+        guard let schedule = Self(seconds: seconds, last: kept[0], hourly: kept[1], daily: kept[2], weekly: kept[3])
         else { throw .invalid("schedule") }
         self = schedule
     }
@@ -78,9 +70,7 @@ package struct SnapshotSchedule: Hashable, Sendable, BinaryRecord {
             var seen: Set<UInt64> = []
             // Weeks begin on Monday, three days before 1970 did.
             for snapshot in own.reversed()
-            where seen.count < count
-                && seen.insert((snapshot.created.seconds + 3 * 86_400) / seconds).inserted
-            {
+            where seen.count < count && seen.insert((snapshot.created.seconds + 3 * 86_400) / seconds).inserted {
                 kept.insert(snapshot.generation)
             }
         }

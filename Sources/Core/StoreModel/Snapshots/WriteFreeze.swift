@@ -1,9 +1,9 @@
 /// The keys of a bucket that only a running rollback may write.
 ///
-/// Problem: a rollback restores key by key. A client that writes meanwhile builds on a state that
-/// never existed, and its table becomes unreadable. Idea: the bucket's record names the keys and
-/// the job, and both the beginning and the end of that start a new generation. Invariant: in a
-/// generation with a freeze, nothing but its job changes more of these keys than their locks.
+/// Problem: a rollback restores key by key. A client that writes meanwhile builds on a state that never existed, and
+/// its table becomes unreadable. Idea: the bucket's record names the keys and the job, and both the beginning and the
+/// end of that start a new generation. Invariant: in a generation with a freeze, nothing but its job changes more of
+/// these keys than their locks.
 ///
 ///     job id u64 | bucket name and prefix | is single key flag | began u64
 ///
@@ -48,8 +48,7 @@ package struct WriteFreeze: Hashable, Sendable, BinaryRecord {
         return !job.isDryRun
             && written.contains { other in
                 let includesFrozen = !job.isSingleKey && self.keys.bytes.starts(with: other.bytes)
-                return other.bucket == self.keys.bucket
-                    && (self.covers(other.bytes) || includesFrozen)
+                return other.bucket == self.keys.bucket && (self.covers(other.bytes) || includesFrozen)
             }
     }
 }

@@ -1,8 +1,7 @@
 /// The name of a stripe: consecutive data chunks of one run, and the parity computed from them.
 ///
-/// A *place* is the position of a chunk in its stripe. The data chunks come first, and the parity
-/// chunks begin at the place ``ErasureCode/data``. Source: docs/protocol/erasure-coding.md,
-/// "Names and locations".
+/// A *place* is the position of a chunk in its stripe. The data chunks come first, and the parity chunks begin at the
+/// place ``ErasureCode/data``. Source: docs/protocol/erasure-coding.md, "Names and locations".
 package struct Stripe: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The data chunk at place 0.
     package let first: ChunkName
@@ -51,8 +50,7 @@ package struct SizedStripe: Hashable, Sendable {
     package var chunks: [ChunkName] { self.places.map(self.stripe.chunk(at:)) }
 }
 
-/// The name of a coded chunk carries its code, so that a node finds its location without the
-/// manifest (rule E1).
+/// The name of a coded chunk carries its code, so that a node finds its location without the manifest (rule E1).
 extension ChunkName {
     /// The bit of ``part`` that marks a chunk of a stripe.
     static let codedBit: UInt16 = 1 << 14
@@ -66,9 +64,9 @@ extension ChunkName {
 
     /// The stripe of the chunk and its place in it; nil for a replicated chunk.
     package var coded: (stripe: Stripe, place: Int)? {
-        guard self.part & Self.codedBit != 0,
-            let code = ErasureCode(byte: UInt8(self.attempt >> 24))
-        else { return nil }
+        guard self.part & Self.codedBit != 0, let code = ErasureCode(byte: UInt8(self.attempt >> 24)) else {
+            return nil
+        }
         let column = self.index % UInt32(code.data)
         guard !self.isParity || column < code.parity else { return nil }
         let first = ChunkName(
@@ -122,15 +120,14 @@ extension SegmentRun {
 extension [SegmentRun] {
     /// The stripes of the coded runs, each once, in the order of their names.
     ///
-    /// - Precondition: the runs are *own* runs of a manifest or of a part, so that together they
-    ///   list all data chunks of their stripes. A borrowed run may end inside a stripe.
+    /// - Precondition: the runs are *own* runs of a manifest or of a part, so that together they list all data chunks
+    ///   of their stripes. A borrowed run may end inside a stripe.
     package var stripes: [SizedStripe] {
         var stripes: [SizedStripe] = []
         // Recovered content can list a chunk several times, and a stripe in several runs.
         for run in self.filter({ $0.code != nil }).sorted(by: { $0.chunk(0) < $1.chunk(0) }) {
             for index in 0..<run.count {
-                guard let (stripe, place) = run.chunk(index).coded, place < stripe.code.data
-                else { continue }
+                guard let (stripe, place) = run.chunk(index).coded, place < stripe.code.data else { continue }
                 if let last = stripes.last, stripe <= last.stripe {
                     guard stripe == last.stripe, place >= last.dataChunks else { continue }
                     stripes.removeLast()

@@ -1,7 +1,7 @@
 /// Text that is compared and hashed by its bytes, as S3 compares keys, tags and names.
 ///
-/// A `String` compares by canonical equivalence instead. That takes different spellings for equal,
-/// and its time is not linear in the length of the text.
+/// A `String` compares by canonical equivalence instead. That takes different spellings for equal, and its time is not
+/// linear in the length of the text.
 package struct ExactText: Hashable, Comparable, Sendable {
     package let text: String
 

@@ -1,9 +1,8 @@
 /// Bounds the text beyond ASCII in one part of a request: that of each value, and the sum.
 ///
-/// The time in which a `String` is compared or hashed is linear only for ASCII. So each parser
-/// charges a value here as soon as it has decoded it, before anything compares it. All amounts are
-/// bytes of UTF-8 above 0x7F; ASCII costs nothing. Source: docs/reference/limits.md, "Text beyond
-/// ASCII".
+/// The time in which a `String` is compared or hashed is linear only for ASCII. So each parser charges a value here as
+/// soon as it has decoded it, before anything compares it. All amounts are bytes of UTF-8 above 0x7F; ASCII costs
+/// nothing. Source: docs/reference/limits.md, "Text beyond ASCII".
 package struct TextBudget: Sendable {
     /// A value, or the sum of all values, has more text beyond ASCII than is allowed.
     package struct Exceeded: Error, Hashable, CustomStringConvertible {
@@ -18,8 +17,8 @@ package struct TextBudget: Sendable {
 
     /// The limit of a protocol field, such as an id, a date or a keyword.
     ///
-    /// Its valid values are ASCII. A short invalid one passes, so that it gets the answer of S3,
-    /// which for example ignores a date in another language.
+    /// Its valid values are ASCII. A short invalid one passes, so that it gets the answer of S3, which for example
+    /// ignores a date in another language.
     package static let fieldBytes = 256
     /// The limit of all headers together, and that of a query: S3 allows 8 KB for the whole head.
     package static let headBytes = 8 << 10
@@ -35,9 +34,7 @@ package struct TextBudget: Sendable {
     }
 
     /// Charges a value that may have `limit` bytes; `name` describes it in errors.
-    package mutating func charge(_ value: String, named name: String, upTo limit: Int)
-        throws(Exceeded)
-    {
+    package mutating func charge(_ value: String, named name: String, upTo limit: Int) throws(Exceeded) {
         guard !value.isASCII else { return }
         // The replacement character stands for one byte of a header that is not UTF-8.
         let bytes = value.unicodeScalars.reduce(0) { sum, scalar in
@@ -69,18 +66,17 @@ package struct TextBudget: Sendable {
 
 extension TextBudget {
     private static let protocolPrefixes = [
-        "x-amz-", "x-triolet-", "x-tigris-", "amz-sdk-", "access-control-", "if-",
-        "max-", "triolet-",
+        "x-amz-", "x-triolet-", "x-tigris-", "amz-sdk-", "access-control-", "if-", "max-", "triolet-",
     ]
 
     private static let protocolNames: Set<String> = [
         // Headers.
-        "authorization", "connection", "content-md5", "date", "expect", "forwarded", "host",
-        "origin", "range", "transfer-encoding", "upgrade", "x-forwarded-for", "x-forwarded-proto",
+        "authorization", "connection", "content-md5", "date", "expect", "forwarded", "host", "origin", "range",
+        "transfer-encoding", "upgrade", "x-forwarded-for", "x-forwarded-proto",
         // Query parameters.
-        "awsaccesskeyid", "bucket-region", "continuation-token", "encoding-type", "events",
-        "fetch-owner", "list-type", "part-number-marker", "partnumber", "permissions", "signature",
-        "upload-id-marker", "uploadid", "version", "version-id-marker", "versionid",
+        "awsaccesskeyid", "bucket-region", "continuation-token", "encoding-type", "events", "fetch-owner", "list-type",
+        "part-number-marker", "partnumber", "permissions", "signature", "upload-id-marker", "uploadid", "version",
+        "version-id-marker", "versionid",
         // Form fields.
         "acl", "bucket", "policy", "success_action_status",
     ]
@@ -94,8 +90,7 @@ extension TextBudget {
     /// Whether code compares the value of a field as a `String`; all others it handles as bytes.
     private static func isProtocolField(_ name: String) -> Bool {
         if Self.textNames.contains(name) || name.hasPrefix("x-amz-meta-") { return false }
-        return Self.protocolNames.contains(name)
-            || Self.protocolPrefixes.contains(where: name.hasPrefix)
+        return Self.protocolNames.contains(name) || Self.protocolPrefixes.contains(where: name.hasPrefix)
     }
 }
 

@@ -1,13 +1,13 @@
 /// The parts that a multipart upload was completed with: number, size, ETag and checksum of each.
 ///
-/// It follows the segments of a manifest. All entries have the same length, so that a part is found
-/// without decoding the others.
+/// It follows the segments of a manifest. All entries have the same length, so that a part is found without decoding
+/// the others.
 ///
 ///     count u32 | algorithm u8 (0: no checksums) | bytes of a checksum u8 | each entry:
 ///     number u16 | size u64 | ETag (16 bytes) | checksum
 ///
-/// If 128 is added to the algorithm, the last 8 bytes of each checksum are the part's CRC64NVME.
-/// If 64 is added, a list of extents follows the entries.
+/// If 128 is added to the algorithm, the last 8 bytes of each checksum are the part's CRC64NVME. If 64 is added, a list
+/// of extents follows the entries.
 package struct PartList: Hashable, Sendable, BinaryRecord {
     package struct Part: Hashable, Sendable {
         package let number: PartNumber
@@ -21,13 +21,7 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         /// Over the bytes of the part, if ``checksum`` is by another algorithm.
         package let crc64: Checksum?
 
-        package init(
-            number: PartNumber,
-            size: UInt64,
-            etag: String,
-            checksum: Checksum?,
-            crc64: Checksum? = nil
-        ) {
+        package init(number: PartNumber, size: UInt64, etag: String, checksum: Checksum?, crc64: Checksum? = nil) {
             self.number = number
             self.size = size
             self.etag = etag
@@ -56,8 +50,8 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
 
     /// Creates a list of at most ``Limit/parts`` parts, sorted by number.
     ///
-    /// The checksums are dropped unless all parts have one by the same algorithm. Nil if there are
-    /// no parts, or an ETag is not 16 bytes in hexadecimal.
+    /// The checksums are dropped unless all parts have one by the same algorithm. Nil if there are no parts, or an ETag
+    /// is not 16 bytes in hexadecimal.
     package init?(_ parts: [Part]) {
         guard !parts.isEmpty, parts.count <= Limit.parts else { return nil }
         assert(
@@ -66,13 +60,11 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         )
         let first = parts[0].checksum
         let isChecked = parts.allSatisfy {
-            $0.checksum?.algorithm == first?.algorithm
-                && $0.checksum?.value.count == first?.value.count
+            $0.checksum?.algorithm == first?.algorithm && $0.checksum?.value.count == first?.value.count
         }
         let checksum = isChecked && first?.value.isEmpty == false ? first : nil
         let hasCRC64 =
-            checksum != nil && checksum?.algorithm != .crc64nvme
-            && parts.allSatisfy { $0.crc64?.value.count == 8 }
+            checksum != nil && checksum?.algorithm != .crc64nvme && parts.allSatisfy { $0.crc64?.value.count == 8 }
         self.algorithm = (checksum?.algorithm.rawValue ?? 0) | (hasCRC64 ? Self.crc64Flag : 0)
         self.checksumBytes = (checksum?.value.count ?? 0) + (hasCRC64 ? 8 : 0)
         var writer = ByteWriter(reserving: parts.count * (Self.checksumStart + self.checksumBytes))
@@ -102,8 +94,9 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         var last: UInt64 = 0
         for index in 0..<count {
             let number = self.number(at: index)
-            guard number > last, number <= Limit.parts, self.size(at: index) <= Limit.partBytesMax
-            else { throw .invalid("list of parts") }
+            guard number > last, number <= Limit.parts, self.size(at: index) <= Limit.partBytesMax else {
+                throw .invalid("list of parts")
+            }
             last = number
         }
         guard flagged & Self.extentsFlag != 0 else { return }
@@ -123,8 +116,7 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
     static func byteCount(in bytes: ArraySlice<UInt8>) -> Int? {
         var reader = ByteReader(bytes)
         guard let count = try? reader.read(UInt32.self), count <= UInt32(Limit.parts),
-            let algorithm = try? reader.read(UInt8.self),
-            let checksumBytes = try? reader.read(UInt8.self)
+            let algorithm = try? reader.read(UInt8.self), let checksumBytes = try? reader.read(UInt8.self)
         else { return nil }
         do throws(RecordError) {
             try reader.skip(Int(count) * (Self.checksumStart + Int(checksumBytes)))
@@ -205,8 +197,8 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         return start..<start + self.size(at: index)
     }
 
-    /// The indices of the consecutive parts that are exactly a range of the object; nil if the
-    /// range is empty, or cuts a part.
+    /// The indices of the consecutive parts that are exactly a range of the object; nil if the range is empty, or cuts
+    /// a part.
     ///
     /// - Complexity: O(``count``).
     package func indices(equalTo range: Range<UInt64>) -> ClosedRange<Int>? {

@@ -1,5 +1,4 @@
-/// The record of one part of an upload, in a register of its own, so that concurrent parts do not
-/// conflict.
+/// The record of one part of an upload, in a register of its own, so that concurrent parts do not conflict.
 ///
 ///     version u8 = 5 to 8 | manifest id | etag: text | size u64 | modified u64
 ///     | checksums: u32 count, each
@@ -7,11 +6,11 @@
 ///     | source range? | replaced runs: u32 count, each | retained bytes u64
 ///     | versions 7 and 8: origin, offset u64 | versions 6 and 8: extents: u32 count, each
 ///
-/// A part with a source range is a part by reference: its segments are all chunks that overlap the
-/// range, and the part may begin and end inside the first and the last of them.
+/// A part with a source range is a part by reference: its segments are all chunks that overlap the range, and the part
+/// may begin and end inside the first and the last of them.
 ///
-/// A part that is uploaded again replaces the record. Its old chunks are not dropped at once,
-/// because a concurrent completion may still use them. Source:
+/// A part that is uploaded again replaces the record. Its old chunks are not dropped at once, because a concurrent
+/// completion may still use them. Source:
 /// docs/protocol/content.md, "Multipart uploads".
 package struct PartRecord: Hashable, Sendable, BinaryRecord {
     /// The manifest of the upload.
@@ -28,8 +27,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     ///
     /// The runs may name other manifests, from which the source borrows in turn.
     package var source: ManifestID?
-    /// All manifests that the upload's manifest references for this part, including earlier uploads
-    /// of the part; sorted, without duplicates, at most ``Limit/partBorrows``.
+    /// All manifests that the upload's manifest references for this part, including earlier uploads of the part;
+    /// sorted, without duplicates, at most ``Limit/partBorrows``.
     package var borrowed: [ManifestID]
     /// The referenced range of the source; nil if the segments are exactly the part.
     package var range: SourceRange?
@@ -37,8 +36,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     package var replaced: [SegmentRun] = []
     /// The sizes of the sources of earlier part copies, which stay until the upload is closed.
     package var retainedBytes: UInt64 = 0
-    /// Where the part is in its segments; empty unless it is encrypted, or is a copy of an
-    /// object that has extents.
+    /// Where the part is in its segments; empty unless it is encrypted, or is a copy of an object that has extents.
     package var extents: [Extent] = []
     /// The object of which the part is a range; set only in a bucket that replicates.
     package var origin: CopyOrigin?
@@ -80,10 +78,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     /// The byte range of the part in its segments, unless it has ``extents``.
     package var content: Range<UInt64> {
         let start = UInt64(self.range?.skippedBytes ?? 0)
-        assert(
-            self.range == nil || start + self.size <= self.segments.bytes ?? 0,
-            "A part lies within its segments."
-        )
+        assert(self.range == nil || start + self.size <= self.segments.bytes ?? 0, "A part lies within its segments.")
         return start..<start + self.size
     }
 
@@ -107,10 +102,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
             self.range = range
         }
 
-        self.replaced = try reader.readList(
-            limit: Limit.replacedRuns + Limit.partRuns,
-            SegmentRun.init(from:)
-        )
+        self.replaced = try reader.readList(limit: Limit.replacedRuns + Limit.partRuns, SegmentRun.init(from:))
         self.retainedBytes = try reader.read()
         guard self.retainedBytes <= Limit.assembledBytes,
             self.replaced.allSatisfy({

@@ -8,10 +8,7 @@ package struct PartRun: Hashable, Sendable, BinaryRecord {
     package let count: UInt16
 
     package init(size: UInt64, count: UInt16) {
-        assert(
-            (1...UInt16(Limit.parts)).contains(count),
-            "The number of parts in a run is bounded."
-        )
+        assert((1...UInt16(Limit.parts)).contains(count), "The number of parts in a run is bounded.")
         self.size = size
         self.count = count
     }
@@ -33,8 +30,8 @@ package struct PartRun: Hashable, Sendable, BinaryRecord {
 extension [PartRun] {
     /// The runs of parts with these sizes, in bytes and in order.
     ///
-    /// Empty if there are more than ``Limit/partSizes``: such a version stores no part sizes.
-    /// Nearly all clients upload parts of one size and a shorter last one.
+    /// Empty if there are more than ``Limit/partSizes``: such a version stores no part sizes. Nearly all clients upload
+    /// parts of one size and a shorter last one.
     package init(sizes: [UInt64]) {
         self = []
         for size in sizes {

@@ -43,19 +43,19 @@ package struct SourceRange: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.checksum) { $1.encode(into: &$0) }
     }
 
-    /// Whether a part of `size` bytes lies within the source and the segments, and overlaps the
-    /// first and the last chunk.
+    /// Whether a part of `size` bytes lies within the source and the segments, and overlaps the first and the last
+    /// chunk.
     ///
-    /// A part with extents `hasGaps`: its segments may be longer. The values come from storage:
-    /// the arithmetic must not overflow.
+    /// A part with extents `hasGaps`: its segments may be longer. The values come from storage: the arithmetic must not
+    /// overflow.
     func fits(_ segments: [SegmentRun], size: UInt64, hasGaps: Bool) -> Bool {
-        guard let first = segments.first, let last = segments.last, let stored = segments.bytes,
-            size > 0, size <= self.objectBytes, self.offset <= self.objectBytes - size
+        guard let first = segments.first, let last = segments.last, let stored = segments.bytes, size > 0,
+            size <= self.objectBytes, self.offset <= self.objectBytes - size
         else { return false }
         let skipped = UInt64(self.skippedBytes)
-        guard skipped < UInt64(first.bytes(ofChunk: 0)), skipped <= stored,
-            size <= stored - skipped
-        else { return false }
+        guard skipped < UInt64(first.bytes(ofChunk: 0)), skipped <= stored, size <= stored - skipped else {
+            return false
+        }
         return hasGaps || stored - skipped - size < UInt64(last.bytes(ofChunk: last.count - 1))
     }
 }

@@ -30,8 +30,8 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
 ///     | tags: u32 count, each | access list | object lock, if bit 3
 ///     | wrapped key, if bit 4; bit 5 says that all parts are encrypted
 ///
-/// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or
-/// aborted. Source: docs/protocol/content.md, "Multipart uploads".
+/// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or aborted. Source:
+/// docs/protocol/content.md, "Multipart uploads".
 package struct Upload: Hashable, Sendable, BinaryRecord {
     package let id: UploadID
     package let manifest: ManifestID
@@ -45,8 +45,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
     package let idempotencyKey: IdempotencyKey?
     /// The key's current version when the upload was opened, or that it had none.
     ///
-    /// A conditional completion is refused if that has changed. Unknown before
-    /// ``ClusterFormat/second``.
+    /// A conditional completion is refused if that has changed. Unknown before ``ClusterFormat/second``.
     package var base = Base.unknown
     /// The content key of the future object.
     ///
@@ -120,9 +119,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         let lock = self.attributes.lock
         let keyFlags: UInt8 = self.key == nil ? 0 : self.isEncrypted ? 48 : 16
         let flags: UInt8 = (self.checksum == nil ? 0 : 1) | (lock.isEmpty ? 0 : 8) | keyFlags
-        writer.write(
-            flags | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4)
-        )
+        writer.write(flags | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4))
         self.checksum?.encode(into: &writer)
         self.idempotencyKey?.encode(into: &writer)
         if case .version(let id) = self.base { writer.writeOptional(id) { $1.encode(into: &$0) } }

@@ -48,16 +48,10 @@ package struct UploadRecord: Hashable, Sendable, BinaryRecord {
         case 1: self.state = .open
         case 2:
             self.state = .completing(
-                Completion(
-                    version: try VersionID(from: &reader),
-                    ceiling: try Ballot(from: &reader)
-                )
+                Completion(version: try VersionID(from: &reader), ceiling: try Ballot(from: &reader))
             )
         case 3:
-            self.state = .closed(
-                fence: try Ballot(from: &reader),
-                at: try HybridTime(from: &reader)
-            )
+            self.state = .closed(fence: try Ballot(from: &reader), at: try HybridTime(from: &reader))
         case let tag: throw .unknownTag(tag)
         }
     }

@@ -2,8 +2,8 @@
 ///
 ///     each byte of the key plus 1 | 0x00 | upload id
 ///
-/// UTF-8 has no byte above 0xF4. Unlike escaping this keeps the length, and prefixes and delimiters
-/// match encoded keys as they match plain ones.
+/// UTF-8 has no byte above 0xF4. Unlike escaping this keeps the length, and prefixes and delimiters match encoded keys
+/// as they match plain ones.
 package enum UploadRowName {
     /// The encoded form of a key, a prefix or a delimiter.
     package static func shifted(_ text: [UInt8]) -> [UInt8] { text.map { min($0, 0xFE) + 1 } }

@@ -22,18 +22,11 @@ struct KeyRoster {
 
     init(_ settings: Settings, _ record: AccessKeysRecord) {
         self.settings = settings
-        let root = KeyReport(
-            id: settings.rootKey,
-            name: "",
-            user: Self.root(settings),
-            source: .root
-        )
+        let root = KeyReport(id: settings.rootKey, name: "", user: Self.root(settings), source: .root)
         var filed: [KeyReport] = []
         for user in settings.users {
             for key in user.keys where key.accessKey != root.id {
-                filed.append(
-                    KeyReport(id: key.accessKey, name: "", user: .init(user), source: .file)
-                )
+                filed.append(KeyReport(id: key.accessKey, name: "", user: .init(user), source: .file))
             }
         }
         filed.sort { $0.id < $1.id }
@@ -41,9 +34,7 @@ struct KeyRoster {
         // Keys of the settings take precedence, as in the gateway.
         let others = record.keys.filter { !known.contains($0.id) }.map(KeyReport.init)
         self.keys = [root] + filed + others
-        self.users =
-            settings.users.map(KeyReport.User.init) + [root.user]
-            + record.users.map(KeyReport.User.init)
+        self.users = settings.users.map(KeyReport.User.init) + [root.user] + record.users.map(KeyReport.User.init)
     }
 
     private static func root(_ settings: Settings) -> KeyReport.User {
@@ -112,8 +103,7 @@ struct KeyRoster {
         return AccessKey(
             id: id,
             secret: SecretText(secret),
-            user: allowsRoot && request.user == KeyUser.root.name
-                ? .root : try self.newUser(request, of: id),
+            user: allowsRoot && request.user == KeyUser.root.name ? .root : try self.newUser(request, of: id),
             label: request.name ?? ""
         )
     }
@@ -128,19 +118,13 @@ struct KeyRoster {
         return AdminError(.conflict, "the access key \(key.id) already exists: \(reason)")
     }
 
-    private func newUser(
-        _ request: KeyRequest,
-        of id: String
-    ) throws(AdminError) -> KeyUser {
+    private func newUser(_ request: KeyRequest, of id: String) throws(AdminError) -> KeyUser {
         let name = request.user ?? request.name ?? id
         guard name != "root" else {
             throw AdminError(.invalid, "the key of the root user is the setting root.access_key")
         }
         guard request.user != nil || !self.hasUser(named: name) else {
-            throw AdminError(
-                .conflict,
-                "the user \(name) already exists (pass user for a further key of this user)"
-            )
+            throw AdminError(.conflict, "the user \(name) already exists (pass user for a further key of this user)")
         }
         return try self.user(named: name)
     }
@@ -156,17 +140,11 @@ struct KeyRoster {
             return KeyUser(id: user.id, name: user.name, account: user.account)
         }
         guard Self.isNewName(name) else {
-            throw AdminError(
-                .invalid,
-                "invalid user name (expected 1 to 64 letters, digits and +=,.@_-)"
-            )
+            throw AdminError(.invalid, "invalid user name (expected 1 to 64 letters, digits and +=,.@_-)")
         }
         let made = UsersFile.identity(of: name)
         if let other = self.users.first(where: { $0.id == made.id || $0.account == made.account }) {
-            throw AdminError(
-                .conflict,
-                "the user \(other.name) has the same id or account: choose another name"
-            )
+            throw AdminError(.conflict, "the user \(other.name) has the same id or account: choose another name")
         }
         return KeyUser(id: made.id, name: name, account: made.account)
     }

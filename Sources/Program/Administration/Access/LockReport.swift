@@ -64,9 +64,7 @@ extension NodeAccess {
         var request = ListVersionsRequest(bucket: try Self.bucketName(bucket, kind: .unknown))
         request.after = try after.map(ListVersionsRequest.Marker.init(token:))
         var report = LockReport()
-        guard try await self.store.bucket(request.bucket.name).settings.hasObjectLock else {
-            return report
-        }
+        guard try await self.store.bucket(request.bucket.name).settings.hasObjectLock else { return report }
         let now = try await self.store.metadata.confirmedTime().begunSecond
         for _ in 0..<Self.lockPagesMax {
             let page = try await self.store.listVersions(request)
@@ -82,8 +80,7 @@ extension NodeAccess {
 extension ListVersionsRequest.Marker {
     /// The key and the version in hexadecimal, with a dash between them.
     fileprivate var token: String {
-        Hexadecimal.text(self.name) + "-"
-            + Hexadecimal.text(Array((self.version?.description ?? "").utf8))
+        Hexadecimal.text(self.name) + "-" + Hexadecimal.text(Array((self.version?.description ?? "").utf8))
     }
 
     fileprivate init(token: String) throws(AdminError) {
@@ -91,9 +88,9 @@ extension ListVersionsRequest.Marker {
         let halves = token.split(separator: "-", omittingEmptySubsequences: false).map {
             Hexadecimal.bytes(String($0))
         }
-        guard halves.count == 2, let name = halves[0], let text = halves[1],
-            name.count <= Limit.keyBytes
-        else { throw invalid }
+        guard halves.count == 2, let name = halves[0], let text = halves[1], name.count <= Limit.keyBytes else {
+            throw invalid
+        }
         let version = VersionMarker(String(decoding: text, as: UTF8.self))
         guard version != nil || text.isEmpty else { throw invalid }
         self.init(name, version: version)

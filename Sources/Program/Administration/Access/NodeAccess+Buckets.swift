@@ -57,9 +57,12 @@ extension NodeAccess {
     /// Grants or revokes permissions of a key's user on a bucket.
     ///
     /// - Returns: the permissions in force afterwards.
-    func change(_ permissions: GrantPermissions, of key: String, on bucket: String, isGrant: Bool)
-        async throws -> GrantReport
-    {
+    func change(
+        _ permissions: GrantPermissions,
+        of key: String,
+        on bucket: String,
+        isGrant: Bool
+    ) async throws -> GrantReport {
         let permissions = permissions.list
         guard !permissions.isEmpty else {
             throw AdminError(.invalid, "no permission given (valid: read, write, backup, owner)")
@@ -87,16 +90,10 @@ extension NodeAccess {
             // Compare and swap: the next iteration reads whether this change took effect.
             try await self.store.set(changed, of: name)
         }
-        throw AdminError(
-            .unavailable,
-            "too many concurrent changes of the bucket's policy: retry"
-        )
+        throw AdminError(.unavailable, "too many concurrent changes of the bucket's policy: retry")
     }
 
-    static func bucketName(
-        _ text: String,
-        kind: AdminError.Kind
-    ) throws(AdminError) -> BucketName {
+    static func bucketName(_ text: String, kind: AdminError.Kind) throws(AdminError) -> BucketName {
         guard let name = BucketName(text) else {
             throw AdminError(kind, "invalid bucket name: \(text)")
         }
@@ -106,8 +103,7 @@ extension NodeAccess {
     /// Grants by user.
     static func grants(of bucket: BucketSummary, _ roster: KeyRoster) -> [GrantReport] {
         // A policy that is not valid grants nothing.
-        guard let grants = try? BucketGrants(policy: bucket.settings[.policy], of: bucket.name)
-        else { return [] }
+        guard let grants = try? BucketGrants(policy: bucket.settings[.policy], of: bucket.name) else { return [] }
         return grants.users.map { id in
             GrantReport(bucket.name.text, roster.user(id), grants.permissions(of: id))
         }
@@ -156,15 +152,9 @@ extension AdminError {
     fileprivate init(_ refusal: BucketGrants.Refusal) {
         switch refusal {
         case .unreadable:
-            self.init(
-                .conflict,
-                "the bucket's policy is invalid: replace it with PutBucketPolicy first"
-            )
+            self.init(.conflict, "the bucket's policy is invalid: replace it with PutBucketPolicy first")
         case .foreign(let sid):
-            self.init(
-                .conflict,
-                "the bucket's policy has another statement with the Sid \(sid): change that Sid"
-            )
+            self.init(.conflict, "the bucket's policy has another statement with the Sid \(sid): change that Sid")
         case .tooLong:
             self.init(.conflict, "the bucket's policy would be too long: revoke other grants first")
         }

@@ -20,18 +20,14 @@ extension NodeAccess {
     /// Validates keys and buckets before it changes anything.
     func importSettings(_ document: SettingsDocument) async throws {
         guard [1, 2].contains(document.format) else {
-            throw AdminError(
-                .invalid,
-                "unknown format \(document.format) of settings (valid: 1, 2)"
-            )
+            throw AdminError(.invalid, "unknown format \(document.format) of settings (valid: 1, 2)")
         }
         let keys = try document.keys.map(AccessKey.init)
         let remotes = try (document.remotes ?? []).map { ($0.name, try RemoteRecord(checking: $0)) }
         let buckets = try document.buckets.map { bucket throws(AdminError) in
             guard let bytes = Data(base64Encoded: bucket.settings),
                 var settings = try? BucketSettings(decoding: Array(bytes)),
-                (try? settings.checkDocuments(changedFrom: nil)) != nil,
-                settings.keepsObjectLock(of: BucketSettings())
+                (try? settings.checkDocuments(changedFrom: nil)) != nil, settings.keepsObjectLock(of: BucketSettings())
             else {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
             }
@@ -44,10 +40,7 @@ extension NodeAccess {
         for (name, remote) in remotes { try present[name]?.checkAddress(of: remote, named: name) }
         for webhook in document.webhooks ?? [] { _ = try await self.set(webhook) }
         if !keys.isEmpty || document.identities != nil {
-            try await self.set(
-                document.identities ?? IdentityDocument(),
-                adding: try await self.missing(of: keys)
-            )
+            try await self.set(document.identities ?? IdentityDocument(), adding: try await self.missing(of: keys))
         }
         for (name, settings) in buckets {
             try await self.restore(name, settings: settings)
@@ -71,24 +64,14 @@ extension NodeAccess {
         return try keys.filter { key in
             guard let other = present.first(where: { $0.id == key.id }) else { return true }
             guard
-                (other.secret, other.user, other.expiry, other.policy) == (
-                    key.secret, key.user, key.expiry, key.policy
-                )
-            else {
-                throw AdminError(
-                    .conflict,
-                    "the key \(key.id) exists with other values: delete it first"
-                )
-            }
+                (other.secret, other.user, other.expiry, other.policy) == (key.secret, key.user, key.expiry, key.policy)
+            else { throw AdminError(.conflict, "the key \(key.id) exists with other values: delete it first") }
             return false
         }
     }
 
     private func restore(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
-        let values = SettingsDocument.Bucket(
-            name: name.text,
-            settings: Data(settings.encoded).base64EncodedString()
-        )
+        let values = SettingsDocument.Bucket(name: name.text, settings: Data(settings.encoded).base64EncodedString())
         do throws(ClusterError) {
             try await self.store.restoreBucket(name, settings: settings)
             return self.audit(values, of: "buckets/\(name)", .created)
@@ -106,8 +89,7 @@ extension NodeAccess {
         }
         // No document undoes a promotion, or shortens the life of recovery points.
         if present.pointTarget != nil { settings[.acceptedSource] = present[.acceptedSource] }
-        var changes: [BucketSetting] =
-            present.access == settings.access ? [] : [.access(settings.access)]
+        var changes: [BucketSetting] = present.access == settings.access ? [] : [.access(settings.access)]
         // A bucket never returns to the time before versioning.
         if settings.versioning != present.versioning, settings.versioning != .never {
             changes.append(.versioning(settings.versioning))
@@ -122,19 +104,10 @@ extension NodeAccess {
 }
 
 extension SettingsDocument {
-    package init(
-        _ record: AccessKeysRecord,
-        _ buckets: [(BucketName, BucketSettings)],
-        _ quotas: [Quota]
-    ) {
+    package init(_ record: AccessKeysRecord, _ buckets: [(BucketName, BucketSettings)], _ quotas: [Quota]) {
         self.init()
         self.keys = record.keys.map {
-            var key = Key(
-                id: $0.id,
-                secret: $0.secret.revealed,
-                name: $0.label,
-                user: .init($0.user)
-            )
+            var key = Key(id: $0.id, secret: $0.secret.revealed, name: $0.label, user: .init($0.user))
             key.expires = $0.expiry
             key.policy = $0.policy.map { .init(name: "", $0) }
             return key
@@ -167,18 +140,10 @@ extension AccessKey {
         else {
             throw AdminError(.invalid, "invalid key \(key.id)")
         }
-        self.init(
-            id: key.id,
-            secret: SecretText(key.secret),
-            user: user,
-            label: key.name
-        )
+        self.init(id: key.id, secret: SecretText(key.secret), user: user, label: key.name)
         self.expiry = key.expires
         if let policy = key.policy {
-            self.policy = try StoredPolicy(
-                checking: policy.document,
-                isWidened: policy.minio == true
-            )
+            self.policy = try StoredPolicy(checking: policy.document, isWidened: policy.minio == true)
         }
     }
 }

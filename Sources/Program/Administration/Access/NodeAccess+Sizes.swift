@@ -14,10 +14,9 @@ struct ClusterSizes: Sendable {
 
         /// The used share of the nearer limit; nil without a quota.
         var usedRatio: Double? {
-            [
-                (self.used.bytes, self.report.quota.bytes),
-                (self.used.objects, self.report.quota.objects),
-            ].compactMap { used, limit in
+            [(self.used.bytes, self.report.quota.bytes), (self.used.objects, self.report.quota.objects)].compactMap {
+                used,
+                limit in
                 limit.map { $0 == 0 ? 1 : Double(used) / Double($0) }
             }.max()
         }
@@ -80,12 +79,7 @@ extension NodeAccess {
         default: throw AdminError(.invalid, "expected exactly one of bucket and user")
         }
         let isSet = try await self.store.metadata.set(
-            Quota(
-                of: subject,
-                bytes: quota.bytes,
-                objects: quota.objects,
-                buckets: quota.buckets
-            )
+            Quota(of: subject, bytes: quota.bytes, objects: quota.objects, buckets: quota.buckets)
         )
         guard isSet else {
             throw AdminError(.conflict, "too many quotas (at most \(Limit.quotas)): remove some")

@@ -17,10 +17,7 @@ package struct NodeAccess: Sendable {
 
     package init(_ startup: NodeStartup, tokens: SecurityTokenService, connector: S3Connector) {
         self.store = startup.node.coordinator
-        self.settings = KeyRoster.Settings(
-            rootKey: tokens.keys.root.id,
-            users: startup.configuration.users.users
-        )
+        self.settings = KeyRoster.Settings(rootKey: tokens.keys.root.id, users: startup.configuration.users.users)
         self.tokens = tokens
         self.connector = connector
     }
@@ -75,8 +72,7 @@ package struct NodeAccess: Sendable {
         case .file:
             throw AdminError(
                 .conflict,
-                "\(key.id) is in the users file: remove it there on every node and restart the"
-                    + " nodes"
+                "\(key.id) is in the users file: remove it there on every node and restart the" + " nodes"
             )
         case .root:
             throw AdminError(.conflict, "\(key.id) is the root key: change root.access_key")
@@ -106,10 +102,7 @@ extension AdminError {
         case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
         case .storageFull: self.init(.unavailable, "too few nodes have free disk space")
         case .snapshotNotFound:
-            self.init(
-                .unknown,
-                "no such snapshot\(name) (list all with: triolet snapshot list BUCKET)"
-            )
+            self.init(.unknown, "no such snapshot\(name) (list all with: triolet snapshot list BUCKET)")
         case .snapshotUnavailable:
             self.init(.unavailable, "\(error.detail) (check with: triolet status)")
         case .snapshotConflict, .quotaExceeded, .tooManyBuckets, .replicaOnly:
@@ -118,22 +111,19 @@ extension AdminError {
         case .bucketNotEmpty:
             self.init(
                 .conflict,
-                "the bucket\(name) is not empty: delete its objects, versions and multipart"
-                    + " uploads first"
+                "the bucket\(name) is not empty: delete its objects, versions and multipart" + " uploads first"
             )
         case .outcomeUnknown:
             self.init(
                 .unavailable,
-                "the outcome is unknown: check it before a retry (triolet key list, triolet bucket"
-                    + " info)"
+                "the outcome is unknown: check it before a retry (triolet key list, triolet bucket" + " info)"
             )
         case .notReady where !error.detail.isEmpty:
             self.init(.unavailable, "\(error.detail) (check with: triolet status)")
         case .quorumUnavailable, .notReady:
             self.init(
                 .unavailable,
-                "no quorum, or no free byte on the disks; nothing was changed (check with:"
-                    + " triolet status)"
+                "no quorum, or no free byte on the disks; nothing was changed (check with:" + " triolet status)"
             )
         case .internalError where error.undecodable != nil:
             self.init(.conflict, "\(error.detail) (check with: triolet status)")

@@ -21,9 +21,7 @@ struct PlacementReport: Codable, Sendable {
 }
 
 extension NodeAccess {
-    func placement(of key: String?, in bucket: String, version: String?) async throws
-        -> PlacementReport
-    {
+    func placement(of key: String?, in bucket: String, version: String?) async throws -> PlacementReport {
         let bucket = try Self.bucketName(bucket, kind: .unknown)
         guard let key = key.flatMap({ ObjectKey($0) }) else {
             throw AdminError(.invalid, "invalid key (expected 1 to \(Limit.keyBytes) bytes)")

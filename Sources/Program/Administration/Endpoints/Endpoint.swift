@@ -9,8 +9,8 @@ package struct EmptyBody: Codable, Sendable {
     package init() {}
 }
 
-/// An operation of the admin API, declared once: the server answers it, commands call it, the
-/// OpenAPI document describes it, and a test compares docs/reference/admin-api.md with it.
+/// An operation of the admin API, declared once: the server answers it, commands call it, the OpenAPI document
+/// describes it, and a test compares docs/reference/admin-api.md with it.
 ///
 /// `Body` and `Response` travel as JSON. Recipe: CONTRIBUTING.md, "An admin endpoint".
 package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>: AnyEndpoint {
@@ -32,9 +32,9 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
         ///
         /// `risk` says what may be lost, or returns nil. So every client has the safeguard.
         func confirm(_ risk: () async throws -> String?) async throws {
-            guard self.query[OperationDescription.Parameter.confirmName] != "true",
-                let text = try await risk()
-            else { return }
+            guard self.query[OperationDescription.Parameter.confirmName] != "true", let text = try await risk() else {
+                return
+            }
             throw AdminError(.unconfirmed, text)
         }
     }
@@ -46,8 +46,8 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     private let description: OperationDescription
     private let handler: @Sendable (Administrator, inout Call) async throws -> Response
 
-    /// The first status of `description` is that of a success, unless the handler sets another;
-    /// a response without a body has 204.
+    /// The first status of `description` is that of a success, unless the handler sets another; a response without a
+    /// body has 204.
     ///
     /// The handler throws ``AdminError``, `ClusterError` or `RemoteError`; any other gives 500.
     init(
@@ -72,16 +72,12 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     /// The path with a percent-encoded name in the place of each `{name}`.
     package func target(of names: [String]) -> String {
         let parts = self.path.split(separator: /\{\w+\}/, omittingEmptySubsequences: false)
-        precondition(
-            parts.count == names.count + 1,
-            "A call has one name for each `{name}` of the path."
-        )
+        precondition(parts.count == names.count + 1, "A call has one name for each `{name}` of the path.")
         return zip(parts, names + [""]).map { $0 + PercentEncoding.encode($1.utf8) }.joined()
     }
 
     package func route(to administrator: Administrator) -> AdminRoute {
-        AdminRoute(self.method, self.path, access: self.access, description: self.description) {
-            request in
+        AdminRoute(self.method, self.path, access: self.access, description: self.description) { request in
             let body =
                 if let none = EmptyBody() as? Body { none } else {
                     try await request.decode(Body.self, bytesMax: self.bodyBytesMax)
@@ -95,9 +91,9 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
                 status: self.description.statuses[0]
             )
             let response: Response
-            do { response = try await self.handler(administrator, &call) } catch let error
-                as ClusterError
-            { throw AdminError(error) } catch let error as RemoteError { throw AdminError(error) }
+            do { response = try await self.handler(administrator, &call) } catch let error as ClusterError {
+                throw AdminError(error)
+            } catch let error as RemoteError { throw AdminError(error) }
             guard !(response is EmptyBody) else { return HTTPResponse(.noContent) }
             // Responses that need the token may contain secrets.
             return try .json(
@@ -142,14 +138,11 @@ package protocol CommandReport: Codable, Sendable {
 /// All endpoints of the admin API.
 package enum Endpoints {
     /// The endpoints that are commands, too.
-    package static let reports: [any CommandReport.Type] = [
-        WorkerList.self
-    ]
+    package static let reports: [any CommandReport.Type] = [WorkerList.self]
 
     package static let all: [any AnyEndpoint] =
-        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofIdentities + Self.ofSnapshots
-        + Self.ofStorage + Self.ofImports + Self.ofEvents + Self.ofReplication
-        + Self.reports.map { $0.anyEndpoint }
+        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofIdentities + Self.ofSnapshots + Self.ofStorage
+        + Self.ofImports + Self.ofEvents + Self.ofReplication + Self.reports.map { $0.anyEndpoint }
 }
 
 extension CommandReport {

@@ -156,10 +156,7 @@ extension GrantPermissions {
             case "backup": self.backup = true
             case "owner": self.owner = true
             default:
-                throw AdminError(
-                    .invalid,
-                    "invalid permission \"\(name)\" (valid: read, write, backup, owner)"
-                )
+                throw AdminError(.invalid, "invalid permission \"\(name)\" (valid: read, write, backup, owner)")
             }
         }
     }

@@ -12,9 +12,7 @@ package import StoreModel
 extension NodeAccess {
     func webhooks() async throws -> WebhookList {
         let all = try await self.store.feed.webhooks.read().sortedByName
-        return WebhookList(
-            webhooks: all.map { WebhookDocument(name: $0.key, $0.value).listed }
-        )
+        return WebhookList(webhooks: all.map { WebhookDocument(name: $0.key, $0.value).listed })
     }
 
     /// Creates or changes a webhook; neither of its secrets follows it to another URL.
@@ -41,9 +39,7 @@ extension NodeAccess {
         }
         let isGenerated = isNewReceiver && document.signingSecret == nil
         if isGenerated {
-            document.signingSecret = WebhookFormat.signingSecret(
-                ofKey: Array(SecretFile.random(33).text.utf8)
-            )
+            document.signingSecret = WebhookFormat.signingSecret(ofKey: Array(SecretFile.random(33).text.utf8))
         }
         let webhook = try WebhookRecord(checking: document, changing: old)
         try AdminError.require(
@@ -53,15 +49,11 @@ extension NodeAccess {
         let stored = try await self.store.protected(webhook)
         let keys = self.store.metadata.keyring.keys
         try await self.change { editor in
-            guard editor.webhooks.updateValue(stored, forKey: name)?.decrypted(with: keys) == old
-            else {
+            guard editor.webhooks.updateValue(stored, forKey: name)?.decrypted(with: keys) == old else {
                 throw AdminError(.conflict, "\(name) has changed meanwhile: repeat the command")
             }
             guard editor.webhooks.count <= Limit.webhooks else {
-                throw AdminError(
-                    .conflict,
-                    "too many webhooks (at most \(Limit.webhooks)): delete some"
-                )
+                throw AdminError(.conflict, "too many webhooks (at most \(Limit.webhooks)): delete some")
             }
         }
         var response = WebhookDocument(name: name, webhook).listed
@@ -72,22 +64,19 @@ extension NodeAccess {
     /// What the deletion of a webhook would do to its subscribers; nil if it has none.
     func use(ofWebhook name: String) async throws -> String? {
         guard try await self.store.accessKeys().webhooks[name] != nil else { return nil }
-        return try await self.store.metadata.listing().buckets(keeping: [.notification])
-            .flatMap(Subscription.all).map(SubscriptionReport.init).first { $0.webhook == name }
-            .map {
-                "\($0.bucket) subscribes to it, and its events would wait for the next webhook"
-                    + " of this name: remove its rules first"
-            }
+        return try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all).map(
+            SubscriptionReport.init
+        ).first { $0.webhook == name }.map {
+            "\($0.bucket) subscribes to it, and its events would wait for the next webhook"
+                + " of this name: remove its rules first"
+        }
     }
 
     func deleteWebhook(_ name: String) async throws {
         try self.checkIsNotFixed(webhook: name)
         try await self.change {
             guard $0.webhooks.removeValue(forKey: name) != nil else {
-                throw AdminError(
-                    .unknown,
-                    "no such webhook: \(name) (list all with: triolet webhook list)"
-                )
+                throw AdminError(.unknown, "no such webhook: \(name) (list all with: triolet webhook list)")
             }
         }
     }
@@ -99,9 +88,7 @@ extension NodeAccess {
 
     /// All subscriptions with their dead letters, and the waiting events that nodes have reported.
     func subscriptions(adding reported: [SubscriptionReport]) async throws -> SubscriptionList {
-        let all = try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(
-            Subscription.all
-        )
+        let all = try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all)
         let webhooks = try await self.store.feed.webhooks.read()
         let counts = try await self.store.feed.deadLetters.counts(of: all.map(\.id))
         let byName = Dictionary(grouping: reported) { [$0.bucket, $0.webhook] }
@@ -137,17 +124,14 @@ extension WebhookRecord {
     /// The webhook of a document, with the values of `old` for its absent fields.
     ///
     /// Without a signing secret in either, the token is the key of the signatures.
-    package init(checking document: WebhookDocument, changing old: WebhookRecord? = nil)
-        throws(AdminError)
-    {
+    package init(checking document: WebhookDocument, changing old: WebhookRecord? = nil) throws(AdminError) {
         let token = document.token ?? old?.token ?? ""
         try AdminError.require(
             token.utf8.count <= 4_096 && token.utf8.allSatisfy { (0x20...0x7E).contains($0) },
             "token (valid: at most 4,096 printable characters)"
         )
         try AdminError.require(
-            document.signingSecret.map { (24...64).contains(WebhookFormat.key(in: $0)?.count ?? 0) }
-                ?? true,
+            document.signingSecret.map { (24...64).contains(WebhookFormat.key(in: $0)?.count ?? 0) } ?? true,
             "signing secret (valid: whsec_ and 24 to 64 bytes in Base64)"
         )
         let ofToken = token.isEmpty ? "" : WebhookFormat.signingSecret(ofKey: Array(token.utf8))
@@ -158,10 +142,8 @@ extension WebhookRecord {
             signingSecret: document.signingSecret ?? old?.signingSecret ?? ofToken
         )
         self.authorities = document.authorities ?? old?.authorities ?? ""
-        self.retrySeconds =
-            document.retrySeconds.map(UInt32.init(clamping:)) ?? (old ?? self).retrySeconds
-        self.deadLettersMax =
-            document.deadLettersMax.map(UInt32.init(clamping:)) ?? (old ?? self).deadLettersMax
+        self.retrySeconds = document.retrySeconds.map(UInt32.init(clamping:)) ?? (old ?? self).retrySeconds
+        self.deadLettersMax = document.deadLettersMax.map(UInt32.init(clamping:)) ?? (old ?? self).deadLettersMax
         try AdminError.checkServer(named: document.name, authorities: self.authorities)
         try AdminError.require(
             ServerURL(self.url, allowsPlain: true) != nil,

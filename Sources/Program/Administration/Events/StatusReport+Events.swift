@@ -19,9 +19,7 @@ extension Coordinator {
         let waiting = monitor.backlogs.map { backlog in
             var report = SubscriptionReport(backlog.subscription)
             report.waiting = backlog.events
-            report.oldestSeconds = Int(
-                now.elapsed(since: backlog.oldest?.microseconds ?? now) / 1_000_000
-            )
+            report.oldestSeconds = Int(now.elapsed(since: backlog.oldest?.microseconds ?? now) / 1_000_000)
             report.error = monitor.error(of: backlog.subscription.id)
             return report
         }
@@ -43,15 +41,13 @@ extension StatusReport {
     private static let eventLagMax = 60
 
     func eventWarnings() -> [Warning] {
-        SubscriptionReport.merged(self.nodes.flatMap { $0.status?.subscriptions ?? [] }).flatMap {
-            report in
+        SubscriptionReport.merged(self.nodes.flatMap { $0.status?.subscriptions ?? [] }).flatMap { report in
             var warnings: [Warning] = []
             let subject = "of \(report.bucket) for the webhook \(report.webhook)"
             if report.oldestSeconds >= Self.eventLagMax {
                 warnings.append(
                     Warning(
-                        "\(report.waiting) events \(subject) wait, "
-                            + "for up to \(report.oldestSeconds) s: "
+                        "\(report.waiting) events \(subject) wait, " + "for up to \(report.oldestSeconds) s: "
                             + (report.error ?? "the receiver is slow"),
                         cure: "check the receiver, then: triolet events status"
                     )
@@ -76,10 +72,7 @@ extension MetricsRegistry {
     /// Renews the gauges of undelivered events; a subscription without any has no series.
     func record(_ reports: [SubscriptionReport]) {
         func setGauge(_ name: String, value: (SubscriptionReport) -> Double) {
-            self.replaceGauge(
-                name,
-                by: reports.map { ([("bucket", $0.bucket), ("webhook", $0.webhook)], value($0)) }
-            )
+            self.replaceGauge(name, by: reports.map { ([("bucket", $0.bucket), ("webhook", $0.webhook)], value($0)) })
         }
         setGauge("events_waiting") { Double($0.waiting) }
         setGauge("event_lag_seconds") { Double($0.oldestSeconds) }

@@ -25,22 +25,14 @@ struct SubscriptionAdmin {
             let found = try Subscription.all(of: bucket, record: record).first(where: {
                 $0.webhook == names[1]
             })
-        else {
-            throw AdminError(
-                .unknown,
-                "\(bucket) has no such subscription (list all with: triolet events status)"
-            )
-        }
+        else { throw AdminError(.unknown, "\(bucket) has no such subscription (list all with: triolet events status)") }
         self.settings = record.settings
         self.subscription = found
     }
 
     func list(after: String?) async throws -> DeadLetterList {
         let page = try await self.page(after: after)
-        return DeadLetterList(
-            letters: page.letters.map(DeadLetterList.Letter.init),
-            next: page.next
-        )
+        return DeadLetterList(letters: page.letters.map(DeadLetterList.Letter.init), next: page.next)
     }
 
     func resend(after: String?) async throws -> DeadLetterProgress {
@@ -51,16 +43,12 @@ struct SubscriptionAdmin {
         var isAnswered = page.letters.isEmpty
         for start in stride(from: 0, to: page.letters.count, by: Self.batchLetters) {
             let batch = Array(page.letters[start...].prefix(Self.batchLetters))
-            let (sent, failure) = try await self.store.feed.deadLetters.resend(
-                batch,
-                to: self.subscription
-            )
+            let (sent, failure) = try await self.store.feed.deadLetters.resend(batch, to: self.subscription)
             progress.removed += sent
             progress.error = failure?.description ?? progress.error
             if sent > 0 || failure?.isRefusal == true { isAnswered = true }
             if .now > end, let last = batch.last {
-                progress.next =
-                    last.id(for: self.subscription.id).description
+                progress.next = last.id(for: self.subscription.id).description
                 break
             }
         }
@@ -70,9 +58,7 @@ struct SubscriptionAdmin {
 
     func discard(after: String?) async throws -> DeadLetterProgress {
         let page = try await self.page(after: after)
-        try await self.store.feed.deadLetters.remove(
-            page.letters.map { $0.register(for: self.subscription.id) }
-        )
+        try await self.store.feed.deadLetters.remove(page.letters.map { $0.register(for: self.subscription.id) })
         var progress = DeadLetterProgress()
         progress.removed = page.letters.count
         progress.next = page.next
@@ -88,8 +74,7 @@ struct SubscriptionAdmin {
             .replacement(.notification, of: self.settings[.notification], by: rules?.encoded),
             of: self.subscription.bucket
         )
-        let stored = try await self.store.bucket(self.subscription.bucket).settings
-            .notificationRules()
+        let stored = try await self.store.bucket(self.subscription.bucket).settings.notificationRules()
         guard stored?.subscribers[webhook] != self.subscription.id.subscriber else {
             throw AdminError(.conflict, "the rules have changed meanwhile: repeat the command")
         }
@@ -97,10 +82,7 @@ struct SubscriptionAdmin {
 
     private func page(after: String?) async throws -> (letters: [DeadLetter], next: String?) {
         let marker = after.flatMap { Hexadecimal.bytes($0) }
-        try AdminError.require(
-            after == nil || marker != nil,
-            "after (valid: the next of a response)"
-        )
+        try AdminError.require(after == nil || marker != nil, "after (valid: the next of a response)")
         let page = try await self.store.feed.deadLetters.list(
             of: self.subscription.id,
             after: marker,

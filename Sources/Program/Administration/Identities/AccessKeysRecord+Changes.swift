@@ -39,12 +39,7 @@ extension AccessKeysRecord {
             changes(of: "issuers", in: \.identities.issuers) { Document.Issuer(name: $0, $1) },
             changes(of: "roles", in: \.rolesWithoutEpochs) { Document.Role(name: $0, $1) },
             changes(of: "keys", in: \.keysByID) { _, key in
-                KeyValues(
-                    user: key.user.name,
-                    name: key.label,
-                    expires: key.expiry,
-                    policy: key.policy?.text
-                )
+                KeyValues(user: key.user.name, name: key.label, expires: key.expiry, policy: key.policy?.text)
             },
             changes(of: "remotes", in: \.remotes) { RemoteDocument(name: $0, $1) },
             changes(of: "webhooks", in: \.webhooks) { WebhookDocument(name: $0, $1) },

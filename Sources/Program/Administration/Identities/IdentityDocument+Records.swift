@@ -84,10 +84,7 @@ extension IssuerRecord {
         self.scopes = issuer.scopes ?? []
         self.secret = SecretText(issuer.clientSecret ?? "")
         guard ServerURL(issuer.url)?.target.contains("?") == false else {
-            throw AdminError(
-                .invalid,
-                "invalid URL of an issuer (valid: https://HOST/PATH; http only on loopback)"
-            )
+            throw AdminError(.invalid, "invalid URL of an issuer (valid: https://HOST/PATH; http only on loopback)")
         }
         guard [self.caFile, self.tokenFile].allSatisfy({ $0.isEmpty || $0.hasPrefix("/") }) else {
             throw AdminError(.invalid, "invalid file (expected an absolute path on every node)")
@@ -103,12 +100,7 @@ extension IssuerRecord {
 extension IdentityDocument.Role {
     init(name: String, _ record: RoleRecord) {
         let trust = record.trust
-        self.init(
-            name: name,
-            issuer: trust.issuer,
-            audience: trust.audience,
-            claims: trust.conditions
-        )
+        self.init(name: name, issuer: trust.issuer, audience: trust.audience, claims: trust.conditions)
         self.policies = record.policies
         self.policyClaim = trust.policyClaim.unlessEmpty
         self.sessionSeconds = Int(record.sessionSecondsMax)
@@ -140,13 +132,7 @@ extension RoleRecord {
         guard (1...Int(Limit.sessionSeconds)).contains(seconds) else {
             throw AdminError(.invalid, "invalid length of sessions (valid: 1 second to 12 hours)")
         }
-        self.init(
-            trust: RoleTrust(
-                issuer: role.issuer,
-                audience: role.audience,
-                conditions: Set(role.claims).sorted()
-            )
-        )
+        self.init(trust: RoleTrust(issuer: role.issuer, audience: role.audience, conditions: Set(role.claims).sorted()))
         self.trust.policyClaim = role.policyClaim ?? ""
         self.policies = Set(role.policies ?? []).sorted()
         self.sessionSecondsMax = UInt32(seconds)
@@ -162,17 +148,11 @@ extension RoleRecord {
         guard conditions.count <= count, conditions.allSatisfy({ $0.utf8.count <= bytes }),
             pairs.allSatisfy({ $0.count == 2 && !$0.contains("") })
         else {
-            throw AdminError(
-                .invalid,
-                "invalid claims (valid: \(count) times CLAIM=PATTERN, of \(bytes) bytes each)"
-            )
+            throw AdminError(.invalid, "invalid claims (valid: \(count) times CLAIM=PATTERN, of \(bytes) bytes each)")
         }
         let open = ["iss", "aud"] + pairs.filter { $0[1].allSatisfy("*?".contains) }.map { $0[0] }
         guard pairs.contains(where: { !open.contains($0[0]) }) else {
-            throw AdminError(
-                .invalid,
-                "a role needs a claim that not every token matches, such as sub=NAME"
-            )
+            throw AdminError(.invalid, "a role needs a claim that not every token matches, such as sub=NAME")
         }
     }
 }

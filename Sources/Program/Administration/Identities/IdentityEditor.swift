@@ -55,11 +55,7 @@ struct IdentityEditor {
         if let present = self.identities.users[user.name] {
             record = present
         } else if !self.roster.hasUser(named: user.name), let id = user.id {
-            guard
-                let given = KeyUser(
-                    checking: .init(id: id, name: user.name, account: user.account ?? "")
-                )
-            else {
+            guard let given = KeyUser(checking: .init(id: id, name: user.name, account: user.account ?? "")) else {
                 throw AdminError(.invalid, "invalid name, id or account of the user \(user.name)")
             }
             record = UserRecord(given)
@@ -103,9 +99,7 @@ struct IdentityEditor {
 
     // MARK: Changes
 
-    mutating func apply(_ patch: IdentityPatch, to name: String, of kind: IdentityKind)
-        throws(AdminError)
-    {
+    mutating func apply(_ patch: IdentityPatch, to name: String, of kind: IdentityKind) throws(AdminError) {
         for policy in (patch.attach ?? []) + (patch.detach ?? [])
         where self.identities.policies[policy] ?? StoredPolicy.builtIn[policy] == nil {
             throw .absent(policy, of: .policies)
@@ -127,16 +121,14 @@ struct IdentityEditor {
             role.isDisabled = patch.disabled ?? role.isDisabled
             self.identities.roles[name] = role
         case .groups where patch.disabled == nil:
-            guard
-                var group = self.identities.groups[name]
-                    ?? patch.addMembers.map({ _ in GroupRecord() })
-            else { throw .absent(name, of: kind) }
+            guard var group = self.identities.groups[name] ?? patch.addMembers.map({ _ in GroupRecord() }) else {
+                throw .absent(name, of: kind)
+            }
             try Self.check(name, of: kind)
             for member in members { self.identities.users[member] = try self.existingUser(member) }
             group.policies = attached(to: group.policies)
-            group.members = Set(group.members).subtracting(patch.removeMembers ?? []).union(
-                patch.addMembers ?? []
-            ).sorted()
+            group.members = Set(group.members).subtracting(patch.removeMembers ?? []).union(patch.addMembers ?? [])
+                .sorted()
             self.identities.groups[name] = group
         default: throw AdminError(.invalid, "this change does not apply to \(kind)")
         }
@@ -145,14 +137,9 @@ struct IdentityEditor {
     /// Refuses to detach a policy that a user has only through a group, which would revoke nothing.
     private func checkNotInherited(_ policies: [String], by user: UserRecord) throws(AdminError) {
         let name = user.user.name
-        for (groupName, group) in self.identities.groups.sortedByName
-        where group.members.contains(name) {
-            for policy in policies
-            where group.policies.contains(policy) && !user.policies.contains(policy) {
-                throw AdminError(
-                    .conflict,
-                    "\(name) has \(policy) through the group \(groupName): change that"
-                )
+        for (groupName, group) in self.identities.groups.sortedByName where group.members.contains(name) {
+            for policy in policies where group.policies.contains(policy) && !user.policies.contains(policy) {
+                throw AdminError(.conflict, "\(name) has \(policy) through the group \(groupName): change that")
             }
         }
     }
@@ -177,10 +164,7 @@ struct IdentityEditor {
         let user = try self.existingUser(name).user
         // Its keys would stay valid, and lose their restrictions.
         guard !self.settings.users.contains(where: { $0.name == name || $0.id == user.id }) else {
-            throw AdminError(
-                .conflict,
-                "\(name) is in the users file: disable it, or remove it there first"
-            )
+            throw AdminError(.conflict, "\(name) is in the users file: disable it, or remove it there first")
         }
         self.keys.removeAll { $0.user.name == name }
         self.identities.users[name] = nil
@@ -199,10 +183,7 @@ struct IdentityEditor {
     private static func check(_ name: String, of kind: IdentityKind) throws(AdminError) {
         // MinIO's clients and claims separate such names by commas.
         guard KeyRoster.isNewName(name), !name.contains(",") else {
-            throw AdminError(
-                .invalid,
-                "invalid \(kind.singular) name (expected 1 to 64 letters, digits and +=.@_-)"
-            )
+            throw AdminError(.invalid, "invalid \(kind.singular) name (expected 1 to 64 letters, digits and +=.@_-)")
         }
     }
 }

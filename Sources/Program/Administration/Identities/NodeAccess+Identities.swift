@@ -18,9 +18,7 @@ extension NodeAccess {
     ///
     /// - Returns: the record before the change.
     @discardableResult
-    func change(_ edit: @escaping @Sendable (inout IdentityEditor) throws -> Void) async throws
-        -> AccessKeysRecord
-    {
+    func change(_ edit: @escaping @Sendable (inout IdentityEditor) throws -> Void) async throws -> AccessKeysRecord {
         let old: AccessKeysRecord
         // The edit runs again after a conflict. This has the last one that has changed something.
         let proposed = LastEdit()
@@ -89,9 +87,7 @@ extension NodeAccess {
     }
 
     /// Creates or replaces all entries of a document, or none, and adds keys in the same change.
-    func set(_ document: IdentityDocument, adding keys: [AccessKey] = [], onlyIfNew: Bool = false)
-        async throws
-    {
+    func set(_ document: IdentityDocument, adding keys: [AccessKey] = [], onlyIfNew: Bool = false) async throws {
         let policies = try await self.store.metadata.environment.threads.run {
             Result {
                 try (document.policies ?? []).map {
@@ -101,9 +97,7 @@ extension NodeAccess {
         }.get()
         var issuers: [(String, IssuerRecord)] = []
         for issuer in document.issuers ?? [] {
-            issuers.append(
-                (issuer.name, try await self.store.protected(IssuerRecord(checking: issuer)))
-            )
+            issuers.append((issuer.name, try await self.store.protected(IssuerRecord(checking: issuer))))
         }
         var stored: [AccessKey] = []
         for key in keys { stored.append(try await self.store.protected(key)) }
@@ -122,8 +116,7 @@ extension NodeAccess {
         guard let issuer = try await self.store.accessKeys().identities.issuers[name] else {
             throw AdminError.absent(name, of: .issuers)
         }
-        do throws(STSError) { return IssuerReport(keys: try await self.tokens.check(issuer)) } catch
-        {
+        do throws(STSError) { return IssuerReport(keys: try await self.tokens.check(issuer)) } catch {
             throw AdminError(.conflict, error.message)
         }
     }
@@ -140,13 +133,7 @@ extension NodeAccess {
             )
         } catch let error as S3Error { throw AdminError(.invalid, error.message) }
         let user = query["user"] ?? ""
-        guard
-            let answer = try await question.answer(
-                for: user,
-                keys: self.tokens.keys,
-                store: self.store
-            )
-        else {
+        guard let answer = try await question.answer(for: user, keys: self.tokens.keys, store: self.store) else {
             throw AdminError.absent(user, of: user.hasPrefix("role/") ? .roles : .users)
         }
         return ExplanationReport(allowed: answer.isAllowed, reason: answer.reason)

@@ -35,10 +35,7 @@ struct ImportPlanner: Sendable {
 
     init(_ request: ImportRequest, into bucket: String, access: NodeAccess) async throws {
         guard let name = BucketName(bucket), RemoteClient.isBucketName(request.source) else {
-            throw AdminError(
-                .invalid,
-                "invalid bucket name: \(bucket) (an import can give it another)"
-            )
+            throw AdminError(.invalid, "invalid bucket name: \(bucket) (an import can give it another)")
         }
         self.request = request
         self.name = name
@@ -62,10 +59,7 @@ struct ImportPlanner: Sendable {
     /// Begins the move, unless it has begun.
     func begin() async throws {
         var plan = self.emptyPlan
-        let settings = try await self.settings(
-            from: RemoteSettings(of: self.source, for: self.name),
-            notingIn: &plan
-        )
+        let settings = try await self.settings(from: RemoteSettings(of: self.source, for: self.name), notingIn: &plan)
         guard plan.obstacles.isEmpty else {
             throw AdminError(.conflict, plan.obstacles.joined(separator: " "))
         }
@@ -79,40 +73,26 @@ struct ImportPlanner: Sendable {
             guard let position = Hexadecimal.bytes(after), let flag = position.first else {
                 throw AdminError(.invalid, "invalid position")
             }
-            _ = try await self.count(
-                from: Array(position.dropFirst()),
-                includesVersions: flag == 1,
-                into: &plan
-            )
+            _ = try await self.count(from: Array(position.dropFirst()), includesVersions: flag == 1, into: &plan)
             return plan
         }
         var found = try await RemoteSettings(of: self.source, for: self.name)
         let settings = try await self.settings(from: found, notingIn: &plan)
         guard plan.obstacles.isEmpty else { return plan }
         let includesVersions = settings.upstream?.includesVersions == true
-        if let key = try await self.count(
-            from: nil,
-            includesVersions: includesVersions,
-            into: &plan
-        ) {
+        if let key = try await self.count(from: nil, includesVersions: includesVersions, into: &plan) {
             try await found.checkRights(on: key)
         }
         plan.losses += found.losses
         if found.settings.versioning != .never {
             plan.losses.append("Version ids: each version gets a new one.")
             if includesVersions {
-                plan.warnings.append(
-                    "Until all versions of a key are here, readers get an old one, also if deleted."
-                )
+                plan.warnings.append("Until all versions of a key are here, readers get an old one, also if deleted.")
             } else {
-                plan.losses.append(
-                    "Old versions, also locked ones: they need --versions in the first run."
-                )
+                plan.losses.append("Old versions, also locked ones: they need --versions in the first run.")
             }
         }
-        plan.losses.append(
-            "Owners, access lists, quotas, open uploads, and storage classes that are not here."
-        )
+        plan.losses.append("Owners, access lists, quotas, open uploads, and storage classes that are not here.")
         plan.warnings += try await self.warnings(about: settings)
         plan.roomBytes = try await self.room(under: settings, status: await status())
         return plan
@@ -144,11 +124,11 @@ struct ImportPlanner: Sendable {
         return plan.losses
     }
 
-    /// Refuses a run of a move that has begun with a bucket of this cluster, if its address has
-    /// come to lead elsewhere (rule UP-11).
+    /// Refuses a run of a move that has begun with a bucket of this cluster, if its address has come to lead elsewhere
+    /// (rule UP-11).
     ///
-    /// Such a run would import the keys of another store, and a finish against this cluster would
-    /// later delete them as vanished.
+    /// Such a run would import the keys of another store, and a finish against this cluster would later delete them as
+    /// vanished.
     func checkSourceIsHere() async throws {
         guard try await !self.isSourceHere() else { return }
         throw AdminError(
@@ -161,9 +141,7 @@ struct ImportPlanner: Sendable {
     // MARK: Settings
 
     /// The settings of the bucket once the move has begun; those that it has here stay.
-    private func settings(from found: RemoteSettings, notingIn plan: inout ImportPlan) async throws
-        -> BucketSettings
-    {
+    private func settings(from found: RemoteSettings, notingIn plan: inout ImportPlan) async throws -> BucketSettings {
         let roster = try await self.access.roster()
         let owner = try self.request.owner.map(roster.recordID)
         var theirs = found.settings
@@ -175,9 +153,7 @@ struct ImportPlanner: Sendable {
             isLive: self.request.live == true && theirs.versioning == .never
         )
         upstream.lifecycleHash = theirs.lifecycleHash
-        if self.request.versions == true || self.request.live == true,
-            found.unreadable.contains("versioning")
-        {
+        if self.request.versions == true || self.request.live == true, found.unreadable.contains("versioning") {
             plan.obstacles.append("The remote's key may not read whether the bucket has versions.")
         }
         var settings = self.present ?? BucketSettings(access: AccessList(owner: owner ?? ""))
@@ -204,9 +180,7 @@ struct ImportPlanner: Sendable {
         }
         for kind in BucketDocument.Kind.restored
         where theirs[kind] ?? settings[kind] != nil
-            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource].contains(
-                kind
-            )
+            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource].contains(kind)
         {
             if !hasBegun, settings[kind] == nil { settings[kind] = theirs[kind] }
             if settings[kind] == theirs[kind] {
@@ -228,8 +202,7 @@ struct ImportPlanner: Sendable {
         if !hasBegun {
             upstream.isInternal = try await self.isSourceHere()
             // Live moves that read from each other would pass each request on until its timeout.
-            if upstream.isInternal, upstream.isLive,
-                try await self.localSource()?.record.settings.readsThrough == true
+            if upstream.isInternal, upstream.isLive, try await self.localSource()?.record.settings.readsThrough == true
             {
                 plan.obstacles.append("The source is in a live move itself: finish that first.")
             }
@@ -256,17 +229,13 @@ struct ImportPlanner: Sendable {
         guard let present = self.present else { return nil }
         guard let upstream = present.upstream else {
             let isBusy = try await self.store.jobs.jobs().contains {
-                $0.state.isActive
-                    && [$0.definition.source.bucket, $0.definition.target?.bucket].contains(
-                        self.name
-                    )
+                $0.state.isActive && [$0.definition.source.bucket, $0.definition.target?.bucket].contains(self.name)
             }
             if isBusy { return "A job works on the bucket: wait for its end." }
             let page = try await self.store.listVersions(
                 ListVersionsRequest(bucket: self.name, prefix: [], after: nil, limit: 1)
             )
-            return page.entries.isEmpty && page.next == nil
-                ? nil : "The bucket is not empty: choose a new one."
+            return page.entries.isEmpty && page.next == nil ? nil : "The bucket is not empty: choose a new one."
         }
         if upstream.state != .open {
             return "Its move has ended, and no run follows that: choose a new bucket."
@@ -280,19 +249,14 @@ struct ImportPlanner: Sendable {
     }
 
     /// Replaces the key of a default encryption by the default key, if this cluster lacks it.
-    private func chooseKey(in settings: inout BucketSettings, notingIn plan: inout ImportPlan)
-        async throws
-    {
-        guard var encryption = settings.encryption, let request = EncryptionRequest(encryption)
-        else { return }
+    private func chooseKey(in settings: inout BucketSettings, notingIn plan: inout ImportPlan) async throws {
+        guard var encryption = settings.encryption, let request = EncryptionRequest(encryption) else { return }
         do throws(ClusterError) { try await self.store.checkEncryption(request) } catch {
             guard error.code != .noClusterKeys else {
                 return plan.obstacles.append(JobProblem.needsClusterKeys.text.message)
             }
             guard error.code == .unknownKey else { throw error }
-            plan.losses.append(
-                "The key \(encryption.keyName ?? ""): the default key encrypts instead."
-            )
+            plan.losses.append("The key \(encryption.keyName ?? ""): the default key encrypts instead.")
             encryption.keyName = KeyVersion.defaultName
             encryption.label = KeyLabel()
             settings[.encryption] = encryption.encoded
@@ -300,8 +264,7 @@ struct ImportPlanner: Sendable {
     }
 
     private func isPublic(_ settings: BucketSettings) -> Bool {
-        BucketSummary(name: self.name, created: HybridTime(microseconds: 0), settings: settings)
-            .isPublic
+        BucketSummary(name: self.name, created: HybridTime(microseconds: 0), settings: settings).isPublic
     }
 
     private func warnings(about settings: BucketSettings) async throws -> [String] {
@@ -316,8 +279,7 @@ struct ImportPlanner: Sendable {
             warnings.append(
                 "LOCKED: object lock cannot be turned off, and no one can delete a version in"
                     + " COMPLIANCE mode before its date."
-                    + (lock.defaultRetention.map { " New objects get \($0); imported ones do not." }
-                        ?? "")
+                    + (lock.defaultRetention.map { " New objects get \($0); imported ones do not." } ?? "")
             )
         }
         if settings[.lifecycle] != nil {
@@ -326,9 +288,7 @@ struct ImportPlanner: Sendable {
         if try await self.source.isOfMinIO() {
             warnings.append(Self.omissionWarning)
             if settings[.cors] == nil {
-                warnings.append(
-                    "MinIO allows all web origins: browsers need a CORS rule or s3.cors_origins."
-                )
+                warnings.append("MinIO allows all web origins: browsers need a CORS rule or s3.cors_origins.")
             }
         }
         return warnings
@@ -336,12 +296,9 @@ struct ImportPlanner: Sendable {
 
     /// See ``ImportPlan/roomBytes``; compression can only add to it.
     private func room(under settings: BucketSettings, status: StatusReport) async throws -> UInt64 {
-        let free = status.nodes.filter { $0.layout.capacityBytes > 0 }.compactMap(
-            \.status?.freeBytes
-        )
+        let free = status.nodes.filter { $0.layout.capacityBytes > 0 }.compactMap(\.status?.freeBytes)
         let code = self.store.layout?.code(of: settings)
-        let (data, stored) =
-            code.map { ($0.data, $0.width) } ?? (1, max(1, min(Limit.replicas, free.count)))
+        let (data, stored) = code.map { ($0.data, $0.width) } ?? (1, max(1, min(Limit.replicas, free.count)))
         let used =
             (try? await self.store.usage(of: self.name)).map {
                 UInt64(clamping: $0.bytes &+ $0.oldBytes)
@@ -354,9 +311,7 @@ struct ImportPlanner: Sendable {
         var room = sum / UInt64(stored) * UInt64(data) + used
         for quota in quotas {
             guard let bytes = quota.bytes else { continue }
-            let taken =
-                quota.subject == .bucket(self.name)
-                ? 0 : try await self.otherBytes(of: settings.access.owner)
+            let taken = quota.subject == .bucket(self.name) ? 0 : try await self.otherBytes(of: settings.access.owner)
             room = min(room, bytes - min(bytes, taken))
         }
         return room
@@ -368,10 +323,7 @@ struct ImportPlanner: Sendable {
             name != self.name && bucket.settings.access.owner == owner
         }
         guard !others.isEmpty else { return 0 }
-        let used = try await self.store.metadata.usage(of: others.map(\.1.id)).buckets.reduce(
-            Usage.zero,
-            +
-        )
+        let used = try await self.store.metadata.usage(of: others.map(\.1.id)).buckets.reduce(Usage.zero, +)
         return UInt64(clamping: used.bytes &+ used.oldBytes &+ used.uploadBytes)
     }
 
@@ -380,13 +332,12 @@ struct ImportPlanner: Sendable {
     /// Counts and inspects a page of the source.
     ///
     /// - Returns: one of its keys.
-    private func count(from cursor: [UInt8]?, includesVersions: Bool, into plan: inout ImportPlan)
-        async throws -> ObjectKey?
-    {
-        let page = try await self.source.list(
-            RemoteQuery(includesVersions: includesVersions),
-            from: cursor
-        )
+    private func count(
+        from cursor: [UInt8]?,
+        includesVersions: Bool,
+        into plan: inout ImportPlan
+    ) async throws -> ObjectKey? {
+        let page = try await self.source.list(RemoteQuery(includesVersions: includesVersions), from: cursor)
         guard page.isInOrder || self.request.live != true else {
             plan.obstacles.append(Self.disorder)
             return nil
@@ -395,21 +346,15 @@ struct ImportPlanner: Sendable {
         plan.bytes = page.count.bytes
         plan.versions = UInt64(page.keys.reduce(0) { $0 + $1.versions.count })
         plan.next = page.next.map { Hexadecimal.text([includesVersions ? 1 : 0] + $0) }
-        if self.name.text != self.request.source,
-            page.keys.contains(where: { PathBoundFormat(of: $0.key) != nil })
-        {
-            plan.warnings.append(
-                "Some keys look like a table that names its bucket: see docs/reference/tables.md."
-            )
+        if self.name.text != self.request.source, page.keys.contains(where: { PathBoundFormat(of: $0.key) != nil }) {
+            plan.warnings.append("Some keys look like a table that names its bucket: see docs/reference/tables.md.")
         }
         let inspected = page.keys.filter {
             cursor == nil || self.request.inspect == true || $0.problem != nil
         }
         let hasFailed = Atomic(false)
-        let results = await self.store.metadata.environment.background.map(
-            inspected,
-            width: Self.parallelRequests
-        ) { entry in
+        let results = await self.store.metadata.environment.background.map(inspected, width: Self.parallelRequests) {
+            entry in
             await self.inspect(entry, hasFailed: hasFailed)
         }
         for case (let entry, let result??) in zip(inspected, results) {
@@ -419,29 +364,22 @@ struct ImportPlanner: Sendable {
     }
 
     /// Describes the newest object of a key; nil once the source has failed, which may take long.
-    private func inspect(_ entry: RemoteKey, hasFailed: borrowing Atomic<Bool>) async -> Result<
-        RemoteObject?, JobProblem
-    >? {
+    private func inspect(
+        _ entry: RemoteKey,
+        hasFailed: borrowing Atomic<Bool>
+    ) async -> Result<RemoteObject?, JobProblem>? {
         if let problem = entry.problem { return .failure(problem) }
-        guard let newest = entry.versions.last(where: { !$0.isMarker }) else {
-            return .success(nil)
-        }
+        guard let newest = entry.versions.last(where: { !$0.isMarker }) else { return .success(nil) }
         guard !hasFailed.load(ordering: .relaxed) else { return nil }
         do throws(RemoteError) {
-            return .success(
-                try await self.source.describe(entry.key, version: newest.id, copy: nil)
-            )
+            return .success(try await self.source.describe(entry.key, version: newest.id, copy: nil))
         } catch {
             if error.problem == .sourceUnavailable { hasFailed.store(true, ordering: .relaxed) }
             return .failure(error.problem)
         }
     }
 
-    private func add(
-        _ result: Result<RemoteObject?, JobProblem>,
-        of key: ObjectKey,
-        to plan: inout ImportPlan
-    ) {
+    private func add(_ result: Result<RemoteObject?, JobProblem>, of key: ObjectKey, to plan: inout ImportPlan) {
         plan.inspected += 1
         do throws(JobProblem) {
             guard let object = try result.get() else { return }

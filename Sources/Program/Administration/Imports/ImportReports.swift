@@ -65,9 +65,7 @@ package struct ImportPlan: Sendable, Codable {
 
     /// Adds a later page.
     package mutating func add(_ page: ImportPlan) {
-        for sum in [
-            \Self.keys, \.versions, \.bytes, \.inspected, \.encrypted, \.lockedForGood, \.refused,
-        ] {
+        for sum in [\Self.keys, \.versions, \.bytes, \.inspected, \.encrypted, \.lockedForGood, \.refused] {
             self[keyPath: sum] += min(page[keyPath: sum], .max - self[keyPath: sum])
         }
         self.lockedUntil = [self.lockedUntil, page.lockedUntil].compactMap(\.self).max()
@@ -121,8 +119,8 @@ package struct RunReport: Sendable, Codable {
     package var id: String
     /// `copy`, `check`, `finish` or `abandon`.
     package var mode: String
-    /// One of `counting`, `running`, `stalled`, `done`, `cancelled` and `failed`; or `waiting` for
-    /// the source, or `sealing` while the end of a move waits for all nodes.
+    /// One of `counting`, `running`, `stalled`, `done`, `cancelled` and `failed`; or `waiting` for the source, or
+    /// `sealing` while the end of a move waits for all nodes.
     package var state: String
     package var totalKeys: UInt64
     package var totalBytes: UInt64
@@ -145,8 +143,8 @@ package struct RunReport: Sendable, Codable {
     package var absentKeys: UInt64
     /// In a check these include the keys that differ.
     package var failedKeys: UInt64
-    /// Copied and unchanged versions, by the proof that they have had when they arrived; all
-    /// three are 0 if `lostVersions` is not.
+    /// Copied and unchanged versions, by the proof that they have had when they arrived; all three are 0 if
+    /// `lostVersions` is not.
     package var verifiedByMd5: UInt64
     package var verifiedByChecksum: UInt64
     package var verifiedByLength: UInt64
@@ -167,8 +165,7 @@ package struct RunReport: Sendable, Codable {
         let processed = progress.processed + run.ofPage
         self.id = "\(job.id)"
         self.mode = "\(run.mode)"
-        self.state =
-            run.waitingSince == nil ? "\(job.state)" : run.phase == .closing ? "sealing" : "waiting"
+        self.state = run.waitingSince == nil ? "\(job.state)" : run.phase == .closing ? "sealing" : "waiting"
         if job.state.isActive, now.seconds > job.updated.seconds + Self.silentSecondsMax {
             self.state = "stalled"
         }
@@ -176,10 +173,8 @@ package struct RunReport: Sendable, Codable {
         self.totalBytes = max(progress.total.bytes, processed.bytes)
         self.processedKeys = processed.keys
         self.processedBytes = processed.bytes
-        self.fraction =
-            job.state == .done ? 1 : min(1, work(processed) / max(1, work(progress.total)))
-        self.seconds =
-            Double(job.updated.milliseconds - min(job.updated, job.created).milliseconds) / 1e3
+        self.fraction = job.state == .done ? 1 : min(1, work(processed) / max(1, work(progress.total)))
+        self.seconds = Double(job.updated.milliseconds - min(job.updated, job.created).milliseconds) / 1e3
         if self.state == "running", self.fraction > 0 {
             self.secondsLeft = min(1e9, (self.seconds * (1 / self.fraction - 1)).rounded(.up))
         }
@@ -198,9 +193,8 @@ package struct RunReport: Sendable, Codable {
         self.verifiedByChecksum = proofs[.verifiedByChecksum]
         self.verifiedByLength = proofs[.verifiedByLength]
         self.failure =
-            [job.failure?.text.message, run.sourceError.unlessEmpty].compactMap(\.self).joined(
-                separator: " "
-            ).unlessEmpty
+            [job.failure?.text.message, run.sourceError.unlessEmpty].compactMap(\.self).joined(separator: " ")
+            .unlessEmpty
         self.problems = progress.report.map { KeyProblem($0.problem, of: $0.key) }
     }
 

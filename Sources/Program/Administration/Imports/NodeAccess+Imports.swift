@@ -23,10 +23,7 @@ extension NodeAccess {
     func add(_ document: RemoteDocument) async throws -> RemoteDocument {
         var document = document
         var remote = try RemoteRecord(checking: document)
-        try await self.store.accessKeys().remotes[document.name]?.checkAddress(
-            of: remote,
-            named: document.name
-        )
+        try await self.store.accessKeys().remotes[document.name]?.checkAddress(of: remote, named: document.name)
         if let region = try await self.connector.client(of: remote).check() {
             document.region = document.region ?? region
             remote = try RemoteRecord(checking: document)
@@ -52,9 +49,7 @@ extension NodeAccess {
         guard try await self.store.accessKeys().remotes[name] != nil else { return nil }
         let listing = self.store.metadata.listing()
         for (bucket, record) in try await listing.buckets(keeping: [.upstream, .replication]) {
-            if let upstream = record.settings.upstream, upstream.remote == name,
-                upstream.state == .open
-            {
+            if let upstream = record.settings.upstream, upstream.remote == name, upstream.state == .open {
                 return "the move of \(bucket) is open, and would go on with any store that gets"
                     + " this name: finish it first"
             }
@@ -80,9 +75,7 @@ extension NodeAccess {
 
     /// Swift 6.3 crashes in a release build without the attribute.
     @inline(never)
-    func client(of name: String, importingInto target: ImportTarget? = nil) async throws
-        -> RemoteClient
-    {
+    func client(of name: String, importingInto target: ImportTarget? = nil) async throws -> RemoteClient {
         try self.connector.client(of: try await self.remote(name), importingInto: target)
     }
 
@@ -114,17 +107,10 @@ extension NodeAccess {
         return self.reports(of: open, jobs: try await self.store.jobs.jobs())
     }
 
-    private func reports(of buckets: [(BucketName, BucketRecord)], jobs: [JobRecord])
-        -> [ImportReport]
-    {
+    private func reports(of buckets: [(BucketName, BucketRecord)], jobs: [JobRecord]) -> [ImportReport] {
         buckets.compactMap { name, bucket in
             bucket.settings.upstream.map {
-                ImportReport(
-                    of: name,
-                    from: $0,
-                    job: jobs.importing(bucket.id),
-                    at: self.store.metadata.ballots.now()
-                )
+                ImportReport(of: name, from: $0, job: jobs.importing(bucket.id), at: self.store.metadata.ballots.now())
             }
         }
     }
@@ -135,12 +121,7 @@ extension NodeAccess {
         let (name, id, upstream) = try await self.move(of: bucket)
         let job = jobs.importing(id)
         if cancels, let job { _ = try await self.store.jobs.cancel(job.id) }
-        return ImportReport(
-            of: name,
-            from: upstream,
-            job: job,
-            at: self.store.metadata.ballots.now()
-        )
+        return ImportReport(of: name, from: upstream, job: job, at: self.store.metadata.ballots.now())
     }
 
     func name(_ request: NamedKeys, in bucket: String) async throws {
@@ -148,15 +129,10 @@ extension NodeAccess {
             PercentEncoding.decode($0.utf8).flatMap { ObjectKey($0) }
         }
         guard keys.count == request.keys.count, keys.count <= NamedKeys.countMax else {
-            throw AdminError(
-                .invalid,
-                "invalid keys (valid: \(NamedKeys.countMax), each 1 to 1,024 bytes of UTF-8)"
-            )
+            throw AdminError(.invalid, "invalid keys (valid: \(NamedKeys.countMax), each 1 to 1,024 bytes of UTF-8)")
         }
         let name = try Self.bucketName(bucket, kind: .unknown)
-        do { try await self.store.imports.name(keys, in: name) } catch let refusal
-            as ImportRegistry.Refusal
-        {
+        do { try await self.store.imports.name(keys, in: name) } catch let refusal as ImportRegistry.Refusal {
             throw AdminError(refusal, of: name)
         }
     }
@@ -188,12 +164,7 @@ extension NodeAccess {
         let total = request.totalKeys.map { KeyCount(keys: $0, bytes: request.totalBytes ?? 0) }
         do {
             let job = try await self.store.imports.start(run, into: name, total: total)
-            var report = ImportReport(
-                of: name,
-                from: upstream,
-                job: job,
-                at: self.store.metadata.ballots.now()
-            )
+            var report = ImportReport(of: name, from: upstream, job: job, at: self.store.metadata.ballots.now())
             report.warnings = warnings
             return report
         } catch let refusal as ImportRegistry.Refusal { throw AdminError(refusal, of: name) }
@@ -209,9 +180,7 @@ extension NodeAccess {
     // MARK: Users
 
     /// Adds what MinIO has and this cluster lacks, in one change.
-    func importUsers(of name: String, by request: UserImportRequest) async throws
-        -> UserImportReport
-    {
+    func importUsers(of name: String, by request: UserImportRequest) async throws -> UserImportReport {
         let remote = try await self.remote(name)
         let archive: [UInt8]
         do throws(RemoteError) {
@@ -238,20 +207,12 @@ extension NodeAccess {
         try await self.change { [keys] editor in
             let now = editor.identities
             let before = record.identities
-            guard
-                (now.policies, now.users, now.groups) == (
-                    before.policies, before.users, before.groups
-                ), editor.keys.map(\.id) == record.keys.map(\.id)
-            else {
-                throw AdminError(
-                    .conflict,
-                    "keys or users have changed meanwhile: repeat the command"
-                )
-            }
+            guard (now.policies, now.users, now.groups) == (before.policies, before.users, before.groups),
+                editor.keys.map(\.id) == record.keys.map(\.id)
+            else { throw AdminError(.conflict, "keys or users have changed meanwhile: repeat the command") }
             editor.keys += keys
-            editor.remotes[name]?.importedNames = Set(
-                remote.importedNames + found.report.users + found.report.keys
-            ).sorted()
+            editor.remotes[name]?.importedNames = Set(remote.importedNames + found.report.users + found.report.keys)
+                .sorted()
             editor.identities.policies = found.identities.policies
             editor.identities.users = found.identities.users
             editor.identities.groups = found.identities.groups
@@ -270,20 +231,16 @@ extension RemoteDocument {
 }
 
 extension RemoteRecord {
-    /// Refuses a replacement with another URL: the next run of an open move would replace its
-    /// objects by those of the other store, and a replication would send it all objects.
+    /// Refuses a replacement with another URL: the next run of an open move would replace its objects by those of the
+    /// other store, and a replication would send it all objects.
     func checkAddress(of new: RemoteRecord, named name: String) throws(AdminError) {
         guard new.url != self.url else { return }
-        throw AdminError(
-            .conflict,
-            "\(name) is \(self.url): delete it first if that store has a new address"
-        )
+        throw AdminError(.conflict, "\(name) is \(self.url): delete it first if that store has a new address")
     }
 
     init(checking document: RemoteDocument) throws(AdminError) {
         func fitsHeader(_ text: String) -> Bool {
-            (1...Limit.accessKeyBytes).contains(text.utf8.count)
-                && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+            (1...Limit.accessKeyBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
         }
         self.init(
             url: document.url,
@@ -323,10 +280,7 @@ extension AdminError {
     }
 
     init(_ error: RemoteError) {
-        self.init(
-            error.problem == .sourceUnavailable ? .unavailable : .conflict,
-            "the other store: \(error)"
-        )
+        self.init(error.problem == .sourceUnavailable ? .unavailable : .conflict, "the other store: \(error)")
     }
 
     fileprivate init(_ refusal: ImportRegistry.Refusal, of name: BucketName) {

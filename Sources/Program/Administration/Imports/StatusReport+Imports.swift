@@ -3,8 +3,8 @@ import AdminAPI
 extension StatusReport {
     /// Names each move that has not finished, since its source must not be erased yet.
     ///
-    /// Only a live one whose run has failed degrades the health: its clients notice nothing while
-    /// the source answers, and nothing starts another run.
+    /// Only a live one whose run has failed degrades the health: its clients notice nothing while the source answers,
+    /// and nothing starts another run.
     ///
     /// - Parameter moves: nil if they cannot be read; the report then says so.
     mutating func addImports(_ moves: [ImportReport]?) {
@@ -17,12 +17,10 @@ extension StatusReport {
             return self.warnings.append(warning)
         }
         for move in moves {
-            let subject =
-                "the \(move.live ? "live " : "")import of \(move.source) into \(move.bucket)"
+            let subject = "the \(move.live ? "live " : "")import of \(move.source) into \(move.bucket)"
             let state =
                 move.state != "open"
-                ? "is being finished"
-                : move.live ? "is open, and clients need that store" : "is open"
+                ? "is being finished" : move.live ? "is open, and clients need that store" : "is open"
             let hasEnded = move.failure == nil && move.run?.state == "done"
             var warning = Warning(
                 "\(subject) \(state)" + (move.failure.map { "; its run has failed: \($0)" } ?? ""),

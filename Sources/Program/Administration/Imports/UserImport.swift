@@ -20,14 +20,9 @@ struct MinIOExport {
     init(_ archive: [UInt8]) throws(RemoteError) {
         func entries(_ name: String) throws(RemoteError) -> [String: JSONValue] {
             guard let bytes = try? ZipArchive(archive).file(named: "iam-assets/\(name).json"),
-                case .object(let entries)? = JSONValue(object: bytes),
-                entries.count <= Self.entriesMax, JSONValue.object(entries).encoded != nil
-            else {
-                throw RemoteError(
-                    .sourceInvalid,
-                    "\(name).json of its export is invalid or too long"
-                )
-            }
+                case .object(let entries)? = JSONValue(object: bytes), entries.count <= Self.entriesMax,
+                JSONValue.object(entries).encoded != nil
+            else { throw RemoteError(.sourceInvalid, "\(name).json of its export is invalid or too long") }
             return entries
         }
         self.policies = try entries("policies")
@@ -41,8 +36,8 @@ struct MinIOExport {
 
 /// Translates the users of a MinIO into keys and identities of this cluster; pure.
 ///
-/// Invariant: nothing that exists here changes, and no key works without all its restrictions.
-/// Source: docs/reference/import.md, "Users".
+/// Invariant: nothing that exists here changes, and no key works without all its restrictions. Source:
+/// docs/reference/import.md, "Users".
 struct UserImport {
     /// The expiry that disables a key, in seconds since 1970.
     private static let longAgo: UInt64 = 1
@@ -152,8 +147,7 @@ struct UserImport {
             let stored = self.identities.policies[candidate]
             if let present = stored ?? StoredPolicy.builtIn[candidate] {
                 guard stored?.isWidened != false,
-                    JSONValue(object: Array(present.text.utf8))?.normalized()
-                        == document.normalized()
+                    JSONValue(object: Array(present.text.utf8))?.normalized() == document.normalized()
                 else { continue }
             } else {
                 self.identities.policies[candidate] = policy
@@ -179,8 +173,7 @@ struct UserImport {
                 self.export.policies[$0] != nil
             }
         )
-        return names.count <= Limit.attachedPolicies
-            ? names.sorted().map { self.policyNames[$0] } : [nil]
+        return names.count <= Limit.attachedPolicies ? names.sorted().map { self.policyNames[$0] } : [nil]
     }
 
     private mutating func addGroup(_ name: String) {
@@ -216,9 +209,7 @@ struct UserImport {
                 self.identities.groups[group]?.members.append(name)
                 own += policies.filter { $0 == nil }
             } else {
-                self.lose(
-                    "The place of \(name) in the group \(group): it gets the policies instead."
-                )
+                self.lose("The place of \(name) in the group \(group): it gets the policies instead.")
                 own += policies
             }
         }
@@ -278,35 +269,29 @@ struct UserImport {
         self.presentKeys.first { $0.id == id && $0.secret.revealed == secret }
     }
 
-    private func newKey(_ id: String, secret: String, of user: KeyUser, label: String = "")
-        throws(AdminError) -> AccessKey
-    {
+    private func newKey(
+        _ id: String,
+        secret: String,
+        of user: KeyUser,
+        label: String = ""
+    ) throws(AdminError) -> AccessKey {
         guard AccessKey.isID(id), AccessKey.isSecret(secret) else {
             throw AdminError(.invalid, "its id or secret has characters that are not valid here")
         }
-        guard !self.roster.keys.contains(where: { $0.id == id }),
-            !self.keys.contains(where: { $0.id == id })
-        else {
+        guard !self.roster.keys.contains(where: { $0.id == id }), !self.keys.contains(where: { $0.id == id }) else {
             throw AdminError(.conflict, "a key here has that id")
         }
-        return AccessKey(
-            id: id,
-            secret: SecretText(secret),
-            user: user,
-            label: AccessKey.isLabel(label) ? label : ""
-        )
+        return AccessKey(id: id, secret: SecretText(secret), user: user, label: AccessKey.isLabel(label) ? label : "")
     }
 
     /// Names the policies by which the new users and keys reach buckets that are not MinIO's.
     private mutating func warn(about buckets: [BucketName]) {
         func some(_ names: [String]) -> String {
-            names.prefix(10).joined(separator: ", ")
-                + (names.count > 10 ? " and \(names.count - 10) more" : "")
+            names.prefix(10).joined(separator: ", ") + (names.count > 10 ? " and \(names.count - 10) more" : "")
         }
         var holders: [String: [String]] = [:]
         for user in Set(self.report.users + self.keys.map(\.user.name)).sorted() {
-            let inherited = self.identities.groups.values.filter { $0.members.contains(user) }
-                .flatMap(\.policies)
+            let inherited = self.identities.groups.values.filter { $0.members.contains(user) }.flatMap(\.policies)
             for name in Set((self.identities.users[user]?.policies ?? []) + inherited) {
                 holders[name, default: []].append(user)
             }
@@ -320,21 +305,15 @@ struct UserImport {
         for (subject, policy) in subjects {
             let reached = policy?.reachedBuckets(among: buckets).map(\.text) ?? []
             if !reached.isEmpty {
-                self.report.warnings.append(
-                    "\(subject) reaches existing buckets: \(some(reached))."
-                )
+                self.report.warnings.append("\(subject) reaches existing buckets: \(some(reached)).")
             }
         }
         let ofRoot = self.keys.filter { $0.user == .root }.map(\.id)
         if !ofRoot.isEmpty {
             self.report.warnings.append("These become keys of root here: \(some(ofRoot)).")
         }
-        if let url = ServerURL(self.remote.record.url, allowsPlain: true), !url.isSecure,
-            !url.isLoopback
-        {
-            self.report.warnings.append(
-                "The remote has no TLS: all its secrets travel in clear text."
-            )
+        if let url = ServerURL(self.remote.record.url, allowsPlain: true), !url.isSecure, !url.isLoopback {
+            self.report.warnings.append("The remote has no TLS: all its secrets travel in clear text.")
         }
     }
 }

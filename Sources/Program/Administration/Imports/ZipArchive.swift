@@ -25,9 +25,7 @@ struct ZipArchive {
             if try self.slice(at: entry + 46, bytes: nameBytes).elementsEqual(name.utf8) {
                 return try self.content(ofEntry: entry)
             }
-            entry +=
-                try 46 + nameBytes + self.number(at: entry + 30, bytes: 2)
-                + self.number(at: entry + 32, bytes: 2)
+            entry += try 46 + nameBytes + self.number(at: entry + 30, bytes: 2) + self.number(at: entry + 32, bytes: 2)
         }
         return nil
     }
@@ -36,29 +34,18 @@ struct ZipArchive {
         let size = try self.number(at: entry + 24, bytes: 4)
         guard size <= Self.fileBytesMax else { throw Invalid() }
         let header = try self.number(at: entry + 42, bytes: 4)
-        let start =
-            try header + 30 + self.number(at: header + 26, bytes: 2)
-            + self.number(at: header + 28, bytes: 2)
+        let start = try header + 30 + self.number(at: header + 26, bytes: 2) + self.number(at: header + 28, bytes: 2)
         var content = Array(try self.slice(at: start, bytes: self.number(at: entry + 20, bytes: 4)))
         if try self.number(at: entry + 10, bytes: 2) != 0 {
             guard let decompressor = unsafe libdeflate_alloc_decompressor() else { throw Invalid() }
             defer { unsafe libdeflate_free_decompressor(decompressor) }
             let stored = content
             content = [UInt8](repeating: 0, count: size)
-            let result = unsafe libdeflate_deflate_decompress(
-                decompressor,
-                stored,
-                stored.count,
-                &content,
-                size,
-                nil
-            )
+            let result = unsafe libdeflate_deflate_decompress(decompressor, stored, stored.count, &content, size, nil)
             guard result == LIBDEFLATE_SUCCESS else { throw Invalid() }
         }
         let checksum = unsafe libdeflate_crc32(0, content, content.count)
-        guard content.count == size, try self.number(at: entry + 16, bytes: 4) == checksum else {
-            throw Invalid()
-        }
+        guard content.count == size, try self.number(at: entry + 16, bytes: 4) == checksum else { throw Invalid() }
         return content
     }
 

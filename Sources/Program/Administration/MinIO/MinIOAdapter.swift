@@ -11,8 +11,8 @@ import S3Protocol
 
 /// Answers the commands of `mc admin` that init scripts use, for the root key only.
 ///
-/// Each command is translated into a change of users, groups, policies or keys. None returns an
-/// existing secret, and none reaches issuers, roles or the cluster's layout.
+/// Each command is translated into a change of users, groups, policies or keys. None returns an existing secret, and
+/// none reaches issuers, roles or the cluster's layout.
 /// Source: docs/reference/mc-admin.md.
 package struct MinIOAdapter: MinIOAdminHandler {
     /// An error in the form that MinIO's clients read.
@@ -70,9 +70,7 @@ package struct MinIOAdapter: MinIOAdminHandler {
             let refusal = Self.refusal(of: error)
             call.event.status = refusal.status
             call.event.error = refusal.code
-            body =
-                JSONValue.object(["Code": .text(refusal.code), "Message": .text(refusal.message)])
-                .encoded ?? []
+            body = JSONValue.object(["Code": .text(refusal.code), "Message": .text(refusal.message)]).encoded ?? []
         }
         call.event.changes = note.event.changes
         if !request.command.hasPrefix("GET") { self.access.tokens.audit.record(call.event) }
@@ -116,11 +114,7 @@ package struct MinIOAdapter: MinIOAdminHandler {
             let kind = ["Policy", "Group"].first {
                 error.message.hasPrefix("no such \($0.lowercased())")
             }
-            return Refusal(
-                code: "XMinioAdminNoSuch" + (kind ?? "User"),
-                message: error.message,
-                status: 404
-            )
+            return Refusal(code: "XMinioAdminNoSuch" + (kind ?? "User"), message: error.message, status: 404)
         case let error as AdminError where error.kind == .unavailable:
             return Refusal(code: "XMinioServerNotInitialized", message: error.message, status: 503)
         case let error as AdminError:

@@ -24,8 +24,7 @@ struct MinIOCall {
         self.access = access
         self.event = AuditEvent("mc" + request.command.drop { $0 != " " }, from: request.client)
         self.event.actor = request.user
-        self.event.target =
-            ["accessKey", "name", "userOrGroup"].compactMap { request.target[$0] }.first ?? ""
+        self.event.target = ["accessKey", "name", "userOrGroup"].compactMap { request.target[$0] }.first ?? ""
     }
 
     private subscript(parameter: String) -> String { self.request.target[parameter] ?? "" }
@@ -41,8 +40,7 @@ struct MinIOCall {
     func info() async throws -> JSONValue? {
         _ = try await self.access.store.accessKeys()
         let server: [String: JSONValue] = [
-            "state": .text("online"), "endpoint": .text("triolet"),
-            "version": .text(ProductVersion.text),
+            "state": .text("online"), "endpoint": .text("triolet"), "version": .text(ProductVersion.text),
         ]
         return .object(["mode": .text("online"), "servers": .list([.object(server)])])
     }
@@ -79,9 +77,7 @@ struct MinIOCall {
 
     func userInfo() async throws -> JSONValue? {
         let record = try await self.access.store.accessKeys()
-        let user = try IdentityEditor(record, settings: self.access.settings).existingUser(
-            self["accessKey"]
-        )
+        let user = try IdentityEditor(record, settings: self.access.settings).existingUser(self["accessKey"])
         let groups = record.identities.groups.sortedByName.filter {
             $0.value.members.contains(user.user.name)
         }
@@ -110,11 +106,7 @@ struct MinIOCall {
         guard ["enabled", "disabled"].contains(self["status"]) else {
             throw AdminError(.invalid, "invalid status (valid: enabled, disabled)")
         }
-        try await self.apply(
-            IdentityPatch(disabled: self["status"] == "disabled"),
-            to: self["accessKey"],
-            of: .users
-        )
+        try await self.apply(IdentityPatch(disabled: self["status"] == "disabled"), to: self["accessKey"], of: .users)
         return nil
     }
 
@@ -125,8 +117,7 @@ struct MinIOCall {
         guard !isRemoving || !members.isEmpty else {
             throw S3Error(.notImplemented, "Use `triolet group delete` on a node.")
         }
-        let patch =
-            isRemoving ? IdentityPatch(removeMembers: members) : IdentityPatch(addMembers: members)
+        let patch = isRemoving ? IdentityPatch(removeMembers: members) : IdentityPatch(addMembers: members)
         try await self.apply(patch, to: fields["group"]?.text ?? "", of: .groups)
         return nil
     }
@@ -134,10 +125,7 @@ struct MinIOCall {
     // MARK: Policies
 
     mutating func addPolicy() async throws -> JSONValue? {
-        var policy = IdentityDocument.Policy(
-            name: self["name"],
-            document: String(decoding: self.body, as: UTF8.self)
-        )
+        var policy = IdentityDocument.Policy(name: self["name"], document: String(decoding: self.body, as: UTF8.self))
         policy.minio = true
         try await self.access.set(IdentityDocument(policies: [policy]))
         self.event.detail = policy.document
@@ -149,8 +137,7 @@ struct MinIOCall {
         guard let policy = try await self.access.store.accessKeys().identities.allPolicies[name],
             let document = JSONValue(object: Array(policy.text.utf8))
         else { throw AdminError.absent(name, of: .policies) }
-        return self["v"] == "2"
-            ? .object(["PolicyName": .text(name), "Policy": document]) : document
+        return self["v"] == "2" ? .object(["PolicyName": .text(name), "Policy": document]) : document
     }
 
     mutating func changePolicies(isAttaching: Bool) async throws -> JSONValue? {
@@ -194,17 +181,14 @@ struct MinIOCall {
         detachesAll: Bool = false
     ) async throws -> [String] {
         @Sendable func attached(in identities: Identities) -> [String] {
-            (kind == .users ? identities.users[name]?.policies : identities.groups[name]?.policies)
-                ?? []
+            (kind == .users ? identities.users[name]?.policies : identities.groups[name]?.policies) ?? []
         }
         self.event.target = "\(kind)/\(name)"
         self.event.detail = String(decoding: try AdminJSON.encode(patch), as: UTF8.self)
         let old = try await self.access.change { editor in
             var patch = patch
             if detachesAll { patch.detach = attached(in: editor.identities) }
-            if patch.attach?.contains(Self.adminPolicy) == true,
-                editor.identities.policies[Self.adminPolicy] == nil
-            {
+            if patch.attach?.contains(Self.adminPolicy) == true, editor.identities.policies[Self.adminPolicy] == nil {
                 try editor.set(.readWrite, named: Self.adminPolicy)
             }
             try editor.apply(patch, to: name, of: kind)
@@ -232,10 +216,7 @@ struct MinIOCall {
         }
         let new = try await self.access.createKey(request, isOfMinIO: true)
         self.event.accessKey = new.key.id
-        self.event.detail = String(
-            decoding: try AdminJSON.encode(request.withoutSecrets),
-            as: UTF8.self
-        )
+        self.event.detail = String(decoding: try AdminJSON.encode(request.withoutSecrets), as: UTF8.self)
         return .object([
             "credentials": .object([
                 "accessKey": .text(new.key.id), "secretKey": .text(new.secretKey),
@@ -270,9 +251,7 @@ struct MinIOCall {
     /// Seconds since 1970; MinIO's clients send that instant, or an earlier one, for no expiry.
     static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
         guard value != .null else { return nil }
-        guard let text = value.text,
-            let date = try? Date(text.replacing(/\.\d+/, with: ""), strategy: .iso8601)
-        else {
+        guard let text = value.text, let date = try? Date(text.replacing(/\.\d+/, with: ""), strategy: .iso8601) else {
             throw AdminError(.invalid, "invalid expiration (expected 2027-01-05T00:00:00Z)")
         }
         return date.timeIntervalSince1970 > 0 ? UInt64(date.timeIntervalSince1970) : nil

@@ -32,8 +32,7 @@ struct MinIOEnvelope {
 
     /// Nil if the bytes are not authentic, or are cut off.
     static func open(_ bytes: [UInt8], secret: [UInt8]) -> [UInt8]? {
-        guard let envelope = Self(header: Array(bytes.prefix(Self.headerBytes)), secret: secret)
-        else { return nil }
+        guard let envelope = Self(header: Array(bytes.prefix(Self.headerBytes)), secret: secret) else { return nil }
         return envelope.map(
             bytes.dropFirst(Self.headerBytes),
             step: Self.pieceBytes + SymmetricKey.tagBytes,
@@ -65,14 +64,9 @@ struct MinIOEnvelope {
         var result: [UInt8] = []
         for number in 1...count {
             let piece = Array(bytes.dropFirst((number - 1) * step).prefix(step))
-            guard
-                let output = transform(
-                    piece,
-                    self.cipher,
-                    nonce(number),
-                    [number == count ? 0x80 : 0] + tag
-                )
-            else { return nil }
+            guard let output = transform(piece, self.cipher, nonce(number), [number == count ? 0x80 : 0] + tag) else {
+                return nil
+            }
             result += output
         }
         return result

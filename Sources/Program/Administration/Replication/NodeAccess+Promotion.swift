@@ -41,10 +41,7 @@ extension NodeAccess {
         let name = try Self.bucketName(text, kind: .unknown)
         let bucket = try await self.store.bucket(name)
         guard bucket.settings.isReplicaOnly || bucket.settings.acceptedSource != nil else {
-            throw AdminError(
-                .conflict,
-                "\(name) takes no replicas: it is an ordinary bucket already"
-            )
+            throw AdminError(.conflict, "\(name) takes no replicas: it is an ordinary bucket already")
         }
         try AdminError.require(
             request.current != true || request.point == nil,
@@ -70,22 +67,19 @@ extension NodeAccess {
             canKeepUndo && request.undo != false
             ? "What has arrived since then is kept in a snapshot."
             : "What has arrived since then is lost"
-                + (request.undo == false
-                    ? "." : ", since a snapshot needs all nodes: add --no-undo.")
+                + (request.undo == false ? "." : ", since a snapshot needs all nodes: add --no-undo.")
         let locks =
             "No lock is rolled back: restored keys get new versions without the point's locks, and "
             + "a legal hold that was lifted since stays lifted. Old versions keep their retention."
         let taken = DurationText.rough(seconds: now - min(now, point.created.seconds))
         let target =
-            "The bucket returns to \(point.label), which was taken \(taken) ago, "
-            + "and has the source's state of "
+            "The bucket returns to \(point.label), which was taken \(taken) ago, " + "and has the source's state of "
             + "\(DurationText.rough(seconds: age)) ago."
         return PromotionPlan(
             point: point.label,
             ageSeconds: age,
             canKeepUndo: canKeepUndo,
-            lines: [ending, target, rest] + (bucket.settings.hasObjectLock ? [locks] : [])
-                + Self.expiry(in: bucket)
+            lines: [ending, target, rest] + (bucket.settings.hasObjectLock ? [locks] : []) + Self.expiry(in: bucket)
         )
     }
 
@@ -105,13 +99,10 @@ extension NodeAccess {
     }
 
     /// The point with a label; by default that of an unfinished promotion, or else the newest one.
-    private static func point(_ label: String?, of bucket: BucketSummary) throws(AdminError)
-        -> Snapshot
-    {
+    private static func point(_ label: String?, of bucket: BucketSummary) throws(AdminError) -> Snapshot {
         let points = bucket.snapshots.points
         if let label {
-            guard let point = points.first(where: { $0.label == label || $0.version == label })
-            else {
+            guard let point = points.first(where: { $0.label == label || $0.version == label }) else {
                 throw AdminError(
                     .unknown,
                     "no such recovery point (list all with: triolet snapshot list \(bucket.name))"
@@ -131,15 +122,9 @@ extension NodeAccess {
     }
 
     /// `plan` is that of the request.
-    func promote(_ text: String, by request: PromoteRequest, plan: PromotionPlan) async throws
-        -> StartedPromotion
-    {
+    func promote(_ text: String, by request: PromoteRequest, plan: PromotionPlan) async throws -> StartedPromotion {
         let name = try Self.bucketName(text, kind: .unknown)
-        let started = try await self.store.snapshots.promote(
-            name,
-            to: plan.point,
-            keepsUndo: request.undo ?? true
-        )
+        let started = try await self.store.snapshots.promote(name, to: plan.point, keepsUndo: request.undo ?? true)
         var report = started.map { RestoreReport($0.job) }
         report?.undo = started?.undo?.label
         return StartedPromotion(rollback: report)

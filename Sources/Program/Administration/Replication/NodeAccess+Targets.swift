@@ -33,8 +33,7 @@ extension NodeAccess {
         // A broken link leaves incomplete uploads behind.
         let cleanup = LifecycleRule(id: "abort-incomplete-uploads", abortDays: 7)
         wanted[.lifecycle] = LifecycleRules([cleanup]).encoded
-        var source =
-            present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())
+        var source = present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())
         let retention = present?.retention ?? existing?.pointTarget?.formerRetention
         source.retention = try request.retention(changing: retention ?? PointRetention())
         wanted[.acceptedSource] = source.encoded
@@ -50,9 +49,7 @@ extension NodeAccess {
             made.policy = AcceptedSource.keyPolicy
             key = try await self.createKey(made)
         }
-        let isBare =
-            settings.versioning != .enabled && settings.snapshotSchedule == nil
-            && settings.pointTarget == nil
+        let isBare = settings.versioning != .enabled && settings.snapshotSchedule == nil && settings.pointTarget == nil
         return AcceptedTarget(
             target: TargetReport(bucket, user: user.name, at: self.store.metadata.ballots.now()),
             key: key,
@@ -104,9 +101,7 @@ extension NodeAccess {
         _ name: BucketName,
         as wanted: BucketSettings,
         replacing source: AcceptedSource?
-    ) async throws
-        -> BucketSummary
-    {
+    ) async throws -> BucketSummary {
         do throws(ClusterError) {
             try await self.store.createBucket(name, settings: wanted)
             return try await self.store.bucket(name)
@@ -119,20 +114,14 @@ extension NodeAccess {
             try await self.store.set(.versioning(.enabled), of: bucket)
         }
         if wanted.hasObjectLock, !existing.settings.hasObjectLock {
-            try await self.store.set(
-                .replacement(.objectLock, of: nil, by: wanted[.objectLock]),
-                of: bucket
-            )
+            try await self.store.set(.replacement(.objectLock, of: nil, by: wanted[.objectLock]), of: bucket)
         }
         // Two buckets that are each other's target would send every replica back (rule REPL-4).
         if let old = existing.settings.replication, old.scope == .objects {
             var rules = old
             rules.scope = .originals
             rules.succeed(old, at: self.store.metadata.ballots.now())
-            try await self.store.set(
-                .replacement(.replication, of: old.encoded, by: rules.encoded),
-                of: bucket
-            )
+            try await self.store.set(.replacement(.replication, of: old.encoded, by: rules.encoded), of: bucket)
         }
         try await self.store.set(
             .replacement(.acceptedSource, of: source?.encoded, by: wanted[.acceptedSource]),

@@ -52,9 +52,7 @@ final class ReplicationAdmin {
         )
     }
 
-    private static func reportsOfSenders(of admin: Administrator) async -> [String:
-        ReplicationReport]
-    {
+    private static func reportsOfSenders(of admin: Administrator) async -> [String: ReplicationReport] {
         let all = await admin.cluster.statuses().values.flatMap { $0?.replications ?? [] }
         return Dictionary(all.map { ($0.bucket, $0) }) { $0.lagSeconds > $1.lagSeconds ? $0 : $1 }
     }
@@ -65,9 +63,7 @@ final class ReplicationAdmin {
         return try await self.report(on: bucket, by: rules)
     }
 
-    private func report(on bucket: BucketRecord, by rules: ReplicationSettings) async throws
-        -> ReplicationReport
-    {
+    private func report(on bucket: BucketRecord, by rules: ReplicationSettings) async throws -> ReplicationReport {
         var report = ReplicationReport(
             of: self.name,
             by: rules,
@@ -77,11 +73,7 @@ final class ReplicationAdmin {
             at: self.store.metadata.ballots.now()
         )
         let sender = report
-        let (count, isComplete) = try await self.store.replicator.count(
-            in: self.name,
-            bucket: bucket,
-            by: rules
-        )
+        let (count, isComplete) = try await self.store.replicator.count(in: self.name, bucket: bucket, by: rules)
         report.set(count, in: self.store)
         guard !isComplete else { return report }
         if sender.waiting + sender.failed >= count.waiting + count.failed { report = sender }
@@ -106,13 +98,10 @@ final class ReplicationAdmin {
             }
             guard report.state != .paused else { return report }
         } else {
-            guard report.state == .active, report.counted, report.waiting == 0 else {
-                return report
-            }
+            guard report.state == .active, report.counted, report.waiting == 0 else { return report }
         }
         do {
-            guard try await self.store.replicator.verify(self.name, bucket: bucket, by: rules)
-            else {
+            guard try await self.store.replicator.verify(self.name, bucket: bucket, by: rules) else {
                 return try await self.report()
             }
             if rules.hasPoints {
@@ -136,8 +125,7 @@ final class ReplicationAdmin {
     }
 
     /// `confirm` throws unless the caller accepts the risk that it is given.
-    func start(_ request: ReplicationRequest, confirm: (String) async throws -> Void) async throws
-        -> StartedReplication
+    func start(_ request: ReplicationRequest, confirm: (String) async throws -> Void) async throws -> StartedReplication
     {
         let target = try Self.target(request.target)
         try AdminError.require(
@@ -166,15 +154,12 @@ final class ReplicationAdmin {
         } catch let error as RemoteError {
             throw RemoteError(error.problem, "\(target): \(error)")
         }
-        let scope: ReplicationScope =
-            lack == nil ? .mirror : settings.acceptedSource == nil ? .objects : .originals
+        let scope: ReplicationScope = lack == nil ? .mirror : settings.acceptedSource == nil ? .objects : .originals
         let dropsLocks = settings.hasObjectLock && !profile.hasObjectLock
         let isConfirmed = settings.replication.map { $0.target == target && $0.dropsLocks } ?? false
         var risks: [String] = []
         if dropsLocks, !isConfirmed {
-            risks.append(
-                "\(self.name) has object lock and \(target) has none, so replicas lose their locks"
-            )
+            risks.append("\(self.name) has object lock and \(target) has none, so replicas lose their locks")
         }
         if scope == .originals, settings.replication?.scope != .originals {
             risks.append(
@@ -199,8 +184,7 @@ final class ReplicationAdmin {
                 isDelegated: request.delegated == true,
                 at: now
             )
-            new.comparisonSeconds =
-                request.comparisonSeconds.map(UInt32.init) ?? (old ?? new).comparisonSeconds
+            new.comparisonSeconds = request.comparisonSeconds.map(UInt32.init) ?? (old ?? new).comparisonSeconds
             new.bytesPerSecond = request.bytesPerSecond ?? (old ?? new).bytesPerSecond
             new.scope = scope
             new.pointSeconds = request.pointSeconds.map(UInt32.init) ?? (old ?? new).pointSeconds
@@ -218,9 +202,7 @@ final class ReplicationAdmin {
         if let bound = profile.points?.target, !bound.mayRebind, bound.state != .binding,
             bound.epoch.incarnation != (try await self.read().rules.incarnation)
         {
-            warnings.append(
-                "nothing is sent yet: " + PointTarget.recoveredMessage(for: target.bucket)
-            )
+            warnings.append("nothing is sent yet: " + PointTarget.recoveredMessage(for: target.bucket))
         }
         let report = scope == .mirror ? try await self.report() : try await self.verify()
         return StartedReplication(replication: report, warnings: warnings)
@@ -240,24 +222,16 @@ final class ReplicationAdmin {
             (request.points != false, "they are turned off"),
             (store.profile.isTriolet, "the target is no Triolet"),
             (request.deletions, "deletions are not passed on"),
-            (
-                request.delegated != true && target.prefix.isEmpty,
-                "they need whole buckets, and no delegation"
-            ),
+            (request.delegated != true && target.prefix.isEmpty, "they need whole buckets, and no delegation"),
             (bucket.settings.acceptedSource == nil, "\(self.name) takes replicas itself"),
             (store.profile.points != nil, "the target has an import, or a target of its own"),
         ]
         var lack = conditions.first { !$0.0 }?.1
-        if lack == nil, bound == nil,
-            try await !store.keys(of: target.bucket, after: nil, limit: 1).keys.isEmpty
-        {
+        if lack == nil, bound == nil, try await !store.keys(of: target.bucket, after: nil, limit: 1).keys.isEmpty {
             lack = "the target has objects already"
         }
         guard bound?.source ?? bucket.id == bucket.id else {
-            throw AdminError(
-                .conflict,
-                "\(target) has the recovery points of another bucket: use a new target"
-            )
+            throw AdminError(.conflict, "\(target) has the recovery points of another bucket: use a new target")
         }
         guard let lack else { return nil }
         guard bound == nil else {
@@ -271,11 +245,9 @@ final class ReplicationAdmin {
 
     private static func target(_ text: String) throws(AdminError) -> ReplicationTarget {
         let parts =
-            text.utf8.split(
-                separator: UInt8(ascii: "/"),
-                maxSplits: 2,
-                omittingEmptySubsequences: false
-            ).map { String(decoding: $0, as: UTF8.self) } + ["", ""]
+            text.utf8.split(separator: UInt8(ascii: "/"), maxSplits: 2, omittingEmptySubsequences: false).map {
+                String(decoding: $0, as: UTF8.self)
+            } + ["", ""]
         let prefix = KeyPrefix.folder(parts[2])
         try AdminError.require(
             RemoteClient.isBucketName(parts[1]) && prefix.utf8.count <= Self.prefixBytesMax
@@ -351,8 +323,7 @@ final class ReplicationAdmin {
     func skip(_ text: String) async throws -> ReplicationReport {
         guard let key = ObjectKey(text) else { throw AdminError(.invalid, "invalid key") }
         let (bucket, rules) = try await self.read()
-        guard try await self.store.replicator.skip(key, in: self.name, bucket: bucket, by: rules)
-        else {
+        guard try await self.store.replicator.skip(key, in: self.name, bucket: bucket, by: rules) else {
             throw AdminError(
                 .conflict,
                 "the key has not failed, or has just changed "
@@ -407,10 +378,7 @@ final class ReplicationAdmin {
     }
 
     private var absence: AdminError {
-        AdminError(
-            .unknown,
-            "\(self.name) has no target (list all with: triolet replication status)"
-        )
+        AdminError(.unknown, "\(self.name) has no target (list all with: triolet replication status)")
     }
 
     private func read() async throws -> (bucket: BucketRecord, rules: ReplicationSettings) {
@@ -426,14 +394,8 @@ final class ReplicationAdmin {
             let new = try edit(old)
             // The first write also repeats a fence that an earlier command may have missed.
             if new == old, attempt > 1 { return }
-            try await self.store.set(
-                .replacement(.replication, of: old?.encoded, by: new.encoded),
-                of: self.name
-            )
+            try await self.store.set(.replacement(.replication, of: old?.encoded, by: new.encoded), of: self.name)
         }
-        throw AdminError(
-            .conflict,
-            "the rules keep changing: repeat the command, or stop the replication"
-        )
+        throw AdminError(.conflict, "the rules keep changing: repeat the command, or stop the replication")
     }
 }

@@ -23,8 +23,7 @@ extension PointReport {
     package var summary: String {
         self.ageSeconds.map {
             "the newest recovery point is \(DurationText.rough(seconds: $0)) old"
-        }
-            ?? "there is no recovery point"
+        } ?? "there is no recovery point"
     }
 }
 
@@ -58,8 +57,9 @@ extension Coordinator {
     /// See ``NodeStatus/pointTargets``.
     var pointTargetReports: [PointTargetReport]? {
         let now = self.metadata.ballots.now()
-        let all = self.replicator.pointTargets.compactMap { PointTargetReport($0, at: now) }
-            .sorted { $0.points.exposedSeconds > $1.points.exposedSeconds }
+        let all = self.replicator.pointTargets.compactMap { PointTargetReport($0, at: now) }.sorted {
+            $0.points.exposedSeconds > $1.points.exposedSeconds
+        }
         return all.isEmpty ? nil : Array(all.prefix(NodeStatus.replicationsMax))
     }
 }
@@ -70,10 +70,9 @@ extension StatusReport {
     /// A single node may still have the row of a bucket that has been promoted.
     package var pointTargets: [PointTargetReport] {
         let statuses = self.nodes.compactMap(\.status)
-        return Dictionary(grouping: statuses.flatMap { $0.pointTargets ?? [] }, by: \.bucket).values
-            .filter { $0.count >= min(2, statuses.count) }
-            .compactMap { $0.min { $0.points.exposedSeconds < $1.points.exposedSeconds } }
-            .sorted { $0.bucket < $1.bucket }
+        return Dictionary(grouping: statuses.flatMap { $0.pointTargets ?? [] }, by: \.bucket).values.filter {
+            $0.count >= min(2, statuses.count)
+        }.compactMap { $0.min { $0.points.exposedSeconds < $1.points.exposedSeconds } }.sorted { $0.bucket < $1.bucket }
     }
 
     func pointWarnings() -> [Warning] {
@@ -92,11 +91,8 @@ extension StatusReport {
             guard points.differed != nil else { continue }
             warnings.append(
                 Warning(
-                    "\(report.target) has differed from \(report.bucket), "
-                        + "so older points may be wrong",
-                    cure:
-                        "check who has the target's key, then: "
-                        + "triolet replication compare \(report.bucket)"
+                    "\(report.target) has differed from \(report.bucket), " + "so older points may be wrong",
+                    cure: "check who has the target's key, then: " + "triolet replication compare \(report.bucket)"
                 )
             )
         }
@@ -105,17 +101,14 @@ extension StatusReport {
                 warnings.append(
                     Warning(
                         "\(target.bucket) refuses writes until its promotion is complete",
-                        cure:
-                            "if no job restores it, repeat: "
-                            + "triolet replication promote \(target.bucket)"
+                        cure: "if no job restores it, repeat: " + "triolet replication promote \(target.bucket)"
                     )
                 )
             } else if target.points.isLate {
                 warnings.append(
                     Warning(
                         "the replica \(target.bucket): \(target.points.summary)",
-                        cure:
-                            "at the source: triolet replication status; or, if this one is full, "
+                        cure: "at the source: triolet replication status; or, if this one is full, "
                             + "delete old points: triolet snapshot list \(target.bucket)"
                     )
                 )
@@ -132,11 +125,7 @@ extension MetricsRegistry {
             report.points.map { (report.bucket, $0) }
         }
         let targets = (status.pointTargets ?? []).map { ($0.bucket, $0.points) }
-        func setGauge(
-            _ name: String,
-            of all: [(String, PointReport)],
-            value: (PointReport) -> Double
-        ) {
+        func setGauge(_ name: String, of all: [(String, PointReport)], value: (PointReport) -> Double) {
             self.replaceGauge(name, by: all.map { ([("bucket", $0)], value($1)) })
         }
         setGauge("replication_point_age_seconds", of: sources + targets) {

@@ -18,9 +18,7 @@ extension ReplicationReport {
     ) {
         self = counts ?? Self(bucket: name.text, target: "", state: .active)
         self.target = rules.target.description
-        self.state =
-            comparison?.finished == nil
-            ? .starting : comparison?.position == nil ? .active : .comparing
+        self.state = comparison?.finished == nil ? .starting : comparison?.position == nil ? .active : .comparing
         if !rules.rules.contains(where: \.isEnabled) { self.state = .unused }
         if rules.isPaused { self.state = .paused }
         self.markIfPromoted()
@@ -81,8 +79,7 @@ extension ReplicationReport {
             return "deletions that wait for copies in other buckets: \(self.awaitingCopies)"
         }
         guard self.awaitingGaps > 0 else { return nil }
-        return "deletions that wait since keys keep changing before they are sent: "
-            + "\(self.awaitingGaps)"
+        return "deletions that wait since keys keep changing before they are sent: " + "\(self.awaitingGaps)"
     }
 }
 
@@ -142,9 +139,7 @@ extension StatusReport {
     /// A single node may still have the row of a replication that has ended.
     private func senderWarnings() -> [Warning] {
         let statuses = self.nodes.compactMap(\.status)
-        guard statuses.allSatisfy({ $0.replications?.count != NodeStatus.replicationsMax }) else {
-            return []
-        }
+        guard statuses.allSatisfy({ $0.replications?.count != NodeStatus.replicationsMax }) else { return [] }
         let names = statuses.flatMap { $0.replicatedBuckets ?? [] }
         let sent = Set(self.replications.map(\.bucket))
         let unsent = Dictionary(grouping: names, by: \.self).filter { name, nodes in
@@ -168,9 +163,7 @@ extension StatusReport {
                 return [
                     Warning(
                         "\(report.target) was promoted, and gets no change of \(report.bucket)",
-                        cure:
-                            "move the clients there, then: "
-                            + "triolet replication stop \(report.bucket)"
+                        cure: "move the clients there, then: " + "triolet replication stop \(report.bucket)"
                     )
                 ]
             }
@@ -178,8 +171,7 @@ extension StatusReport {
                 warnings.append(
                     Warning(
                         "\(subject) is paused (lag: \(report.lag))",
-                        cure: "unless clients use the target: triolet replication resume "
-                            + report.bucket
+                        cure: "unless clients use the target: triolet replication resume " + report.bucket
                     )
                 )
             } else if isLate && report.failed == 0 || report.error != nil || report.doubted != nil {

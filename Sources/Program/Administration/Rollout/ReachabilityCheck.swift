@@ -5,11 +5,11 @@ import StorageNode
 import StoreModel
 import Synchronization
 
-/// Keeps a node that has started from being ready until it is connected with all members that are
-/// up, in both directions.
+/// Keeps a node that has started from being ready until it is connected with all members that are up, in both
+/// directions.
 ///
-/// A node may come back under a new IP address, while the others still resolve its name to the old
-/// one. If the next node stopped then, they would lose their quorum.
+/// A node may come back under a new IP address, while the others still resolve its name to the old one. If the next
+/// node stopped then, they would lose their quorum.
 struct ReachabilityCheck: Worker {
     /// After this time the node is ready anyway: a broken link must not keep it out for good.
     ///
@@ -46,9 +46,7 @@ struct ReachabilityCheck: Worker {
     /// The names of the members that do not reach this node, or that only other members reach.
     ///
     /// `replies` has the ids that each responding member reaches; nil for an older release.
-    static func unconnected(of others: [LayoutNode], own: NodeID, replies: [NodeID: [String]?])
-        -> [String]
-    {
+    static func unconnected(of others: [LayoutNode], own: NodeID, replies: [NodeID: [String]?]) -> [String] {
         let up = Set(replies.values.flatMap { $0 ?? [] })
         return others.filter { node in
             guard let reply = replies[node.id] else { return up.contains("\(node.id)") }

@@ -29,8 +29,8 @@ package struct StopReport: Codable, Equatable, Sendable {
 
 /// A node's intent to stop, by which nodes that want to stop at the same time take turns.
 ///
-/// A node raises its claim first, and then reads the claims of the others; it withdraws its claim
-/// if it may not stop. So of two nodes at least one sees the claim of the other one.
+/// A node raises its claim first, and then reads the claims of the others; it withdraws its claim if it may not stop.
+/// So of two nodes at least one sees the claim of the other one.
 final class StopClaim: Sendable {
     enum Intent: String, Codable, Sendable {
         case staying
@@ -58,12 +58,7 @@ final class StopClaim: Sendable {
 
 extension StopReport {
     /// `replies` has the other members that respond, nil for an old release.
-    init(
-        of own: NodeID,
-        by redundancy: Redundancy,
-        replies: [NodeID: StopClaim.Report?],
-        orAll: Bool
-    ) {
+    init(of own: NodeID, by redundancy: Redundancy, replies: [NodeID: StopClaim.Report?], orAll: Bool) {
         let layout = redundancy.layout
         let staying = Self.staying(among: replies)
         let missing = layout.nodes(besides: own).filter { !staying.contains($0.id) }
@@ -72,9 +67,7 @@ extension StopReport {
         let after = FaultTolerance(of: layout, up: staying)
         let lost = after.unavailablePartitions - before.unavailablePartitions
         let verdict =
-            lost > 0
-            ? .losesQuorum(partitions: lost)
-            : redundancy.verdict(without: redundancy.up.subtracting(staying))
+            lost > 0 ? .losesQuorum(partitions: lost) : redundancy.verdict(without: redundancy.up.subtracting(staying))
 
         func names(_ nodes: [LayoutNode]) -> String {
             nodes.map(\.name).sorted().joined(separator: ", ")
@@ -130,12 +123,12 @@ extension ClusterOperations {
         guard let layout = node.layouts.layout, layout.members.contains(node.id) else {
             return StopReport(mayStop: true)
         }
-        let replies: [NodeID: StopClaim.Report?] =
-            await self.relay.gather(.stopIntent, from: layout.nodes(besides: node.id))
+        let replies: [NodeID: StopClaim.Report?] = await self.relay.gather(
+            .stopIntent,
+            from: layout.nodes(besides: node.id)
+        )
         let staying = StopReport.staying(among: replies)
-        let redundancy = await self.relay.monitor.admin.redundancy.check(
-            within: NodeAdmin.checkTimeout
-        ) {
+        let redundancy = await self.relay.monitor.admin.redundancy.check(within: NodeAdmin.checkTimeout) {
             $0.verdict(without: $0.up.subtracting(staying)) != .unknown
         }
         guard let redundancy else { return StopReport(mayStop: true) }

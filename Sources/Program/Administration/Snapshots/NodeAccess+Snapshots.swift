@@ -23,11 +23,7 @@ extension NodeAccess {
             )
         }
         let created = try await self.store.snapshots.create(
-            SnapshotRequest(
-                of: try Self.bucketName(bucket, kind: .unknown),
-                name: name,
-                isProtected: true
-            )
+            SnapshotRequest(of: try Self.bucketName(bucket, kind: .unknown), name: name, isProtected: true)
         )
         var report = SnapshotReport(created.snapshot)
         report.pauseSeconds = created.pause / .seconds(1)
@@ -94,8 +90,7 @@ extension NodeAccess {
         let name = try Self.bucketName(bucket, kind: .unknown)
         guard
             let job = try await self.store.jobs.jobs().last(where: {
-                $0.definition.snapshot != nil
-                    && ($0.definition.target ?? $0.definition.source).bucket == name
+                $0.definition.snapshot != nil && ($0.definition.target ?? $0.definition.source).bucket == name
             })
         else {
             throw AdminError(.unknown, "\(name) has had no rollback or fork lately")

@@ -26,11 +26,7 @@ package struct RollbackPlan: Hashable, Sendable, Codable {
 
     package init() {}
 
-    fileprivate mutating func add(
-        _ key: ObjectKey,
-        difference: KeyDifference,
-        below prefix: KeyPrefix
-    ) {
+    fileprivate mutating func add(_ key: ObjectKey, difference: KeyDifference, below prefix: KeyPrefix) {
         let slash = key.bytes.dropFirst(prefix.bytes.count).firstIndex(of: UInt8(ascii: "/"))
         let name = slash.map { key.bytes[...$0] } ?? prefix.bytes[...]
         let known = self.folders.lastIndex { $0.name.utf8.elementsEqual(name) }
@@ -51,8 +47,7 @@ extension NodeAccess {
         let keys = try request.keys(of: bucket)
         let isSingleKey = request.key != nil
         func isMeant(_ key: ObjectKey) -> Bool { !isSingleKey || key.bytes == keys.bytes }
-        guard let after = Hexadecimal.bytes(request.after ?? ""), after.count <= Limit.keyBytes
-        else {
+        guard let after = Hexadecimal.bytes(request.after ?? ""), after.count <= Limit.keyBytes else {
             throw AdminError(.invalid, "invalid after (expected the next of the page before)")
         }
         let list = ListRequest(
@@ -91,12 +86,7 @@ extension RollbackRequest {
         let name = try NodeAccess.bucketName(bucket, kind: .unknown)
         guard self.key == nil || self.prefix == nil, self.key != "",
             let keys = KeyPrefix(self.key ?? KeyPrefix.folder(self.prefix ?? ""), in: name)
-        else {
-            throw AdminError(
-                .invalid,
-                "expected a key or a prefix of at most 1,024 bytes, not both"
-            )
-        }
+        else { throw AdminError(.invalid, "expected a key or a prefix of at most 1,024 bytes, not both") }
         return keys
     }
 }

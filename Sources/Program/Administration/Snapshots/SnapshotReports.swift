@@ -119,8 +119,7 @@ package struct RestoreReport: Hashable, Sendable, Codable {
         self.doneKeys = progress.done.keys
         self.skippedKeys = progress.skipped.keys
         self.failedKeys = progress.failed.keys
-        self.seconds =
-            Double(job.updated.milliseconds - min(job.updated, job.created).milliseconds) / 1e3
+        self.seconds = Double(job.updated.milliseconds - min(job.updated, job.created).milliseconds) / 1e3
         self.failure = job.failure?.text.message
         self.warnings = job.warnings
         self.problems = progress.report.map {

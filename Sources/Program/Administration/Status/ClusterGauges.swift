@@ -56,13 +56,8 @@ struct ClusterGauges: Worker {
         self.registry.record(status.replications ?? [])
         self.registry.recordPoints(of: status)
         self.setGauge("workers_failing", value: Double(status.failingWorkers?.count ?? 0))
-        self.setGauge(
-            "disk_full_in_seconds",
-            value: status.fullAt.map { max(0, $0 - Date().timeIntervalSince1970) }
-        )
-        func tasks(_ value: (TaskReport) -> Double?) -> [(
-            labels: [(String, String)], value: Double
-        )] {
+        self.setGauge("disk_full_in_seconds", value: status.fullAt.map { max(0, $0 - Date().timeIntervalSince1970) })
+        func tasks(_ value: (TaskReport) -> Double?) -> [(labels: [(String, String)], value: Double)] {
             status.tasks.compactMap { task in
                 value(task).map { ([("task", task.kind.rawValue)], $0) }
             }
@@ -91,14 +86,8 @@ struct ClusterGauges: Worker {
                 }
             }
         }
-        self.registry.replaceGauge(
-            "usage_objects",
-            by: series { [$0.objects, $0.oldVersions, $0.uploads] }
-        )
-        self.registry.replaceGauge(
-            "usage_bytes",
-            by: series { [$0.bytes, $0.oldBytes, $0.uploadBytes] }
-        )
+        self.registry.replaceGauge("usage_objects", by: series { [$0.objects, $0.oldVersions, $0.uploads] })
+        self.registry.replaceGauge("usage_bytes", by: series { [$0.bytes, $0.oldBytes, $0.uploadBytes] })
         self.setGauge("usage_saved_bytes", value: sizes.map { Double($0.savedBytes) })
         let ratios = accounts.compactMap { account in
             account.usedRatio.map { (labels: account.labels, value: $0) }
@@ -110,10 +99,7 @@ struct ClusterGauges: Worker {
 extension ClusterSizes.Account {
     fileprivate var labels: [(String, String)] {
         let quota = self.report.quota
-        return [
-            ("scope", quota.bucket == nil ? "user" : "bucket"),
-            ("name", quota.bucket ?? quota.user ?? ""),
-        ]
+        return [("scope", quota.bucket == nil ? "user" : "bucket"), ("name", quota.bucket ?? quota.user ?? "")]
     }
 }
 

@@ -55,15 +55,12 @@ final class NodeMonitor: Sendable {
             status.add(self.admin.disks(), reserveBytes: self.configuration.diskReserveBytes)
             status.fullAt = self.trends.withLock { [left = status.freeBytes] in
                 $0.disk.secondsLeft(freeBytes: left, at: now)
-            }
-            .map { $0 + Date().timeIntervalSince1970 }
+            }.map { $0 + Date().timeIntervalSince1970 }
         }
         let coordinator = self.admin.coordinator
         let repair = coordinator.maintenance.repair.status
         status.chunkBytes = self.admin.node.chunkStatistics.recordBytes
-        status.undecodableRecords = Array(
-            coordinator.maintenance.records.undecodable.prefix(NodeStatus.recordsMax)
-        )
+        status.undecodableRecords = Array(coordinator.maintenance.records.undecodable.prefix(NodeStatus.recordsMax))
         status.failingWorkers = self.admin.clusterNode.runner.statuses.filter(\.keepsFailing).map {
             NodeStatus.FailingWorker(name: $0.name, error: $0.error ?? "")
         }
@@ -76,14 +73,9 @@ final class NodeMonitor: Sendable {
         status.pointTargets = coordinator.pointTargetReports
         status.replicatedBuckets = coordinator.bucketsNeedingSender
         status.certificateExpires = self.certificateExpiry()?.timeIntervalSince1970
-        status.differences = self.configuration.differences(
-            from: coordinator.layout,
-            as: self.admin.node.id
-        )
+        status.differences = self.configuration.differences(from: coordinator.layout, as: self.admin.node.id)
         status.rotating = self.secrets.filter { $0.valid.count > 1 }.map(\.kind)
-        let tasks = [self.migration(), self.repair(repair), self.scrub(), self.drain()].compactMap(
-            \.self
-        )
+        let tasks = [self.migration(), self.repair(repair), self.scrub(), self.drain()].compactMap(\.self)
         status.tasks = self.trends.withLock { $0.progress.measure(tasks, at: now) }
         return status
     }
@@ -109,8 +101,7 @@ final class NodeMonitor: Sendable {
             }
             guard causes.isEmpty else { return causes.joined(separator: "; ") }
             return obstacle.missingChunks > 0
-                ? "space or a source for \(obstacle.missingChunks) chunks"
-                : "a majority of each replica set"
+                ? "space or a source for \(obstacle.missingChunks) chunks" : "a majority of each replica set"
         }
         return task
     }
@@ -151,8 +142,7 @@ final class NodeMonitor: Sendable {
 extension NodeConfiguration {
     /// Options of `triolet layout set` for the settings that differ from the member in the layout.
     func differences(from layout: LayoutRecord?, as node: NodeID) -> [String] {
-        guard let member = layout?.nodes.first(where: { $0.id == node && $0.capacityBytes > 0 })
-        else { return [] }
+        guard let member = layout?.nodes.first(where: { $0.id == node && $0.capacityBytes > 0 }) else { return [] }
         var options: [String] = []
         if member.zone != self.node.zone { options.append("--zone \(self.node.zone)") }
         if let bytes = self.node.capacityBytes, bytes != member.capacityBytes {

@@ -14,12 +14,7 @@ extension StatusReport {
     private static let quotaRatio = 0.9
 
     /// `replies` has the members that respond; `now` is in seconds since 1970.
-    init(
-        _ redundancy: Redundancy,
-        _ replies: [NodeID: NodeStatus?],
-        _ sizes: ClusterSizes?,
-        now: Double
-    ) {
+    init(_ redundancy: Redundancy, _ replies: [NodeID: NodeStatus?], _ sizes: ClusterSizes?, now: Double) {
         self.init()
         let layout = redundancy.layout
         self.epoch = layout.epoch
@@ -28,8 +23,7 @@ extension StatusReport {
         self.content = ContentReport(redundancy)
         self.nodes = zip(layout.record.nodes, layout.reports(up: Set(replies.keys))).filter {
             $1.state != .left
-        }
-        .map { Node($1, replies[$0.id]??.adding(redundancy.deficit(of: $0.id))) }.sorted {
+        }.map { Node($1, replies[$0.id]??.adding(redundancy.deficit(of: $0.id))) }.sorted {
             $0.layout.name < $1.layout.name
         }
         let tasks = self.nodes.flatMap { $0.status?.tasks ?? [] }
@@ -39,9 +33,9 @@ extension StatusReport {
         self.usage = sizes.map { UsageReport($0.total) }
         self.savedBytes = sizes?.savedBytes
         self.warnings =
-            self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) }
-            + self.recordWarnings() + self.contentWarnings(redundancy) + self.clusterWarnings()
-            + Self.warnings(of: sizes) + self.eventWarnings() + self.replicationWarnings()
+            self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) } + self.recordWarnings()
+            + self.contentWarnings(redundancy) + self.clusterWarnings() + Self.warnings(of: sizes)
+            + self.eventWarnings() + self.replicationWarnings()
         let isOK = self.warnings.allSatisfy { $0.isAdvice == true }
         self.health = self.tolerance.nodes < 0 ? .unavailable : isOK ? .ok : .degraded
     }
@@ -53,19 +47,13 @@ extension StatusReport {
         self.tolerance.nodes = -1
         self.nodes = [Node(.init(node, state: .waiting, partitions: 0, up: true), status)]
         self.warnings = [
-            Warning(
-                status?.notReady ?? "no layout yet",
-                cure: "start all nodes of peer.seeds, with one secret"
-            )
+            Warning(status?.notReady ?? "no layout yet", cure: "start all nodes of peer.seeds, with one secret")
         ]
     }
 
     /// The most advanced of the nodes that execute the layout change.
-    private static func migration(
-        of layout: Layout,
-        tasks: [TaskReport],
-        replies: [NodeID: NodeStatus?]
-    ) -> TaskReport? {
+    private static func migration(of layout: Layout, tasks: [TaskReport], replies: [NodeID: NodeStatus?]) -> TaskReport?
+    {
         guard layout.isJoint else { return nil }
         func rank(_ task: TaskReport) -> Double {
             task.fraction + (task.kind == .migrateChunks ? 2 : 0)
@@ -81,9 +69,7 @@ extension StatusReport {
     private func warnings(of node: Node, now: Double) -> [Warning] {
         let name = node.layout.name
         guard node.layout.up else {
-            var cure =
-                Kubernetes.isPresent
-                ? "kubectl describe pod \(name)" : "systemctl start triolet, on \(name)"
+            var cure = Kubernetes.isPresent ? "kubectl describe pod \(name)" : "systemctl start triolet, on \(name)"
             // A layout change needs a quorum.
             if self.tolerance.nodes >= 0 {
                 cure += "; if it is lost: triolet layout replace \(name)"
@@ -113,16 +99,10 @@ extension StatusReport {
             add("is full on \(StatusReport.day(time))", space)
         }
         if let skew = status.clockSkew {
-            add(
-                "has a clock that is \(Int(abs(skew))) s off",
-                "timedatectl set-ntp true, on \(name)"
-            )
+            add("has a clock that is \(Int(abs(skew))) s off", "timedatectl set-ntp true, on \(name)")
         }
         if let time = status.certificateExpires, time - now < Self.notice {
-            add(
-                "has a certificate that expires on \(StatusReport.day(time))",
-                "replace the files tls.cert and tls.key"
-            )
+            add("has a certificate that expires on \(StatusReport.day(time))", "replace the files tls.cert and tls.key")
         }
         if !status.differences.isEmpty {
             add(
@@ -176,18 +156,14 @@ extension StatusReport {
             warnings.append(warning)
         }
         if let note = disk.scanNote {
-            warnings.append(
-                Warning("\(subject) \(note)", cure: "wait; a restart keeps the progress")
-            )
+            warnings.append(Warning("\(subject) \(note)", cure: "wait; a restart keeps the progress"))
         }
         return warnings
     }
 
     /// One warning for each undecodable record, and one for each worker that keeps failing.
     private func recordWarnings() -> [Warning] {
-        let records = Set(
-            self.nodes.flatMap { $0.status?.undecodableRecords ?? [] }.map(ExactText.init)
-        )
+        let records = Set(self.nodes.flatMap { $0.status?.undecodableRecords ?? [] }.map(ExactText.init))
         var warnings = records.sorted().prefix(NodeStatus.recordsMax).map {
             Warning(
                 "the record of \($0.text) cannot be decoded; its content is kept",
@@ -240,8 +216,7 @@ extension StatusReport {
             warnings.append(
                 Warning(
                     "\(missing) replicas of chunks are missing",
-                    cure:
-                        "start all nodes and make room, then wait: triolet repair status"
+                    cure: "start all nodes and make room, then wait: triolet repair status"
                 )
             )
         }
@@ -256,15 +231,14 @@ extension StatusReport {
         if deficit.lostChunks > 0 {
             warnings.append(
                 Warning(
-                    "\(ByteSize.text(bytes: deficit.lostBytes)) in \(deficit.lostChunks) chunks"
-                        + " cannot be read",
+                    "\(ByteSize.text(bytes: deficit.lostBytes)) in \(deficit.lostChunks) chunks" + " cannot be read",
                     cure: "bring nodes and disks back; otherwise write again, or delete, what"
                         + " triolet repair lost lists"
                 )
             )
         }
-        for node in redundancy.layout.record.nodes
-        where redundancy.reports[node.id]?.damagedPartitions.isEmpty == false {
+        for node in redundancy.layout.record.nodes where redundancy.reports[node.id]?.damagedPartitions.isEmpty == false
+        {
             warnings.append(
                 Warning(
                     "\(node.name) has damaged rows",
@@ -278,8 +252,7 @@ extension StatusReport {
     private func clusterWarnings() -> [Warning] {
         var warnings: [Warning] = []
         let statuses = self.nodes.compactMap(\.status)
-        for kind in SecretKind.allCases
-        where statuses.contains(where: { $0.rotating.contains(kind) }) {
+        for kind in SecretKind.allCases where statuses.contains(where: { $0.rotating.contains(kind) }) {
             warnings.append(
                 Warning(
                     "the previous \(kind) secret is still valid",
@@ -293,12 +266,7 @@ extension StatusReport {
         }
         let versions = Set(self.nodes.filter(\.layout.up).map { $0.status?.version ?? "unknown" })
         if versions.count > 1 {
-            warnings.append(
-                Warning(
-                    "nodes run different releases",
-                    cure: "upgrade the others, one at a time"
-                )
-            )
+            warnings.append(Warning("nodes run different releases", cure: "upgrade the others, one at a time"))
         }
         return warnings
     }
@@ -354,8 +322,7 @@ extension PlanReport {
     init(_ joint: Layout, after old: Layout, _ replies: [NodeID: NodeStatus?]) {
         self.init()
         let new = LayoutPlan.stable(after: joint.record)
-        self.nodes = new.nodes.indices.filter { joint.members.contains(new.nodes[$0].id) }.map {
-            index in
+        self.nodes = new.nodes.indices.filter { joint.members.contains(new.nodes[$0].id) }.map { index in
             Node(
                 name: new.nodes[index].name,
                 zone: new.nodes[index].zone,
@@ -379,9 +346,7 @@ extension Layout {
         }
         let perPartition = self.record.nodes.indices.compactMap { index -> UInt64? in
             let partitions = old.count { $0.contains(UInt16(index)) }
-            guard partitions > 0, case let status?? = replies[self.record.nodes[index].id] else {
-                return nil
-            }
+            guard partitions > 0, case let status?? = replies[self.record.nodes[index].id] else { return nil }
             return status.chunkBytes / UInt64(partitions)
         }
         // Receivers have more than their old partitions.

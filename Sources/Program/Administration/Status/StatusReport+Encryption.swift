@@ -22,12 +22,7 @@ extension StatusReport {
                 } else {
                     (.waiting, record.members(layout.members, lacking: key))
                 }
-            return EncryptionKeyReport(
-                name: key.name,
-                version: Int(key.number),
-                state: state,
-                waitsFor: names(nodes)
-            )
+            return EncryptionKeyReport(name: key.name, version: Int(key.number), state: state, waitsFor: names(nodes))
         }
         guard !keys.isEmpty else { return }
         self.encryptionKeys = keys.sorted { ($0.name, $0.version) < ($1.name, $1.version) }

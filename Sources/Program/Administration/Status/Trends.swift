@@ -32,8 +32,7 @@ struct ProgressMeter {
     mutating func measure(_ tasks: [TaskReport], at now: Double) -> [TaskReport] {
         self.starts = self.starts.filter { kind, start in
             tasks.contains {
-                $0.kind == kind && $0.fraction >= start.task.fraction
-                    && $0.bytesDone >= start.task.bytesDone
+                $0.kind == kind && $0.fraction >= start.task.fraction && $0.bytesDone >= start.task.bytesDone
             }
         }
         return tasks.map { task in

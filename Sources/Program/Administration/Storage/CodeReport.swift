@@ -22,8 +22,8 @@ package struct CodeReport: Hashable, Sendable, Codable {
         self.codes = layout.record.codes.map { sets in
             /// The most chunks of one stripe in one failure domain.
             func most<Domain: Hashable>(by domain: (LayoutNode) -> Domain) -> Int {
-                sets.lists.flatMap { Dictionary(grouping: $0) { domain(nodes[Int($0)]) }.values }
-                    .map(\.count).max() ?? 1
+                sets.lists.flatMap { Dictionary(grouping: $0) { domain(nodes[Int($0)]) }.values }.map(\.count).max()
+                    ?? 1
             }
             return Code(
                 name: "\(sets.code)",

@@ -79,32 +79,23 @@ extension NodeAdmin {
             throw AdminError(.invalid, "invalid code \"\(request.code)\" (valid: \(code))")
         }
         let layout = try self.stableLayout()
-        let change = MembershipChange.enable(
-            code,
-            isDefault: request.isDefault ?? (layout.record.defaultCode == code)
-        )
+        let change = MembershipChange.enable(code, isDefault: request.isDefault ?? (layout.record.defaultCode == code))
         try Self.checkCodes(after: change, in: layout.record)
         guard try await self.begin(change) else {
-            throw AdminError(
-                .unavailable,
-                "the layout change is still in progress: see triolet status"
-            )
+            throw AdminError(.unavailable, "the layout change is still in progress: see triolet status")
         }
         return try self.codes()
     }
 
     /// Refuses a change that leaves too few nodes for a code (rule E19).
-    static func checkCodes(after change: MembershipChange, in layout: LayoutRecord)
-        throws(AdminError)
-    {
+    static func checkCodes(after change: MembershipChange, in layout: LayoutRecord) throws(AdminError) {
         var codes = layout.codes.map(\.code)
         if case .enable(let code, _) = change { codes.append(code) }
         let count = change.members(after: layout).count
         guard let code = codes.first(where: { count < $0.nodesMin }) else { return }
         throw AdminError(
             .conflict,
-            "the code \(code) needs at least \(code.nodesMin) nodes, and this leaves \(count):"
-                + " add a node first"
+            "the code \(code) needs at least \(code.nodesMin) nodes, and this leaves \(count):" + " add a node first"
         )
     }
 
@@ -132,20 +123,11 @@ extension NodeAccess {
         let code = codes.first { "\($0)" == text }
         guard code != nil || text == "default" else {
             guard text != "\(ErasureCode.standard)" else {
-                throw AdminError(
-                    .conflict,
-                    "the code \(text) is not enabled: run triolet code enable \(text)"
-                )
+                throw AdminError(.conflict, "the code \(text) is not enabled: run triolet code enable \(text)")
             }
-            throw AdminError(
-                .invalid,
-                "invalid code \"\(text)\" (valid: \(ErasureCode.standard), replicas, default)"
-            )
+            throw AdminError(.invalid, "invalid code \"\(text)\" (valid: \(ErasureCode.standard), replicas, default)")
         }
-        try await self.store.set(
-            .document(.code, code?.encoded),
-            of: try Self.bucketName(bucket, kind: .unknown)
-        )
+        try await self.store.set(.document(.code, code?.encoded), of: try Self.bucketName(bucket, kind: .unknown))
         return try await self.bucket(bucket)
     }
 }
@@ -195,11 +177,7 @@ extension NodeStartup {
         let caller = self.node.coordinator.metadata.caller
         var texts: [String] = []
         for node in self.node.coordinator.layout?.nodes ?? [] where node.capacityBytes > 0 {
-            let disks: [DiskReport]? = try? await NodeRelay.send(
-                .disks(change: nil),
-                to: node,
-                by: caller
-            )
+            let disks: [DiskReport]? = try? await NodeRelay.send(.disks(change: nil), to: node, by: caller)
             for disk in disks ?? [] {
                 guard let reason = disk.reason else { continue }
                 texts.append("\(disk.path) of \(node.name): \(reason)")

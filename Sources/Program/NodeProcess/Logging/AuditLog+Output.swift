@@ -53,9 +53,7 @@ extension AuditLog {
     }
 
     /// The line of the request, or that of one entry which it has changed.
-    private static func line(of event: AuditEvent, change: AuditEvent.Change?, node: String)
-        -> [UInt8]
-    {
+    private static func line(of event: AuditEvent, change: AuditEvent.Change?, node: String) -> [UInt8] {
         var line = JSONLine(milliseconds: Date().milliseconds)
         func add(_ name: String, _ text: String, bytesMax: Int = Self.textBytesMax.other) {
             line.add(name, text: String(decoding: text.utf8.prefix(bytesMax), as: UTF8.self))

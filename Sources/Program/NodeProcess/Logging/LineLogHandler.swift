@@ -81,7 +81,6 @@ extension NodeConfiguration.Log {
     private var leastLevel: Logger.Level { Logger.Level(rawValue: self.level) ?? .info }
 
     private var lineFormat: LineLogHandler.Format {
-        LineLogHandler.Format(rawValue: self.format)
-            ?? (isatty(STDERR_FILENO) == 1 ? .console : .json)
+        LineLogHandler.Format(rawValue: self.format) ?? (isatty(STDERR_FILENO) == 1 ? .console : .json)
     }
 }

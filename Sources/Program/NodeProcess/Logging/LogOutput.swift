@@ -4,8 +4,8 @@ import Synchronization
 
 /// Buffered output of log lines, in order and never interleaved.
 ///
-/// Saves one system call per request: lines are buffered for ``flushDelay``, up to
-/// ``bufferBytesMax``. Urgent lines and a full buffer are written by the calling thread.
+/// Saves one system call per request: lines are buffered for ``flushDelay``, up to ``bufferBytesMax``. Urgent lines and
+/// a full buffer are written by the calling thread.
 package final class LogOutput: Sendable {
     /// Longest time for which a line is buffered.
     static let flushDelay = Duration.milliseconds(20)

@@ -4,13 +4,9 @@ import NodeSettings
 
 /// The admin port that a command uses.
 struct AdminAddress: ParsableArguments {
-    @Option(
-        help: "The admin address of a node. Default: the local cluster, or this machine's node."
-    )
-    var admin: String?
+    @Option(help: "The admin address of a node. Default: the local cluster, or this machine's node.") var admin: String?
 
-    @Option(help: "Directory of the local cluster.")
-    var directory: String?
+    @Option(help: "Directory of the local cluster.") var directory: String?
 
     func validate() throws {
         guard let directory, self.admin == nil else { return }
@@ -27,9 +23,7 @@ struct AdminAddress: ParsableArguments {
             return "\(cluster.plan.admin(cluster.runningNode ?? 1))"
         }
         var reader = SettingReader.ofThisMachine(ProcessInfo.processInfo.environment)
-        guard let listen = reader.address("admin.listen") as SocketName? else {
-            return "127.0.0.1:7331"
-        }
+        guard let listen = reader.address("admin.listen") as SocketName? else { return "127.0.0.1:7331" }
         return listen.isWildcard ? "127.0.0.1:\(listen.port)" : "\(listen)"
     }
 }

@@ -27,8 +27,8 @@ struct AdminClient {
 
     /// - Parameters:
     ///   - admin: the admin address, host:port.
-    ///   - tokenFile: a file whose first line is the token; nil for that of the node on this
-    ///     machine, if the address is its own.
+    ///   - tokenFile: a file whose first line is the token; nil for that of the node on this machine, if the address is
+    ///     its own.
     /// - Throws: ``Failure`` for an invalid address or an unreadable file.
     init(_ admin: String, tokenFile: String?) throws(Failure) {
         self.address = try SocketName(argument: admin)
@@ -47,8 +47,7 @@ struct AdminClient {
 
     /// Sends a request with a JSON body.
     ///
-    /// - Throws: ``Failure`` unless the status is one of `valid`; its exit code follows from the
-    ///   status.
+    /// - Throws: ``Failure`` unless the status is one of `valid`; its exit code follows from the status.
     func send(
         _ method: HTTPMethod,
         _ target: String,
@@ -61,14 +60,13 @@ struct AdminClient {
         if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
         let response: Response
         do {
-            response = try await HTTPEndpoint.admin(self.address, idleTimeout: self.idleTimeout)
-                .fetch(
-                    target,
-                    method: method,
-                    headers: headers,
-                    body: body.isEmpty ? nil : body,
-                    bytesMax: Self.responseBytesMax
-                )
+            response = try await HTTPEndpoint.admin(self.address, idleTimeout: self.idleTimeout).fetch(
+                target,
+                method: method,
+                headers: headers,
+                body: body.isEmpty ? nil : body,
+                bytesMax: Self.responseBytesMax
+            )
         } catch {
             throw Failure("no response from \(self.address): \(PlainError.text(error))", .degraded)
         }
@@ -103,10 +101,7 @@ struct AdminClient {
 
 extension HTTPEndpoint {
     /// A client of an admin port.
-    static func admin(
-        _ address: SocketName,
-        idleTimeout: TimeAmount = .seconds(10)
-    ) -> HTTPEndpoint {
+    static func admin(_ address: SocketName, idleTimeout: TimeAmount = .seconds(10)) -> HTTPEndpoint {
         var client = HTTPEndpoint(HTTPOrigin(host: address.host, port: address.port))
         client.idleTimeout = idleTimeout
         return client

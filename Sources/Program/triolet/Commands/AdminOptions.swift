@@ -20,17 +20,14 @@ struct AdminOption: ParsableArguments, AdminOptions {
 
     var admin: String { self.node.text }
 
-    @Option(help: AdminClient.tokenFileHelp)
-    var tokenFile: String?
+    @Option(help: AdminClient.tokenFileHelp) var tokenFile: String?
 
-    @Flag(help: "Print JSON: one object, or one per line for lists.")
-    var json = false
+    @Flag(help: "Print JSON: one object, or one per line for lists.") var json = false
 }
 
 /// Options of commands that act on every member, unless one is named.
 struct NodeSelection: ParsableArguments, AdminOptions {
-    @Option(help: "Only this member: its name or a prefix of its id.")
-    var node: String?
+    @Option(help: "Only this member: its name or a prefix of its id.") var node: String?
 
     @OptionGroup var port: AdminOption
 
@@ -43,17 +40,15 @@ struct NodeSelection: ParsableArguments, AdminOptions {
     /// A node that does not respond is reported on standard error, unless it is the only one.
     ///
     /// - Returns: the reports by name, and whether all nodes have responded.
-    func callEach<Report>(_ endpoint: Endpoint<EmptyBody, Report>) async throws -> (
-        reports: [(node: String, report: Report)], isComplete: Bool
-    ) {
+    func callEach<Report>(
+        _ endpoint: Endpoint<EmptyBody, Report>
+    ) async throws -> (reports: [(node: String, report: Report)], isComplete: Bool) {
         if let node { return ([(node, try await self.call(endpoint, of: node))], true) }
         let members = try await self.call(Endpoints.nodes).nodes.filter { $0.capacityBytes > 0 }
         var reports: [(node: String, report: Report)] = []
         for member in members.sorted(by: { $0.name < $1.name }) {
             do {
-                reports.append(
-                    (member.name, try await self.call(endpoint, of: member.id))
-                )
+                reports.append((member.name, try await self.call(endpoint, of: member.id)))
             } catch let failure as Failure where failure.kind != .usage {
                 Terminal.printError("triolet: \(failure)")
             }
@@ -75,8 +70,7 @@ extension AdminOptions {
         of names: String...,
         query: String = ""
     ) async throws -> Response {
-        try await self.send(EmptyBody(), to: endpoint, at: endpoint.target(of: names) + query)
-            .response
+        try await self.send(EmptyBody(), to: endpoint, at: endpoint.target(of: names) + query).response
     }
 
     /// The query with which `--yes` accepts the loss that the server would otherwise ask about.
@@ -118,14 +112,13 @@ extension AdminOptions {
     }
 
     /// Repeats a request for a minute while the node is out of reach; `hint` then ends the error.
-    func outlasting<Value>(hint: String = "repeat the command", _ request: () async throws -> Value)
-        async throws -> Value
-    {
+    func outlasting<Value>(
+        hint: String = "repeat the command",
+        _ request: () async throws -> Value
+    ) async throws -> Value {
         let end = ContinuousClock.now + .seconds(60)
         while true {
-            do { return try await request() } catch let failure as Failure
-                where failure.kind == .degraded
-            {
+            do { return try await request() } catch let failure as Failure where failure.kind == .degraded {
                 guard .now < end else { throw Failure("\(failure); \(hint)", .degraded) }
                 try await Task.sleep(for: .milliseconds(250))
             }
@@ -153,10 +146,7 @@ extension AdminOptions {
 
     /// The JSON of a value, in one line.
     static func encode(_ value: some Encodable) throws -> String {
-        return String(
-            decoding: try AdminJSON.encode(value, as: [.withoutEscapingSlashes]),
-            as: UTF8.self
-        )
+        return String(decoding: try AdminJSON.encode(value, as: [.withoutEscapingSlashes]), as: UTF8.self)
     }
 }
 

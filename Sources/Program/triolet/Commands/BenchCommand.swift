@@ -33,60 +33,42 @@ struct BenchCommand: AsyncParsableCommand {
             "S3 address, host:port or http://host:port; clients are spread over several.",
             valueName: "address"
         )
-    )
-    var endpoint: [String] = []
+    ) var endpoint: [String] = []
 
-    @Flag(help: "Spread clients over all nodes of the local cluster.")
-    var allNodes = false
+    @Flag(help: "Spread clients over all nodes of the local cluster.") var allNodes = false
 
-    @Option(help: "Access key. Default: AWS_ACCESS_KEY_ID, or that of the local cluster.")
-    var accessKey: String?
+    @Option(help: "Access key. Default: AWS_ACCESS_KEY_ID, or that of the local cluster.") var accessKey: String?
 
-    @Option(help: "File whose first line is the secret key. Default: AWS_SECRET_ACCESS_KEY.")
-    var secretKeyFile: String?
+    @Option(help: "File whose first line is the secret key. Default: AWS_SECRET_ACCESS_KEY.") var secretKeyFile: String?
 
-    @Option(help: "Region of the signatures.")
-    var region = ClientSettings.defaultRegion
+    @Option(help: "Region of the signatures.") var region = ClientSettings.defaultRegion
 
-    @Option(help: "Comma-separated ids of the server processes to measure (CPU, memory, writes).")
-    var pids: String?
+    @Option(help: "Comma-separated ids of the server processes to measure (CPU, memory, writes).") var pids: String?
 
-    @Option(help: "Label of the results.")
-    var label = "triolet"
+    @Option(help: "Label of the results.") var label = "triolet"
 
-    @Option(help: "Bucket for the objects, created at the start and deleted at the end.")
-    var bucket = "bench"
+    @Option(help: "Bucket for the objects, created at the start and deleted at the end.") var bucket = "bench"
 
-    @Flag(help: "Keep the bucket and its objects.")
-    var keep = false
+    @Flag(help: "Keep the bucket and its objects.") var keep = false
 
-    @Option(help: "Time limit of a run; ten times as long for workloads with a COUNT.")
-    var time = "5s"
+    @Option(help: "Time limit of a run; ten times as long for workloads with a COUNT.") var time = "5s"
 
-    @Option(help: "Operations per run at most, for workloads without a COUNT.")
-    var operations = 100_000
+    @Option(help: "Operations per run at most, for workloads without a COUNT.") var operations = 100_000
 
-    @Option(help: "Runs of each workload.")
-    var runs = 1
+    @Option(help: "Runs of each workload.") var runs = 1
 
-    @Option(help: "Cut the content of objects from the first 8 MiB of this file. Default: random.")
-    var file: String?
+    @Option(help: "Cut the content of objects from the first 8 MiB of this file. Default: random.") var file: String?
 
-    @Flag(help: "Print one JSON object per run.")
-    var json = false
+    @Flag(help: "Print one JSON object per run.") var json = false
 
-    @Argument(help: "Workloads, in order.")
-    var workloads: [String] = [
+    @Argument(help: "Workloads, in order.") var workloads: [String] = [
         "put:1KiB:16", "get:1KiB:16", "head:1KiB:16", "copy:1KiB:16", "copy:1KiB:1",
     ]
 
     func run() async throws {
         let workloads = try self.workloads.map { text in
             guard let workload = BenchWorkload(text, bytes: ByteSize.bytes) else {
-                throw Failure(
-                    "invalid workload \"\(text)\" (expected for example put:1KiB:16)",
-                    .usage
-                )
+                throw Failure("invalid workload \"\(text)\" (expected for example put:1KiB:16)", .usage)
             }
             return workload
         }
@@ -122,10 +104,7 @@ struct BenchCommand: AsyncParsableCommand {
             throw Failure("--runs and --operations must be at least 1", .usage)
         }
         let cluster = self.endpoint.isEmpty ? try self.location.open() : nil
-        var settings = LoadSettings(
-            origins: try self.origins(cluster),
-            identity: try self.identity(cluster)
-        )
+        var settings = LoadSettings(origins: try self.origins(cluster), identity: try self.identity(cluster))
         settings.label = self.label
         settings.processes = try self.processes(cluster)
         settings.bucket = self.bucket
@@ -139,8 +118,7 @@ struct BenchCommand: AsyncParsableCommand {
 
     private static func content(of path: String) throws(Failure) -> [UInt8] {
         let bytes: [UInt8]
-        do { bytes = try PlainFile(path, O_RDONLY).read(upTo: LoadSettings.contentBytesMax) } catch
-        {
+        do { bytes = try PlainFile(path, O_RDONLY).read(upTo: LoadSettings.contentBytesMax) } catch {
             throw Failure("cannot read \(path): \(error)", .usage)
         }
         guard !bytes.isEmpty else { throw Failure("\(path) is empty", .usage) }
@@ -161,12 +139,10 @@ struct BenchCommand: AsyncParsableCommand {
 
     private func identity(_ cluster: LocalCluster?) throws -> LoadIdentity {
         let environment = ProcessInfo.processInfo.environment
-        let accessKey =
-            self.accessKey ?? cluster?.root.accessKey
-            ?? environment["AWS_ACCESS_KEY_ID"]
+        let accessKey = self.accessKey ?? cluster?.root.accessKey ?? environment["AWS_ACCESS_KEY_ID"]
         let secret =
-            try self.secretKeyFile.map { try SecretFile.read($0).text }
-            ?? cluster?.root.secretKey.text ?? environment["AWS_SECRET_ACCESS_KEY"]
+            try self.secretKeyFile.map { try SecretFile.read($0).text } ?? cluster?.root.secretKey.text
+            ?? environment["AWS_SECRET_ACCESS_KEY"]
         guard let accessKey, let secret else {
             throw Failure(
                 "missing access key (use --access-key and --secret-key-file, or"
@@ -174,14 +150,8 @@ struct BenchCommand: AsyncParsableCommand {
                 .usage
             )
         }
-        let token =
-            accessKey == environment["AWS_ACCESS_KEY_ID"] ? environment["AWS_SESSION_TOKEN"] : nil
-        return LoadIdentity(
-            accessKey: accessKey,
-            secret: SecretKey(secret),
-            token: token,
-            region: self.region
-        )
+        let token = accessKey == environment["AWS_ACCESS_KEY_ID"] ? environment["AWS_SESSION_TOKEN"] : nil
+        return LoadIdentity(accessKey: accessKey, secret: SecretKey(secret), token: token, region: self.region)
     }
 
     private func processes(_ cluster: LocalCluster?) throws -> [Int32] {

@@ -3,9 +3,9 @@ import LoadGenerator
 /// Text output of bench results.
 enum BenchText {
     private static let columns: [(name: String, width: Int)] = [
-        ("workload", 28), ("ops", 8), ("errors", 6), ("ops/s", 8), ("MB/s", 7), ("p50 ms", 8),
-        ("p99 ms", 8), ("max ms", 8), ("server CPU ms/op", 16), ("own CPU ms/op", 13),
-        ("written B/op", 12), ("memory MiB", 10), ("other cores", 11),
+        ("workload", 28), ("ops", 8), ("errors", 6), ("ops/s", 8), ("MB/s", 7), ("p50 ms", 8), ("p99 ms", 8),
+        ("max ms", 8), ("server CPU ms/op", 16), ("own CPU ms/op", 13), ("written B/op", 12), ("memory MiB", 10),
+        ("other cores", 11),
     ]
 
     static var head: String { self.line(self.columns.map(\.name)) }
@@ -32,10 +32,7 @@ enum BenchText {
     private static func line(_ cells: [String]) -> String {
         var line = ""
         for (index, cell) in cells.enumerated() {
-            let blanks = String(
-                repeating: " ",
-                count: max(0, self.columns[index].width - cell.count)
-            )
+            let blanks = String(repeating: " ", count: max(0, self.columns[index].width - cell.count))
             line += index == 0 ? cell + blanks : "  " + blanks + cell
         }
         return line

@@ -31,22 +31,14 @@ struct BucketCommand: AsyncParsableCommand {
             abstract: "Create a bucket, owned by the root user or another."
         )
 
-        @Argument(help: "Name of the bucket.")
-        var bucket: String
-        @Option(help: "An access key of the owner. Default: the root user.")
-        var owner: String?
-        @Flag(help: "Enable object lock and versioning; neither can be switched off again.")
-        var objectLock = false
-        @Flag(help: "Encrypt all objects of the bucket; the nodes need encryption.key_file.")
-        var encrypt = false
+        @Argument(help: "Name of the bucket.") var bucket: String
+        @Option(help: "An access key of the owner. Default: the root user.") var owner: String?
+        @Flag(help: "Enable object lock and versioning; neither can be switched off again.") var objectLock = false
+        @Flag(help: "Encrypt all objects of the bucket; the nodes need encryption.key_file.") var encrypt = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            var request = BucketRequest(
-                name: self.bucket,
-                owner: self.owner,
-                objectLock: self.objectLock
-            )
+            var request = BucketRequest(name: self.bucket, owner: self.owner, objectLock: self.objectLock)
             request.encrypt = self.encrypt ? true : nil
             let report = try await self.port.send(request, to: Endpoints.createBucket).response
             try self.port.print(report, ["created \(report.name), owned by \(report.owner.name)"])
@@ -59,8 +51,7 @@ struct BucketCommand: AsyncParsableCommand {
             abstract: "Show the owner, the settings and the grants of a bucket."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
+        @Argument(help: "The bucket.") var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -75,10 +66,8 @@ struct BucketCommand: AsyncParsableCommand {
             abstract: "Choose how a bucket stores new content; existing objects stay as they are."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
-        @Option(help: "4+2, replicas, or default for that of the cluster.")
-        var code: String
+        @Argument(help: "The bucket.") var bucket: String
+        @Option(help: "4+2, replicas, or default for that of the cluster.") var code: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -87,31 +76,24 @@ struct BucketCommand: AsyncParsableCommand {
                 to: Endpoints.setBucketCode,
                 of: self.bucket
             ).response
-            try self.port.print(
-                report,
-                ["new content of \(report.name) is stored as \(report.code ?? self.code)"]
-            )
+            try self.port.print(report, ["new content of \(report.name) is stored as \(report.code ?? self.code)"])
         }
     }
 
     struct Locks: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "locks",
-            abstract:
-                "Count the versions and bytes that object lock protects; lists the whole bucket."
+            abstract: "Count the versions and bytes that object lock protects; lists the whole bucket."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
+        @Argument(help: "The bucket.") var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             var report = LockReport()
             repeat {
                 let query = report.next.map { "?after=\($0)" } ?? ""
-                report.append(
-                    try await self.port.call(Endpoints.locks, of: self.bucket, query: query)
-                )
+                report.append(try await self.port.call(Endpoints.locks, of: self.bucket, query: query))
             } while report.next != nil
             try self.port.print(report, BucketText.lines(report))
         }
@@ -123,18 +105,13 @@ struct BucketCommand: AsyncParsableCommand {
             abstract: "Delete an empty bucket and its settings."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
-        @Flag(help: "Confirm the deletion.")
-        var yes = false
+        @Argument(help: "The bucket.") var bucket: String
+        @Flag(help: "Confirm the deletion.") var yes = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             guard self.yes else {
-                throw Failure(
-                    "this deletes \(self.bucket) and its settings (add --yes to confirm)",
-                    .usage
-                )
+                throw Failure("this deletes \(self.bucket) and its settings (add --yes to confirm)", .usage)
             }
             _ = try await self.port.call(Endpoints.deleteBucket, of: self.bucket)
             try self.port.print(["deleted": self.bucket], ["deleted \(self.bucket)"])
@@ -148,23 +125,18 @@ enum BucketText {
         [["bucket", "owner", "created", "versioning", "settings"] + self.sizeColumns]
             + buckets.map { bucket in
                 [
-                    bucket.name, bucket.owner.shown, KeyText.time(bucket.created),
-                    bucket.versioning,
+                    bucket.name, bucket.owner.shown, KeyText.time(bucket.created), bucket.versioning,
                     bucket.settings.isEmpty ? "-" : bucket.settings.joined(separator: ", "),
                 ] + self.cells(bucket.usage)
             }
     }
 
-    static let sizeColumns = [
-        "objects", "size", "old versions", "old size", "uploads", "upload size",
-    ]
+    static let sizeColumns = ["objects", "size", "old versions", "old size", "uploads", "upload size"]
 
     static func cells(_ usage: UsageReport?) -> [String] {
         guard let usage else { return self.sizeColumns.map { _ in "?" } }
-        return [
-            (usage.objects, usage.bytes), (usage.oldVersions, usage.oldBytes),
-            (usage.uploads, usage.uploadBytes),
-        ].flatMap { ["\($0)", StatusText.size($1)] }
+        return [(usage.objects, usage.bytes), (usage.oldVersions, usage.oldBytes), (usage.uploads, usage.uploadBytes)]
+            .flatMap { ["\($0)", StatusText.size($1)] }
     }
 
     static func lines(_ report: LockReport) -> [String] {
@@ -174,8 +146,7 @@ enum BucketText {
         ]
         return sizes.map {
             "\($0)\($1.versions) versions, \(StatusText.size(Int64(clamping: $1.bytes)))"
-        }
-            + (report.retainedUntil.map { ["last ends:   \(KeyText.time(Double($0)))"] } ?? [])
+        } + (report.retainedUntil.map { ["last ends:   \(KeyText.time(Double($0)))"] } ?? [])
     }
 
     static func lines(_ bucket: BucketReport) -> [String] {

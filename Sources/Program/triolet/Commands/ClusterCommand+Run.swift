@@ -14,8 +14,7 @@ extension ClusterCommand {
         @OptionGroup var location: Location
         @OptionGroup var shape: Shape
 
-        @Option(help: "Address on which the S3 ports of a new cluster listen.")
-        var host = "127.0.0.1"
+        @Option(help: "Address on which the S3 ports of a new cluster listen.") var host = "127.0.0.1"
 
         func run() async throws {
             // Nodes that end must not remain as zombies of the first process of a container.

@@ -9,35 +9,26 @@ struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
         abstract: "Run a cluster of several nodes on this machine.",
-        subcommands: [
-            Up.self, Run.self, Down.self, Status.self, Kill.self, Restart.self, Logs.self,
-        ]
+        subcommands: [Up.self, Run.self, Down.self, Status.self, Kill.self, Restart.self, Logs.self]
     )
 
     struct Location: ParsableArguments {
-        @Option(help: "Directory of the cluster: settings, secrets, data and logs.")
-        var directory = ClusterDirectory.standard
+        @Option(help: "Directory of the cluster: settings, secrets, data and logs.") var directory = ClusterDirectory
+            .standard
 
         func open() throws -> LocalCluster { try .open(ClusterDirectory(self.directory)) }
     }
 
     /// Size and ports of a new cluster.
     struct Shape: ParsableArguments {
-        @Option(help: "Number of nodes (1 to \(ClusterPlan.nodesMax)). Default: 3, for the demo 4.")
-        var nodes: Int?
+        @Option(help: "Number of nodes (1 to \(ClusterPlan.nodesMax)). Default: 3, for the demo 4.") var nodes: Int?
 
-        @Option(
-            help: ArgumentHelp(
-                "S3 port of node 1; admin, peer and console follow, other nodes are 10 apart."
-            )
-        )
+        @Option(help: ArgumentHelp("S3 port of node 1; admin, peer and console follow, other nodes are 10 apart."))
         var basePort = 7_330
 
         func validate() throws {
             if let nodes, !(1...ClusterPlan.nodesMax).contains(nodes) {
-                throw ValidationError(
-                    "invalid --nodes \(nodes) (valid: 1 to \(ClusterPlan.nodesMax))"
-                )
+                throw ValidationError("invalid --nodes \(nodes) (valid: 1 to \(ClusterPlan.nodesMax))")
             }
             guard (1...65_000).contains(self.basePort) else {
                 throw ValidationError("invalid --base-port \(self.basePort) (valid: 1 to 65000)")
@@ -51,11 +42,7 @@ struct ClusterCommand: AsyncParsableCommand {
         ) throws -> LocalCluster {
             try .openOrCreate(
                 directory,
-                plan: ClusterPlan(
-                    nodes: self.nodes ?? standardNodes,
-                    basePort: self.basePort,
-                    host: host
-                ),
+                plan: ClusterPlan(nodes: self.nodes ?? standardNodes, basePort: self.basePort, host: host),
                 environment: ProcessInfo.processInfo.environment
             )
         }
@@ -81,15 +68,11 @@ struct ClusterCommand: AsyncParsableCommand {
     }
 
     struct Down: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "down",
-            abstract: "Stop all nodes."
-        )
+        static let configuration = CommandConfiguration(commandName: "down", abstract: "Stop all nodes.")
 
         @OptionGroup var location: Location
 
-        @Flag(help: "Then delete the directory with all data.")
-        var erase = false
+        @Flag(help: "Then delete the directory with all data.") var erase = false
 
         func run() async throws {
             let cluster = try self.location.open()
@@ -108,8 +91,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
         @OptionGroup var location: Location
 
-        @Flag(help: "Print one JSON object per node.")
-        var json = false
+        @Flag(help: "Print one JSON object per node.") var json = false
 
         func run() async throws {
             let cluster = try self.location.open()

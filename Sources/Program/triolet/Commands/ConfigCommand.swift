@@ -20,8 +20,7 @@ struct ConfigCommand: AsyncParsableCommand {
         func run() async throws {
             let configuration = try self.options.load()
             Terminal.print(
-                "valid configuration of node \(configuration.node.name),"
-                    + " \(configuration.peer.seeds.count) seeds"
+                "valid configuration of node \(configuration.node.name)," + " \(configuration.peer.seeds.count) seeds"
             )
         }
     }
@@ -38,13 +37,9 @@ struct ConfigCommand: AsyncParsableCommand {
 
 /// Settings of a node on the command line.
 struct NodeOptions: ParsableArguments {
-    @Option(help: "YAML file with settings. Default: TRIOLET_CONFIG.")
-    var config: String?
+    @Option(help: "YAML file with settings. Default: TRIOLET_CONFIG.") var config: String?
 
-    @Argument(
-        parsing: .allUnrecognized,
-        help: ArgumentHelp("Further settings.", valueName: "--section-key value")
-    )
+    @Argument(parsing: .allUnrecognized, help: ArgumentHelp("Further settings.", valueName: "--section-key value"))
     var settings: [String] = []
 
     func load() throws -> NodeConfiguration {

@@ -10,21 +10,15 @@ struct DemoCommand: AsyncParsableCommand {
     )
 
     /// Folders of real files that most machines have; the demo takes the first that exists.
-    private static let standardFolders = [
-        "/usr/share/zoneinfo/America", "/usr/share/common-licenses",
-    ]
+    private static let standardFolders = ["/usr/share/zoneinfo/America", "/usr/share/common-licenses"]
 
-    @Flag(help: "Stop the nodes at the end.")
-    var once = false
+    @Flag(help: "Stop the nodes at the end.") var once = false
 
-    @Option(help: "The file to store. Default: this program.")
-    var file: String?
+    @Option(help: "The file to store. Default: this program.") var file: String?
 
-    @Option(help: "Store generated content of this size instead.")
-    var size: String?
+    @Option(help: "Store generated content of this size instead.") var size: String?
 
-    @Option(help: "The folder to store. Default: \(Self.standardFolders[0]).")
-    var folder: String?
+    @Option(help: "The folder to store. Default: \(Self.standardFolders[0]).") var folder: String?
 
     @OptionGroup var location: ClusterCommand.Location
     @OptionGroup var shape: ClusterCommand.Shape
@@ -37,8 +31,7 @@ struct DemoCommand: AsyncParsableCommand {
         let cluster = try self.shape.openOrCreate(directory, standardNodes: 4)
         let program = CommandLine.arguments[0]
         let place =
-            self.location.directory == ClusterDirectory.standard
-            ? "" : " --directory \(self.location.directory)"
+            self.location.directory == ClusterDirectory.standard ? "" : " --directory \(self.location.directory)"
         do {
             // The times must be those of this build, and not of the one that an earlier demo left.
             if cluster.plan.numbers.contains(where: {
@@ -80,8 +73,7 @@ struct DemoCommand: AsyncParsableCommand {
             throw Failure("give --file or --size, not both", .usage)
         }
         if let size { return .generated(bytes: try ByteSize.argument(size)) }
-        let file =
-            self.file ?? URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path
+        let file = self.file ?? URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath().path
         do { return try DemoContent(file: file) } catch {
             throw Failure("cannot read \(file): \(error)", .usage)
         }

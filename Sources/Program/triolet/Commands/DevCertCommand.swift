@@ -17,14 +17,13 @@ struct DevCertCommand: ParsableCommand {
             """
     )
 
-    @Argument(help: "Host names and IP addresses of the server.")
-    var hosts = ["localhost", "*.s3.localhost", "127.0.0.1", "::1"]
+    @Argument(help: "Host names and IP addresses of the server.") var hosts = [
+        "localhost", "*.s3.localhost", "127.0.0.1", "::1",
+    ]
 
-    @Option(help: "Directory of the files; existing ones are replaced.")
-    var directory = "."
+    @Option(help: "Directory of the files; existing ones are replaced.") var directory = "."
 
-    @Option(help: "Validity in days (1 to 825).")
-    var days = 90
+    @Option(help: "Validity in days (1 to 825).") var days = 90
 
     func run() throws {
         guard (1...825).contains(self.days) else {
@@ -33,8 +32,7 @@ struct DevCertCommand: ParsableCommand {
         do {
             let made = try DevelopmentCertificate(hosts: self.hosts, days: self.days)
             let directory = URL(fileURLWithPath: self.directory, isDirectory: true)
-            try FileManager.default
-                .createDirectory(at: directory, withIntermediateDirectories: true)
+            try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
             for (name, text) in [("ca.pem", made.authority), ("cert.pem", made.certificate)] {
                 let file = directory.appending(path: name)
                 try Data(text.utf8).write(to: file, options: .atomic)

@@ -22,10 +22,9 @@ struct EncryptionCommand: AsyncParsableCommand {
                 """
         )
 
-        @Argument(help: "The key file.")
-        var file: String
-        @Option(help: "The name of the key; clients give it as the key id of aws:kms.")
-        var name = KeyVersion.defaultName
+        @Argument(help: "The key file.") var file: String
+        @Option(help: "The name of the key; clients give it as the key id of aws:kms.") var name = KeyVersion
+            .defaultName
 
         func run() async throws {
             guard ClusterKeys.isName(self.name) else {
@@ -47,9 +46,7 @@ struct EncryptionCommand: AsyncParsableCommand {
                 try file.write("\(start)\(self.name) \(last + 1) \(key)\n")
                 sync()
                 Terminal.print("added the key \(self.name) \(last + 1) to \(self.file)")
-                Terminal.print(
-                    "Keep a copy apart from the cluster: without it encrypted data is lost."
-                )
+                Terminal.print("Keep a copy apart from the cluster: without it encrypted data is lost.")
             } catch let error where !(error is Failure) {
                 throw Failure("cannot add a key to \(self.file): \(error)")
             }

@@ -14,15 +14,10 @@ struct EnvCommand: AsyncParsableCommand {
 
     @Option(
         name: .customLong("for"),
-        help: ArgumentHelp(
-            "The client: \(ClientSettings.names.joined(separator: ", ")).",
-            valueName: "client"
-        )
-    )
-    var client = "aws"
+        help: ArgumentHelp("The client: \(ClientSettings.names.joined(separator: ", ")).", valueName: "client")
+    ) var client = "aws"
 
-    @Option(help: "Number of the node to connect to.")
-    var node = 1
+    @Option(help: "Number of the node to connect to.") var node = 1
 
     func run() async throws {
         let settings = try await self.settings()
@@ -41,9 +36,7 @@ struct EnvCommand: AsyncParsableCommand {
     private func settings() async throws -> ClientSettings {
         var directory = ClusterDirectory(self.location.directory)
         let files = FileManager.default
-        if !files.fileExists(atPath: directory.plan),
-            let node = try NodeConfiguration.ofThisMachine()
-        {
+        if !files.fileExists(atPath: directory.plan), let node = try NodeConfiguration.ofThisMachine() {
             directory = ClusterDirectory(node.node.data)
             guard files.fileExists(atPath: directory.plan) else {
                 return try await ClientSettings(node)
@@ -99,11 +92,11 @@ struct ClientSettings: Sendable {
                 """
         case "rclone":
             let values = [
-                ("TYPE", "s3"), ("PROVIDER", "Other"), ("ENDPOINT", "\(self.origin)"),
-                ("ACCESS_KEY_ID", access), ("SECRET_ACCESS_KEY", secret), ("REGION", self.region),
+                ("TYPE", "s3"), ("PROVIDER", "Other"), ("ENDPOINT", "\(self.origin)"), ("ACCESS_KEY_ID", access),
+                ("SECRET_ACCESS_KEY", secret), ("REGION", self.region),
             ]
-            return values.map { "export RCLONE_CONFIG_TRIOLET_\($0.0)=\(Self.shellWord($0.1))" }
-                .joined(separator: "\n") + "\n# then: rclone ls triolet:BUCKET"
+            return values.map { "export RCLONE_CONFIG_TRIOLET_\($0.0)=\(Self.shellWord($0.1))" }.joined(separator: "\n")
+                + "\n# then: rclone ls triolet:BUCKET"
         case "s3cmd":
             return """
                 # for ~/.s3cfg, or a file given as: s3cmd --config=FILE
@@ -160,9 +153,9 @@ extension ClientSettings {
         let listen = configuration.s3.listen
         let file = configuration.node.data + "/" + RootKeyFile.name
         let deadline = ContinuousClock.now + Self.startTimeout
-        while configuration.root == nil, ContinuousClock.now < deadline,
-            !FileManager.default.fileExists(atPath: file)
-        { try await Task.sleep(for: .milliseconds(50)) }
+        while configuration.root == nil, ContinuousClock.now < deadline, !FileManager.default.fileExists(atPath: file) {
+            try await Task.sleep(for: .milliseconds(50))
+        }
         self.init(
             address: listen.isWildcard ? SocketName(host: "127.0.0.1", port: listen.port) : listen,
             region: configuration.s3.region,

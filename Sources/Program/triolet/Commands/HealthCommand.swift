@@ -10,11 +10,9 @@ struct HealthCommand: AsyncParsableCommand {
 
     @OptionGroup var node: AdminAddress
 
-    @Flag(help: "Wait until the node is ready.")
-    var wait = false
+    @Flag(help: "Wait until the node is ready.") var wait = false
 
-    @Option(help: "Longest wait, in seconds.")
-    var timeout: UInt16 = 60
+    @Option(help: "Longest wait, in seconds.") var timeout: UInt16 = 60
 
     func run() async throws {
         let address = try SocketName(argument: self.node.text)

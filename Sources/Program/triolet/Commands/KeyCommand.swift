@@ -10,9 +10,7 @@ struct KeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "key",
         abstract: "Create, list and delete access keys; grant access to buckets.",
-        subcommands: [
-            Create.self, List.self, Info.self, Delete.self, Grant.self, Revoke.self,
-        ]
+        subcommands: [Create.self, List.self, Info.self, Delete.self, Grant.self, Revoke.self]
     )
 
     struct Create: AsyncParsableCommand {
@@ -21,18 +19,12 @@ struct KeyCommand: AsyncParsableCommand {
             abstract: "Create a key, and its user if needed. Only this output shows the secret."
         )
 
-        @Option(help: "Name of the user. Default: a new user for this key.")
-        var user: String?
-        @Option(help: "Label of the key.")
-        var name: String?
-        @Option(help: "Import an existing access key; needs --secret-file.")
-        var accessKey: String?
-        @Option(help: "File whose first line is the secret of --access-key.")
-        var secretFile: String?
-        @Option(help: "When the key expires: after a time such as 90d, or at a date in UTC.")
-        var expires: String?
-        @Option(help: "File with a policy. The key may do only what this one allows, too.")
-        var policyFile: String?
+        @Option(help: "Name of the user. Default: a new user for this key.") var user: String?
+        @Option(help: "Label of the key.") var name: String?
+        @Option(help: "Import an existing access key; needs --secret-file.") var accessKey: String?
+        @Option(help: "File whose first line is the secret of --access-key.") var secretFile: String?
+        @Option(help: "When the key expires: after a time such as 90d, or at a date in UTC.") var expires: String?
+        @Option(help: "File with a policy. The key may do only what this one allows, too.") var policyFile: String?
         @OptionGroup var port: AdminOption
 
         func validate() throws {
@@ -53,13 +45,9 @@ struct KeyCommand: AsyncParsableCommand {
         /// In seconds since 1970.
         private static func expiry(_ text: String) throws(Failure) -> UInt64 {
             if let date = CalendarTime(iso8601: text) { return UInt64(clamping: date.seconds) }
-            let days =
-                text.hasSuffix("d") ? UInt16(text.dropLast()).map { Int64($0) * 86_400 } : nil
+            let days = text.hasSuffix("d") ? UInt16(text.dropLast()).map { Int64($0) * 86_400 } : nil
             guard let seconds = days ?? DurationText.duration(text)?.components.seconds else {
-                throw Failure(
-                    "invalid expiry \"\(text)\" (expected 90d, 12h or 2027-06-30)",
-                    .usage
-                )
+                throw Failure("invalid expiry \"\(text)\" (expected 90d, 12h or 2027-06-30)", .usage)
             }
             return UInt64(Date().timeIntervalSince1970.rounded(.up)) + UInt64(seconds)
         }
@@ -85,8 +73,7 @@ struct KeyCommand: AsyncParsableCommand {
             abstract: "Show the user and the grants of a key."
         )
 
-        @Argument(help: "The key: its id or a prefix of at least four characters.")
-        var key: String
+        @Argument(help: "The key: its id or a prefix of at least four characters.") var key: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -101,24 +88,16 @@ struct KeyCommand: AsyncParsableCommand {
             abstract: "Delete a key. Every node refuses it within 5 seconds."
         )
 
-        @Argument(help: "The key: its id or a prefix of at least four characters.")
-        var key: String
-        @Flag(help: "Confirm the deletion.")
-        var yes = false
+        @Argument(help: "The key: its id or a prefix of at least four characters.") var key: String
+        @Flag(help: "Confirm the deletion.") var yes = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             guard self.yes else {
-                throw Failure(
-                    "this denies access to all clients with \(self.key) (add --yes to confirm)",
-                    .usage
-                )
+                throw Failure("this denies access to all clients with \(self.key) (add --yes to confirm)", .usage)
             }
             let key = try await self.port.call(Endpoints.deleteKey, of: self.key)
-            try self.port.print(
-                key,
-                ["deleted \(key.id) of \(key.user.name); all nodes refuse it within 5 s"]
-            )
+            try self.port.print(key, ["deleted \(key.id) of \(key.user.name); all nodes refuse it within 5 s"])
         }
     }
 
@@ -166,19 +145,13 @@ struct KeyCommand: AsyncParsableCommand {
 
 /// A key, a bucket, and permissions to grant or revoke.
 struct GrantSubject: ParsableArguments {
-    @Argument(help: "The key: its id or a prefix of at least four characters.")
-    var key: String
-    @Argument(help: "The bucket.")
-    var bucket: String
-    @Flag(help: "List the bucket and read its objects.")
-    var read = false
-    @Flag(help: "Write and delete objects.")
-    var write = false
+    @Argument(help: "The key: its id or a prefix of at least four characters.") var key: String
+    @Argument(help: "The bucket.") var bucket: String
+    @Flag(help: "List the bucket and read its objects.") var read = false
+    @Flag(help: "Write and delete objects.") var write = false
 
-    @Flag(help: "Read and write, set locks but never end them, and delete unlocked versions.")
-    var backup = false
-    @Flag(help: "All permissions of the owner: settings, policy and deletion of the bucket.")
-    var owner = false
+    @Flag(help: "Read and write, set locks but never end them, and delete unlocked versions.") var backup = false
+    @Flag(help: "All permissions of the owner: settings, policy and deletion of the bucket.") var owner = false
 
     func validate() throws {
         guard !self.permissions.isEmpty else {
@@ -199,11 +172,9 @@ struct GrantSubject: ParsableArguments {
 extension GrantPermissions {
     /// Names of the permissions that are set.
     var names: [String] {
-        [
-            ("read", self.read), ("write", self.write), ("backup", self.backup),
-            ("owner", self.owner),
-        ]
-        .filter { $0.1 == true }.map(\.0)
+        [("read", self.read), ("write", self.write), ("backup", self.backup), ("owner", self.owner)].filter {
+            $0.1 == true
+        }.map(\.0)
     }
 }
 
@@ -213,8 +184,8 @@ enum KeyText {
         [["key", "name", "user", "from", "created", "expires"]]
             + keys.map { key in
                 [
-                    key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key),
-                    self.time(key.created), self.time(key.expires.map { Double($0) }),
+                    key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key), self.time(key.created),
+                    self.time(key.expires.map { Double($0) }),
                 ]
             }
     }
@@ -249,13 +220,8 @@ enum KeyText {
 
     /// User, bucket and permissions.
     static func line(_ grant: GrantReport) -> String {
-        let names = GrantPermissions(
-            read: grant.read,
-            write: grant.write,
-            backup: grant.backup,
-            owner: grant.owner
-        )
-        .names
+        let names = GrantPermissions(read: grant.read, write: grant.write, backup: grant.backup, owner: grant.owner)
+            .names
         return "\(grant.user.shown) on \(grant.bucket): "
             + (names.isEmpty ? "nothing granted" : names.joined(separator: ", "))
     }

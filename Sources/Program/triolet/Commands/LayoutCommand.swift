@@ -34,38 +34,23 @@ struct LayoutCommand: AsyncParsableCommand {
             abstract: "Replace a member by a waiting node."
         )
 
-        @Argument(help: "The member: its name or a prefix of its id.")
-        var old: String
-        @Argument(
-            help: "The waiting node: name, prefix of its id or peer address. Default: same name."
-        )
-        var new: String?
+        @Argument(help: "The member: its name or a prefix of its id.") var old: String
+        @Argument(help: "The waiting node: name, prefix of its id or peer address. Default: same name.") var new:
+            String?
 
-        @Flag(
-            help: "Also replace a member that is down and may have the only copy of some content."
-        )
-        var yes = false
+        @Flag(help: "Also replace a member that is down and may have the only copy of some content.") var yes = false
 
         @OptionGroup var change: LayoutChangeOptions
 
         func run() async throws {
-            try await self.change.run(
-                .init(replace: .init(old: self.old, new: self.new)),
-                isConfirmed: self.yes
-            )
+            try await self.change.run(.init(replace: .init(old: self.old, new: self.new)), isConfirmed: self.yes)
         }
     }
 
     struct Add: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "add",
-            abstract: "Add a waiting node."
-        )
+        static let configuration = CommandConfiguration(commandName: "add", abstract: "Add a waiting node.")
 
-        @Argument(
-            help: "The waiting node: name, prefix of its id or peer address. None lists them."
-        )
-        var node: String?
+        @Argument(help: "The waiting node: name, prefix of its id or peer address. None lists them.") var node: String?
 
         @OptionGroup var change: LayoutChangeOptions
 
@@ -75,8 +60,7 @@ struct LayoutCommand: AsyncParsableCommand {
             try self.change.port.print(
                 waiting,
                 LayoutText.table(waiting),
-                empty:
-                    "no node is waiting (one that is in no peer.seeds is added by its peer address)"
+                empty: "no node is waiting (one that is in no peer.seeds is added by its peer address)"
             )
         }
     }
@@ -87,17 +71,13 @@ struct LayoutCommand: AsyncParsableCommand {
             abstract: "Change a member in place; only the partitions that must move do so."
         )
 
-        @Argument(help: "The member: its name or a prefix of its id.")
-        var node: String
+        @Argument(help: "The member: its name or a prefix of its id.") var node: String
 
-        @Option(help: "Its failure domain.")
-        var zone: String?
+        @Option(help: "Its failure domain.") var zone: String?
 
-        @Option(help: "Its weight, for example 8TB.")
-        var capacity: String?
+        @Option(help: "Its weight, for example 8TB.") var capacity: String?
 
-        @Option(help: "Its peer address, host:port; the node has to listen there already.")
-        var address: String?
+        @Option(help: "Its peer address, host:port; the node has to listen there already.") var address: String?
 
         @OptionGroup var change: LayoutChangeOptions
 
@@ -129,8 +109,7 @@ struct LayoutCommand: AsyncParsableCommand {
             abstract: "Remove the row of a node that has left."
         )
 
-        @Argument(help: "The former member: its name or a prefix of its id.")
-        var node: String
+        @Argument(help: "The former member: its name or a prefix of its id.") var node: String
 
         @OptionGroup var change: LayoutChangeOptions
 
@@ -143,19 +122,15 @@ struct LayoutCommand: AsyncParsableCommand {
             abstract: "Remove a member; other nodes take over its partitions."
         )
 
-        @Argument(help: "The member: its name or a prefix of its id.")
-        var node: String
-        @Flag(help: "Confirm the removal.")
-        var yes = false
+        @Argument(help: "The member: its name or a prefix of its id.") var node: String
+        @Flag(help: "Confirm the removal.") var yes = false
         @OptionGroup var change: LayoutChangeOptions
 
         func run() async throws {
             guard self.yes || self.change.plan else {
                 // The question is the same without a cluster that responds.
-                let loss = try? await self.change.port.send(
-                    .init(remove: self.node),
-                    to: Endpoints.planLayout
-                ).response.loss
+                let loss = try? await self.change.port.send(.init(remove: self.node), to: Endpoints.planLayout).response
+                    .loss
                 throw Failure(
                     "this removes \(self.node) from the cluster" + (loss.map { "; \($0)" } ?? "")
                         + " (add --yes to confirm)",
@@ -175,15 +150,10 @@ extension AdminOptions {
 
 /// Options of all commands that change the layout.
 struct LayoutChangeOptions: ParsableArguments {
-    @Flag(
-        help: "Change nothing; show what would move, and which failures the cluster would tolerate."
-    )
-    var plan = false
+    @Flag(help: "Change nothing; show what would move, and which failures the cluster would tolerate.") var plan = false
 
-    @Option(
-        help: "Show the progress for at most this time; the change continues without the command."
-    )
-    var wait = WaitTime(.seconds(120))
+    @Option(help: "Show the progress for at most this time; the change continues without the command.") var wait =
+        WaitTime(.seconds(120))
 
     @OptionGroup var port: AdminOption
 
@@ -210,10 +180,7 @@ struct LayoutChangeOptions: ParsableArguments {
         }
         try self.port.print(report, LayoutText.lines(report))
         guard isDone else {
-            throw Failure(
-                "the layout change is still in progress (monitor it with: triolet status --watch)",
-                .degraded
-            )
+            throw Failure("the layout change is still in progress (monitor it with: triolet status --watch)", .degraded)
         }
     }
 }
@@ -230,8 +197,7 @@ enum LayoutText {
         let rows = plan.nodes.map { [$0.name, $0.zone, "\($0.before)", "\($0.after)"] }
         return TextTable.lines([["name", "zone", "partitions now", "afterwards"]] + rows) + [
             "moves:       \(plan.replicas) replicas of partitions, about "
-                + "\(ByteSize.text(bytes: plan.bytes)) of chunks",
-            "before:      \(StatusText.sentence(plan.before))",
+                + "\(ByteSize.text(bytes: plan.bytes)) of chunks", "before:      \(StatusText.sentence(plan.before))",
             "afterwards:  \(StatusText.sentence(plan.after))",
             "             (both with all nodes up)",
         ] + (self.note(plan).map { [$0] } ?? [])
@@ -241,26 +207,21 @@ enum LayoutText {
     static func note(_ plan: PlanReport) -> String? {
         let before = plan.before
         let after = plan.after
-        if after.nodes < before.nodes
-            || after.zones.contains(where: { !$1 && before.zones[$0] == true })
-        {
+        if after.nodes < before.nodes || after.zones.contains(where: { !$1 && before.zones[$0] == true }) {
             return "This makes the cluster less safe: it then \(StatusText.sentence(after))."
         }
         let grows = plan.nodes.count { $0.after > 0 } > plan.nodes.count { $0.before > 0 }
-        guard grows, after.nodes == before.nodes,
-            !after.zones.contains(where: { $1 && before.zones[$0] == false })
+        guard grows, after.nodes == before.nodes, !after.zones.contains(where: { $1 && before.zones[$0] == false })
         else { return nil }
-        return
-            "This change adds no fault tolerance: the cluster still \(StatusText.sentence(after))."
+        return "This change adds no fault tolerance: the cluster still \(StatusText.sentence(after))."
     }
 
     static func table(_ nodes: [LayoutReport.Node]) -> [[String]] {
         [["name", "id", "state", "up", "partitions", "capacity", "zone", "address"]]
             + nodes.map { node in
                 [
-                    node.name, String(node.id.prefix(8)), node.state.rawValue,
-                    node.up ? "yes" : "no", "\(node.partitions)",
-                    node.capacityBytes > 0 ? ByteSize.text(bytes: node.capacityBytes) : "-",
+                    node.name, String(node.id.prefix(8)), node.state.rawValue, node.up ? "yes" : "no",
+                    "\(node.partitions)", node.capacityBytes > 0 ? ByteSize.text(bytes: node.capacityBytes) : "-",
                     node.zone, node.address,
                 ]
             }

@@ -15,8 +15,8 @@ final class ProgressLine: Sendable {
     static func bar(_ fraction: Double) -> String {
         let fraction = min(1, max(0, fraction))
         let filled = Int(fraction * Double(Self.width))
-        return "[" + String(repeating: "#", count: filled)
-            + String(repeating: "-", count: Self.width - filled) + "] \(Int(fraction * 100)) %"
+        return "[" + String(repeating: "#", count: filled) + String(repeating: "-", count: Self.width - filled)
+            + "] \(Int(fraction * 100)) %"
     }
 
     /// Replaces the line, at most ten times a second.

@@ -12,11 +12,9 @@ struct QuotaCommand: AsyncParsableCommand {
     )
 
     struct Subject: ParsableArguments {
-        @Option(help: "Name of a bucket; it need not exist yet.")
-        var bucket: String?
+        @Option(help: "Name of a bucket; it need not exist yet.") var bucket: String?
 
-        @Option(help: "Name of a user: all buckets that the user owns together.")
-        var user: String?
+        @Option(help: "Name of a user: all buckets that the user owns together.") var user: String?
 
         func validate() throws {
             guard (self.bucket == nil) != (self.user == nil) else {
@@ -34,13 +32,11 @@ struct QuotaCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let accounts = try await self.port.call(Endpoints.usage)
-                .accounts
+            let accounts = try await self.port.call(Endpoints.usage).accounts
             let rows = accounts.map { account in
                 let quota = account.quota
                 return [quota.bucket == nil ? "user" : "bucket", quota.bucket ?? quota.user ?? ""]
-                    + BucketText.cells(account.usage)
-                    + ["\(account.usage.deleteMarkers)"] + Self.cells(quota)
+                    + BucketText.cells(account.usage) + ["\(account.usage.deleteMarkers)"] + Self.cells(quota)
             }
             try self.port.print(
                 accounts,
@@ -52,11 +48,7 @@ struct QuotaCommand: AsyncParsableCommand {
         private static let columns = ["markers", "max objects", "max size", "max buckets"]
 
         private static func cells(_ quota: QuotaReport) -> [String] {
-            [
-                quota.objects?.description, quota.bytes.map(ByteSize.text),
-                quota.buckets?.description,
-            ]
-            .map { $0 ?? "-" }
+            [quota.objects?.description, quota.bytes.map(ByteSize.text), quota.buckets?.description].map { $0 ?? "-" }
         }
     }
 
@@ -68,14 +60,11 @@ struct QuotaCommand: AsyncParsableCommand {
 
         @OptionGroup var subject: Subject
 
-        @Option(help: "Most bytes of all versions and open uploads, for example 500GiB.")
-        var bytes: String?
+        @Option(help: "Most bytes of all versions and open uploads, for example 500GiB.") var bytes: String?
 
-        @Option(help: "Most versions and delete markers together, and most open uploads.")
-        var objects: UInt64?
+        @Option(help: "Most versions and delete markers together, and most open uploads.") var objects: UInt64?
 
-        @Option(help: "Most buckets that a user may own; 0 denies CreateBucket.")
-        var buckets: UInt64?
+        @Option(help: "Most buckets that a user may own; 0 denies CreateBucket.") var buckets: UInt64?
 
         @OptionGroup var port: AdminOption
 
@@ -99,19 +88,13 @@ struct QuotaCommand: AsyncParsableCommand {
             let buckets = quota.buckets.map { " in \($0) buckets" } ?? ""
             try self.port.print(
                 quota,
-                [
-                    "quota set to \(size) and \(count) objects\(buckets);"
-                        + " all nodes apply it within 2 s"
-                ]
+                ["quota set to \(size) and \(count) objects\(buckets);" + " all nodes apply it within 2 s"]
             )
         }
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "remove",
-            abstract: "Remove a quota."
-        )
+        static let configuration = CommandConfiguration(commandName: "remove", abstract: "Remove a quota.")
 
         @OptionGroup var subject: Subject
         @OptionGroup var port: AdminOption

@@ -30,17 +30,12 @@ struct RecoverCommand: AsyncParsableCommand {
     /// Longest wait for the other nodes of the new cluster.
     private static let formationTimeout = Duration.seconds(600)
 
-    @Option(
-        parsing: .upToNextOption,
-        help: "Data directories and disks of the old cluster, or copies of them."
-    )
+    @Option(parsing: .upToNextOption, help: "Data directories and disks of the old cluster, or copies of them.")
     var from: [String]
 
-    @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.")
-    var snapshot: [String] = []
+    @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.") var snapshot: [String] = []
 
-    @Flag(help: "Accept that the writes which the command names may be missing.")
-    var acceptDataLoss = false
+    @Flag(help: "Accept that the writes which the command names may be missing.") var acceptDataLoss = false
 
     @OptionGroup var options: NodeOptions
 
@@ -61,11 +56,7 @@ struct RecoverCommand: AsyncParsableCommand {
         }
         guard self.acceptDataLoss else {
             let output = SalvageOutput()
-            let summary = try await salvage.run(
-                into: DryRun(),
-                background: TaskBackground(),
-                report: output.report
-            )
+            let summary = try await salvage.run(into: DryRun(), background: TaskBackground(), report: output.report)
             do { try output.finish(summary) } catch { Terminal.print("\(error)") }
             throw Failure("nothing was changed (add --accept-data-loss to go on)", .usage)
         }
@@ -92,10 +83,7 @@ struct RecoverCommand: AsyncParsableCommand {
         }
         let output = SalvageOutput()
         do {
-            let summary = try await ClusterRecovery(into: startup.node.coordinator).run(
-                salvage,
-                report: output.report
-            )
+            let summary = try await ClusterRecovery(into: startup.node.coordinator).run(salvage, report: output.report)
             Terminal.print(
                 "The new cluster has the data\(summary.losses > 0 ? " that is not listed" : "")."
                     + " Start this node, then run: triolet status"
@@ -103,8 +91,7 @@ struct RecoverCommand: AsyncParsableCommand {
             try output.finish(summary)
         } catch let error as ClusterError where error.code == .bucketAlreadyOwned {
             throw Failure(
-                "the new cluster has a bucket with an old one's name:"
-                    + " delete it, and remove the setting buckets"
+                "the new cluster has a bucket with an old one's name:" + " delete it, and remove the setting buckets"
             )
         } catch let error where !(error is Failure) {
             throw Failure("the recovery is incomplete, run the command again: \(error)")
@@ -119,9 +106,7 @@ struct RecoverCommand: AsyncParsableCommand {
             try self.checkIsNew(startup.node.coordinator.layout?.nodes.map(\.id) ?? [], salvage)
             // The old cluster may have used the newest format.
             if readiness == .ready, startup.node.storage.clusterFormat == .newest { return }
-            if case .notReady(let reason) = readiness, reason != last,
-                ContinuousClock.now - start > .seconds(2)
-            {
+            if case .notReady(let reason) = readiness, reason != last, ContinuousClock.now - start > .seconds(2) {
                 Terminal.printError(reason)
                 last = reason
             }
@@ -136,19 +121,13 @@ struct RecoverCommand: AsyncParsableCommand {
             return try self.checkIsNew([node], salvage)
         }
         guard Salvage.isDataDirectory(directory) else { return }
-        throw Failure(
-            "node.data, \(directory), has damaged data: choose an empty directory",
-            .usage
-        )
+        throw Failure("node.data, \(directory), has damaged data: choose an empty directory", .usage)
     }
 
     private static func checkIsNew(_ nodes: [NodeID], _ salvage: Salvage) throws(Failure) {
-        guard let old = salvage.layout?.nodes.first(where: { nodes.contains($0.id) }) else {
-            return
-        }
+        guard let old = salvage.layout?.nodes.first(where: { nodes.contains($0.id) }) else { return }
         throw Failure(
-            "\(old.name) belongs to the old cluster: stop all nodes,"
-                + " and give each an empty data directory",
+            "\(old.name) belongs to the old cluster: stop all nodes," + " and give each an empty data directory",
             .usage
         )
     }

@@ -20,8 +20,7 @@ struct RepairCommand: AsyncParsableCommand {
             abstract: "Start a repair round: each node checks the chunks of its share."
         )
 
-        @Option(help: "Show the progress for at most this time, for example 1h.")
-        var wait: WaitTime?
+        @Option(help: "Show the progress for at most this time, for example 1h.") var wait: WaitTime?
 
         @OptionGroup var port: NodeSelection
 
@@ -57,8 +56,7 @@ struct RepairCommand: AsyncParsableCommand {
     struct Lost: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "lost",
-            abstract:
-                "List the objects and parts whose content is lost. Exit code 3 if there are any.",
+            abstract: "List the objects and parts whose content is lost. Exit code 3 if there are any.",
             discussion: "Content that only nodes have which are down is listed, too."
         )
 
@@ -70,11 +68,7 @@ struct RepairCommand: AsyncParsableCommand {
             for member in members.filter(\.up).sorted(by: { $0.name < $1.name }) {
                 var query = ""
                 repeat {
-                    let page = try await self.port.call(
-                        Endpoints.lostOfNode,
-                        of: member.id,
-                        query: query
-                    )
+                    let page = try await self.port.call(Endpoints.lostOfNode, of: member.id, query: query)
                     for item in page.items { try self.port.print(item, [RepairText.line(item)]) }
                     count += page.items.count
                     query = page.next.map { "?after=\($0)" } ?? ""
@@ -108,8 +102,7 @@ struct ScrubCommand: AsyncParsableCommand {
             abstract: "Start a new scrub pass at full speed."
         )
 
-        @Option(help: "Show the progress for at most this time, for example 1h.")
-        var wait: WaitTime?
+        @Option(help: "Show the progress for at most this time, for example 1h.") var wait: WaitTime?
 
         @OptionGroup var port: NodeSelection
 
@@ -135,9 +128,7 @@ struct ScrubCommand: AsyncParsableCommand {
 }
 
 extension NodeSelection {
-    fileprivate func repairs() async throws -> (
-        reports: [(node: String, report: RepairReport)], isComplete: Bool
-    ) {
+    fileprivate func repairs() async throws -> (reports: [(node: String, report: RepairReport)], isComplete: Bool) {
         try await self.callEach(Endpoints.repairsOfNode)
     }
 
@@ -159,10 +150,7 @@ extension NodeSelection {
                 }
         }
         guard isDone else {
-            throw Failure(
-                "the \(work.rawValue) is still in progress (monitor it with: triolet status)",
-                .degraded
-            )
+            throw Failure("the \(work.rawValue) is still in progress (monitor it with: triolet status)", .degraded)
         }
         // With --json a node has one line, which scripts rely on.
         for (node, report) in last where !self.json {
@@ -176,10 +164,7 @@ extension NodeSelection {
                 (report.scrub.failedDisks ?? []).map { "\($0) of \(node)" }
             }
             guard failed.isEmpty else {
-                throw Failure(
-                    "the scrub has not read these failed disks: \(failed.joined(separator: ", "))",
-                    .degraded
-                )
+                throw Failure("the scrub has not read these failed disks: \(failed.joined(separator: ", "))", .degraded)
             }
         }
     }
@@ -190,8 +175,7 @@ extension RepairReport {
     fileprivate func hasEnded(_ work: RepairWork, since start: RepairReport) -> Bool {
         switch work {
         case .repair:
-            self.repair.rounds > start.repair.rounds && !self.repair.running
-                && self.repair.copiesMissing != nil
+            self.repair.rounds > start.repair.rounds && !self.repair.running && self.repair.copiesMissing != nil
         case .scrub: !self.scrub.running
         }
     }
@@ -202,11 +186,9 @@ enum RepairText {
     /// "photos/cat.jpg  3.0 MiB  version null"; a client has chosen the key, so it is escaped.
     static func line(_ item: LostReport.Item) -> String {
         let what =
-            item.part.map { "part \($0) of upload \(item.upload ?? "")" }
-            ?? item.version.map {
+            item.part.map { "part \($0) of upload \(item.upload ?? "")" } ?? item.version.map {
                 "version \($0)" + (item.inSnapshots ? ", in snapshots only" : "")
-            }
-            ?? "a list of old versions"
+            } ?? "a list of old versions"
         let name = LogRecord.printable("\(item.bucket)/\(item.key)")
         return "\(name)  \(ByteSize.text(bytes: item.bytes))  \(what)"
     }
@@ -225,11 +207,9 @@ enum RepairText {
     static func lines(_ repair: RepairReport.Repair) -> [String] {
         [
             "round:     " + (repair.running ? "in progress" : "not running")
-                + ", \(repair.rounds) completed since the node started"
-                + self.last(repair.lastEnd),
+                + ", \(repair.rounds) completed since the node started" + self.last(repair.lastEnd),
             "last:      \(repair.copiesChecked) replicas of \(repair.manifests) manifests checked, "
-                + "\(repair.copiesRepaired) repaired "
-                + "(\(ByteSize.text(bytes: repair.bytesMoved)) sent), "
+                + "\(repair.copiesRepaired) repaired " + "(\(ByteSize.text(bytes: repair.bytesMoved)) sent), "
                 + "\(repair.handoffsReturned) handoffs returned",
             "replicas:  " + (repair.copiesMissing.map { "\($0) missing" } ?? "unknown, checking"),
             "queue:     \(repair.waiting) waiting"
@@ -248,10 +228,8 @@ enum RepairText {
     static func lines(_ scrub: RepairReport.Scrub) -> [String] {
         [
             "pass:      \(ByteSize.text(bytes: scrub.bytesRead)) of "
-                + "\(ByteSize.text(bytes: scrub.bytesTotal)) verified"
-                + (scrub.running ? ", at full speed" : ""),
-            "passes:    \(scrub.passes) completed since the node started"
-                + self.last(scrub.lastEnd),
+                + "\(ByteSize.text(bytes: scrub.bytesTotal)) verified" + (scrub.running ? ", at full speed" : ""),
+            "passes:    \(scrub.passes) completed since the node started" + self.last(scrub.lastEnd),
             "corrupt:   \(scrub.damaged) chunks since the node started",
         ]
     }

@@ -21,28 +21,22 @@ struct SalvageCommand: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "Data directories and disks of one cluster.")
-    var directories: [String]
+    @Argument(help: "Data directories and disks of one cluster.") var directories: [String]
 
     @Option(
         help: """
             A new folder, or s3://BUCKET[/PREFIX] of an existing bucket. Without it the command \
             only lists what is missing.
             """
-    )
-    var to: String?
+    ) var to: String?
 
     @OptionGroup var s3: S3Options
 
-    @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.")
-    var snapshot: [String] = []
+    @Option(help: "BUCKET/NAME: take that bucket from its snapshot. May be repeated.") var snapshot: [String] = []
 
-    @Option(help: "The file of the cluster keys, to decrypt objects and access keys.")
-    var keyFile: String?
-    @Option(
-        help: ArgumentHelp("Objects above this size are uploaded in parts.", visibility: .hidden)
-    )
-    var partSize = "1GiB"
+    @Option(help: "The file of the cluster keys, to decrypt objects and access keys.") var keyFile: String?
+    @Option(help: ArgumentHelp("Objects above this size are uploaded in parts.", visibility: .hidden)) var partSize =
+        "1GiB"
 
     func run() async throws {
         let bucket = try self.to.flatMap { $0.hasPrefix("s3://") ? try self.bucket(at: $0) : nil }
@@ -50,20 +44,12 @@ struct SalvageCommand: AsyncParsableCommand {
         do throws(SecretFile.Refused) {
             if let path = self.keyFile { keys = try KeyFile.read(path) }
         } catch { throw Failure("--key-file: \(error)", .usage) }
-        let salvage = try await Salvage(
-            directories: self.directories,
-            keys: keys,
-            snapshots: self.snapshot
-        )
+        let salvage = try await Salvage(directories: self.directories, keys: keys, snapshots: self.snapshot)
         let target: any SalvageTarget =
             if let bucket { bucket } else if let to { try FolderTarget(to) } else { DryRun() }
         for line in salvage.statement { Terminal.print(line) }
         let output = SalvageOutput()
-        let summary = try await salvage.run(
-            into: target,
-            background: TaskBackground(),
-            report: output.report
-        )
+        let summary = try await salvage.run(into: target, background: TaskBackground(), report: output.report)
         if let to, let folder = target as? FolderTarget {
             let settings = SettingsDocument(
                 salvage.accessKeys,
@@ -86,10 +72,7 @@ struct SalvageCommand: AsyncParsableCommand {
             client: try self.s3.session().client,
             bucket: String(bucket),
             prefix: path.dropFirst().map { $0 + "/" }.joined(),
-            partBytes: min(
-                Limit.partBytesMax,
-                max(Limit.partBytesMin, try ByteSize.argument(self.partSize))
-            )
+            partBytes: min(Limit.partBytesMax, max(Limit.partBytesMin, try ByteSize.argument(self.partSize)))
         )
     }
 }

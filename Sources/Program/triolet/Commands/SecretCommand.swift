@@ -13,8 +13,7 @@ struct SecretCommand: AsyncParsableCommand {
     struct Rotate: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rotate",
-            abstract:
-                "Make the secrets in the files of all nodes the valid ones, without a restart.",
+            abstract: "Make the secrets in the files of all nodes the valid ones, without a restart.",
             discussion: """
                 First, on every node, rename the secret's FILE to FILE.previous and write the new \
                 secret to FILE. This command then makes both valid. Delete FILE.previous on every \
@@ -22,11 +21,9 @@ struct SecretCommand: AsyncParsableCommand {
                 """
         )
 
-        @Argument(help: "The secret: cluster (peer.secret_file) or root (root.secret_key_file).")
-        var secret: String
+        @Argument(help: "The secret: cluster (peer.secret_file) or root (root.secret_key_file).") var secret: String
 
-        @Flag(help: "Revoke a root secret even if clients may still use it.")
-        var force = false
+        @Flag(help: "Revoke a root secret even if clients may still use it.") var force = false
 
         @OptionGroup var port: AdminOption
 
@@ -39,16 +36,12 @@ struct SecretCommand: AsyncParsableCommand {
                 to: Endpoints.rotateSecret
             ).response
             var lines = [
-                (report.changed ? "" : "the files are unchanged: ")
-                    + "\(report.nodes) nodes accept "
+                (report.changed ? "" : "the files are unchanged: ") + "\(report.nodes) nodes accept "
                     + (report.previous
-                        ? "the new \(kind) secret and the previous one"
-                        : "only the \(kind) secret in their file")
+                        ? "the new \(kind) secret and the previous one" : "only the \(kind) secret in their file")
             ]
             if report.previous {
-                lines.append(
-                    "To revoke that, delete FILE.previous on every node and run this command again."
-                )
+                lines.append("To revoke that, delete FILE.previous on every node and run this command again.")
             }
             try self.port.print(report, lines)
         }

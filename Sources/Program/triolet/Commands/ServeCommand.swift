@@ -12,8 +12,7 @@ struct ServeCommand: AsyncParsableCommand {
         discussion: SettingsTable.help()
     )
 
-    @Flag(help: "Print a newly generated root key to standard output.")
-    var printNewKey = false
+    @Flag(help: "Print a newly generated root key to standard output.") var printNewKey = false
 
     @OptionGroup var options: NodeOptions
 

@@ -19,17 +19,13 @@ struct ServerCommand: AsyncParsableCommand {
         shouldDisplay: false
     )
 
-    @Argument(parsing: .captureForPassthrough, help: "Arguments of \"minio server\".")
-    var arguments: [String] = []
+    @Argument(parsing: .captureForPassthrough, help: "Arguments of \"minio server\".") var arguments: [String] = []
 
     func run() async throws {
         if ["-h", "--help"].contains(where: self.arguments.contains) {
             throw CleanExit.helpRequest(self)
         }
-        let options = MinIOOptions(
-            arguments: self.arguments,
-            environment: ProcessInfo.processInfo.environment
-        )
+        let options = MinIOOptions(arguments: self.arguments, environment: ProcessInfo.processInfo.environment)
         try await ServeCommand.run {
             do throws(ConfigurationError) {
                 return try options.configuration()
@@ -56,13 +52,9 @@ extension MinIOOptions {
             webhook.buckets = ["*"]
             webhook.token = token
             do throws(AdminError) {
-                configuration.coordinator.feed.fixedWebhooks[name] = try WebhookRecord(
-                    checking: webhook
-                )
+                configuration.coordinator.feed.fixedWebhooks[name] = try WebhookRecord(checking: webhook)
             } catch {
-                throw ConfigurationError(errors: [
-                    "MINIO_NOTIFY_WEBHOOK_* of \(name): \(error.message)"
-                ])
+                throw ConfigurationError(errors: ["MINIO_NOTIFY_WEBHOOK_* of \(name): \(error.message)"])
             }
         }
         configuration.printsNewRootKey = true
@@ -80,10 +72,7 @@ extension MinIOOptions {
     /// What an operator has to know of these options, once per start.
     private func log() -> [LogEntry] {
         var lines = self.aliases.map { alias in
-            LogEntry.info(
-                "option of MinIO translated",
-                ["option": "\(alias.name)", "setting": "\(alias.setting)"]
-            )
+            LogEntry.info("option of MinIO translated", ["option": "\(alias.name)", "setting": "\(alias.setting)"])
         }
         lines += self.ignored.map { name in
             .warning("option of MinIO ignored: it has no equivalent", ["option": "\(name)"])

@@ -7,8 +7,7 @@ import NodeSettings
 struct SettingsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "settings",
-        abstract:
-            "Export and import keys, identities, buckets with their rules, and quotas.",
+        abstract: "Export and import keys, identities, buckets with their rules, and quotas.",
         subcommands: [Export.self, Import.self]
     )
 
@@ -18,16 +17,13 @@ struct SettingsCommand: AsyncParsableCommand {
             abstract: "Write them to a file that only its owner can read: it has secret keys."
         )
 
-        @Argument(help: "The file; an earlier export is replaced, but no other file.")
-        var file: String
+        @Argument(help: "The file; an earlier export is replaced, but no other file.") var file: String
 
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             guard self.file != "-" else { throw ValidationError("expected the name of a file") }
-            if FileManager.default.fileExists(atPath: self.file),
-                (try? SettingsDocument(path: self.file)) == nil
-            {
+            if FileManager.default.fileExists(atPath: self.file), (try? SettingsDocument(path: self.file)) == nil {
                 throw Failure("\(self.file) exists and is no export: choose another name", .usage)
             }
 
@@ -46,8 +42,7 @@ struct SettingsCommand: AsyncParsableCommand {
         /// Buckets in one request, whose body has at most 2 MiB.
         private static let bucketsMax = 3
 
-        @Argument(help: "A file of settings export.")
-        var file: String
+        @Argument(help: "A file of settings export.") var file: String
 
         @OptionGroup var port: AdminOption
 
@@ -95,10 +90,7 @@ extension SettingsDocument {
             try SecretFile.create(
                 path,
                 String(
-                    decoding: try AdminJSON.encode(
-                        self,
-                        as: [.prettyPrinted, .withoutEscapingSlashes]
-                    ),
+                    decoding: try AdminJSON.encode(self, as: [.prettyPrinted, .withoutEscapingSlashes]),
                     as: UTF8.self
                 )
             )

@@ -13,8 +13,7 @@ struct StatusCommand: AsyncParsableCommand {
         abstract: "Show health, nodes, sizes, tasks and warnings. Exit code 3 unless health is ok."
     )
 
-    @Flag(help: "Show it again every two seconds, until Ctrl+C.")
-    var watch = false
+    @Flag(help: "Show it again every two seconds, until Ctrl+C.") var watch = false
 
     @OptionGroup var port: AdminOption
 
@@ -70,8 +69,7 @@ struct WaitTime: ExpressibleByArgument, Sendable {
     init(_ duration: Duration) { self.duration = duration }
 
     init?(argument: String) {
-        guard let duration = DurationText.duration(argument), duration <= .seconds(365 * 86_400)
-        else { return nil }
+        guard let duration = DurationText.duration(argument), duration <= .seconds(365 * 86_400) else { return nil }
         self.duration = duration
     }
 
@@ -84,8 +82,7 @@ enum StatusText {
         var lines = ["health:    \(report.health.rawValue): \(self.sentence(report.tolerance))"]
         if let usage = report.usage {
             lines.append(
-                "data:      \(self.sizes(usage));"
-                    + " copies by reference save \(self.size(report.savedBytes ?? 0))"
+                "data:      \(self.sizes(usage));" + " copies by reference save \(self.size(report.savedBytes ?? 0))"
             )
         }
         lines.append("replicas:  \(self.replicas(report))")
@@ -110,22 +107,14 @@ enum StatusText {
             lines += keys.map { key in
                 let nodes = key.waitsFor.joined(separator: ", ")
                 return "key:       \(key.name) \(key.version), \(key.state.rawValue)"
-                    + (nodes.isEmpty
-                        ? "" : key.state == .old ? ", rewrapping on \(nodes)" : " for \(nodes)")
+                    + (nodes.isEmpty ? "" : key.state == .old ? ", rewrapping on \(nodes)" : " for \(nodes)")
             }
-            lines.append(
-                "           keep a copy of the key file: without it encrypted data is lost"
-            )
+            lines.append("           keep a copy of the key file: without it encrypted data is lost")
         }
         lines +=
             [""]
             + TextTable.lines(
-                [
-                    [
-                        "node", "state", "version", "zone", "chunks", "used", "free", "reserve",
-                        "full on",
-                    ]
-                ]
+                [["node", "state", "version", "zone", "chunks", "used", "free", "reserve", "full on"]]
                     + report.nodes.map(self.row)
             )
         if !report.tasks.isEmpty { lines += [""] + report.tasks.map(self.line) }
@@ -139,12 +128,10 @@ enum StatusText {
         let degraded = report.tolerance.degradedPartitions
         let counts = report.nodes.compactMap(\.status?.missingReplicas)
         guard report.content == nil || report.content?.missingReplicas != nil else {
-            return (degraded == 0 ? "" : "missing for \(degraded) partitions; chunks ")
-                + "unknown, checking"
+            return (degraded == 0 ? "" : "missing for \(degraded) partitions; chunks ") + "unknown, checking"
         }
         let missing = max(report.content?.missingReplicas ?? 0, counts.reduce(0, +))
-        return degraded + missing == 0
-            ? "complete" : "missing for \(degraded) partitions and \(missing) chunks"
+        return degraded + missing == 0 ? "complete" : "missing for \(degraded) partitions and \(missing) chunks"
     }
 
     /// "tolerates the failure of 1 node; zone A may fail, but not zone B".
@@ -163,19 +150,17 @@ enum StatusText {
             }
         guard tolerance.zones.count > 1 else { return nodes }
         func names(tolerated: Bool) -> String {
-            tolerance.zones.filter { $0.value == tolerated && !checking.contains($0.key) }.keys
-                .sorted().joined(separator: " or ")
+            tolerance.zones.filter { $0.value == tolerated && !checking.contains($0.key) }.keys.sorted().joined(
+                separator: " or "
+            )
         }
-        let unknown =
-            checking.isEmpty
-            ? "" : "; zone \(checking.joined(separator: " or ")): unknown, checking"
+        let unknown = checking.isEmpty ? "" : "; zone \(checking.joined(separator: " or ")): unknown, checking"
         let tolerated = names(tolerated: true)
         let others = names(tolerated: false)
         guard !tolerated.isEmpty else {
             return nodes + (checking.isEmpty ? "; no zone may fail" : unknown)
         }
-        return nodes + "; zone \(tolerated) may fail"
-            + (others.isEmpty ? "" : ", but not zone \(others)") + unknown
+        return nodes + "; zone \(tolerated) may fail" + (others.isEmpty ? "" : ", but not zone \(others)") + unknown
     }
 
     private static func row(_ node: StatusReport.Node) -> [String] {
@@ -183,19 +168,13 @@ enum StatusText {
         let state =
             !layout.up
             ? "down"
-            : node.status?.notReady != nil
-                ? "not ready" : layout.state == .member ? "up" : layout.state.rawValue
+            : node.status?.notReady != nil ? "not ready" : layout.state == .member ? "up" : layout.state.rawValue
         guard let status = node.status else {
-            return [layout.name, state, "-", layout.zone]
-                + [String](repeating: "-", count: 5)
+            return [layout.name, state, "-", layout.zone] + [String](repeating: "-", count: 5)
         }
-        let sizes = [
-            status.chunkBytes, status.diskBytes - min(status.diskBytes, status.freeBytes),
-            status.freeBytes,
-        ]
+        let sizes = [status.chunkBytes, status.diskBytes - min(status.diskBytes, status.freeBytes), status.freeBytes]
         return [layout.name, state, status.version, layout.zone] + sizes.map(ByteSize.text) + [
-            ByteSize.text(bytes: status.reserveLeftBytes),
-            status.fullAt.map(StatusReport.day) ?? "-",
+            ByteSize.text(bytes: status.reserveLeftBytes), status.fullAt.map(StatusReport.day) ?? "-",
         ]
     }
 
@@ -205,16 +184,14 @@ enum StatusText {
             parts.append("\(task.partitionsDone) of \(task.partitions) partitions")
         }
         parts.append(
-            ByteSize.text(bytes: task.bytesDone)
-                + (task.bytes.map { " of \(ByteSize.text(bytes: $0))" } ?? "")
+            ByteSize.text(bytes: task.bytesDone) + (task.bytes.map { " of \(ByteSize.text(bytes: $0))" } ?? "")
         )
         if let rate = task.bytesPerSecond, rate >= 1 {
             parts.append(ByteSize.text(bytes: UInt64(rate)) + "/s")
         }
         if let seconds = task.secondsLeft { parts.append("\(self.time(seconds)) left") }
         if let obstacle = task.waitsFor { parts.append("waits for \(obstacle)") }
-        return
-            "\(task.kind.rawValue) on \(task.node)  \(ProgressLine.bar(task.fraction))  "
+        return "\(task.kind.rawValue) on \(task.node)  \(ProgressLine.bar(task.fraction))  "
             + parts.joined(separator: ", ")
     }
 
@@ -234,7 +211,6 @@ enum StatusText {
 
     private static func time(_ seconds: Double) -> String {
         let seconds = Int(min(seconds, 1e9).rounded(.up))
-        return seconds < 120
-            ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
+        return seconds < 120 ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
     }
 }

@@ -2,10 +2,7 @@ import ArgumentParser
 import NodeSettings
 
 struct VersionCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "version",
-        abstract: "Print the version."
-    )
+    static let configuration = CommandConfiguration(commandName: "version", abstract: "Print the version.")
 
     func run() async throws {
         Terminal.print("triolet \(ProductVersion.text)")

@@ -9,11 +9,10 @@ import S3Protocol
 import StoreModel
 import Synchronization
 
-/// Stores an object, copies it by reference and independently, reads all back, and measures it;
-/// then runs the ``FolderDemo``, and copies the object again with a killed node.
+/// Stores an object, copies it by reference and independently, reads all back, and measures it; then runs the
+/// ``FolderDemo``, and copies the object again with a killed node.
 ///
-/// The steps use different nodes. Times are measured here; bytes are differences of the nodes'
-/// metrics.
+/// The steps use different nodes. Times are measured here; bytes are differences of the nodes' metrics.
 struct Demo: Sendable {
     static let bucket = "demo"
 
@@ -74,16 +73,15 @@ struct Demo: Sendable {
         self.say(
             "PUT",
             "original",
-            ByteSize.text(bytes: self.content.bytes)
-                + ", compressed to \(ByteSize.text(bytes: stored)) x \(replicas)",
+            ByteSize.text(bytes: self.content.bytes) + ", compressed to \(ByteSize.text(bytes: stored)) x \(replicas)",
             time
         )
     }
 
     /// `isClusterIdle` is false if the loss of a node may cause traffic that is not the copy's.
     private func copyByReference(to key: String, isClusterIdle: Bool) async throws {
-        // On a busy machine a late replica of the original may arrive during the copy. The copy is
-        // then measured again: if it moved content, it would do so every time.
+        // On a busy machine a late replica of the original may arrive during the copy. The copy is then measured again:
+        // if it moved content, it would do so every time.
         for attemptsLeft in (0..<10).reversed() {
             let (moved, time) = try await self.measured {
                 try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
@@ -109,12 +107,7 @@ struct Demo: Sendable {
         guard moved.through == 0 else {
             throw Failure("an independent copy went through its coordinator: \(moved)")
         }
-        self.say(
-            "COPY",
-            key,
-            "independent: \(ByteSize.text(bytes: moved.onTheWire)) from node to node",
-            time
-        )
+        self.say("COPY", key, "independent: \(ByteSize.text(bytes: moved.onTheWire)) from node to node", time)
     }
 
     private func get(_ key: String, _ hash: [UInt8]) async throws {
@@ -143,9 +136,7 @@ struct Demo: Sendable {
         }
     }
 
-    private func measured(
-        _ step: () async throws -> S3Response
-    ) async throws -> (moved: Moved, time: Duration) {
+    private func measured(_ step: () async throws -> S3Response) async throws -> (moved: Moved, time: Duration) {
         let before = try await self.quiescentSample()
         let started = ContinuousClock.now
         _ = try await step()
@@ -160,15 +151,12 @@ struct Demo: Sendable {
                 pulled: more("copy_chunk_bytes_pulled_total"),
                 onTheWire: more("peer_body_bytes_total", ["direction": "sent"]),
                 // A replica that gets its chunk from a relay counts it as pulled.
-                written: more("node_chunk_bytes_written_total")
-                    + more("node_chunk_bytes_pulled_total")
-            ),
-            time: time
+                written: more("node_chunk_bytes_written_total") + more("node_chunk_bytes_pulled_total")
+            ), time: time
         )
     }
 
-    /// A sample taken while nothing is transferred: the third replica of a chunk may be written
-    /// after the response.
+    /// A sample taken while nothing is transferred: the third replica of a chunk may be written after the response.
     private func quiescentSample() async throws -> MetricSample {
         let name = "triolet_peer_body_bytes_total"
         var sample = try await MetricSample.take(from: self.cluster)
@@ -194,9 +182,7 @@ struct Demo: Sendable {
         func column(_ text: String, _ width: Int) -> String {
             text + String(repeating: " ", count: max(1, width - text.count))
         }
-        Terminal.print(
-            column(verb, 10) + column(address, 17) + column(what, 43) + DurationText.text(time)
-        )
+        Terminal.print(column(verb, 10) + column(address, 17) + column(what, 43) + DurationText.text(time))
     }
 }
 
@@ -210,12 +196,7 @@ extension S3Client {
         }
     }
 
-    init(
-        _ address: SocketName,
-        _ key: NodeConfiguration.RootKey,
-        token: String? = nil,
-        region: String
-    ) {
+    init(_ address: SocketName, _ key: NodeConfiguration.RootKey, token: String? = nil, region: String) {
         self.init(
             HTTPOrigin(host: address.host, port: address.port),
             signer: RequestSigner(

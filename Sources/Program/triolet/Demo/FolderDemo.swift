@@ -8,8 +8,8 @@ import StoreModel
 
 /// Uploads a folder, copies it by one request, takes a snapshot, deletes it, and rolls back.
 ///
-/// After each step the objects are read back and compared with the files. Each run has a new
-/// bucket, so the deletion and the rollback cannot reach anything that the user has stored.
+/// After each step the objects are read back and compared with the files. Each run has a new bucket, so the deletion
+/// and the rollback cannot reach anything that the user has stored.
 struct FolderDemo {
     /// The SHA-256 of each file, by its path in the folder.
     private typealias Hashes = [ExactText: [UInt8]]
@@ -83,9 +83,7 @@ struct FolderDemo {
     }
 
     /// Runs a job on the uploaded folder, and waits for its end.
-    private func runJob(_ operation: String, in bucket: String, with target: [(String, String)])
-        async throws
-    {
+    private func runJob(_ operation: String, in bucket: String, with target: [(String, String)]) async throws {
         let jobs = JobClient(session: S3Session(self.cluster.client(1)))
         let elements = [("Operation", operation), ("Prefix", "folder/")] + target
         let started = try await jobs.start(in: bucket, elements: elements, about: bucket)
@@ -98,8 +96,7 @@ struct FolderDemo {
         try await upload.forEachItem { item in
             guard item.bytes != nil, item.name.utf8.last != 0x2F else { return }
             let path = item.name.utf8.dropFirst(KeyPrefix.folder(self.path).utf8.count)
-            hashes[ExactText(String(decoding: path, as: UTF8.self))] =
-                try DemoContent(file: item.name).hash()
+            hashes[ExactText(String(decoding: path, as: UTF8.self))] = try DemoContent(file: item.name).hash()
         }
         return hashes
     }

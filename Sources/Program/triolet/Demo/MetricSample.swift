@@ -8,19 +8,16 @@ struct MetricSample: Sendable {
     static func take(from cluster: LocalCluster) async throws -> MetricSample {
         var sample = MetricSample()
         for number in cluster.plan.numbers where cluster.process(number) != nil {
-            sample.add(
-                try await HTTPEndpoint.admin(cluster.plan.admin(number)).fetch("/metrics").text
-            )
+            sample.add(try await HTTPEndpoint.admin(cluster.plan.admin(number)).fetch("/metrics").text)
         }
         return sample
     }
 
     mutating func add(_ text: String) {
         for line in text.split(separator: "\n") where !line.hasPrefix("#") {
-            guard
-                let blank = line.lastIndex(of: " "),
-                let value = Double(line[line.index(after: blank)...])
-            else { continue }
+            guard let blank = line.lastIndex(of: " "), let value = Double(line[line.index(after: blank)...]) else {
+                continue
+            }
             self.values[String(line[..<blank]), default: 0] += value
         }
     }
@@ -35,9 +32,7 @@ struct MetricSample: Sendable {
     }
 
     /// The increase since an earlier sample; never negative.
-    func more(than earlier: MetricSample, _ name: String, _ labels: [String: String] = [:])
-        -> UInt64
-    {
+    func more(than earlier: MetricSample, _ name: String, _ labels: [String: String] = [:]) -> UInt64 {
         UInt64(max(0, self.sum(name, labels) - earlier.sum(name, labels)))
     }
 }

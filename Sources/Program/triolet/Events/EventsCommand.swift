@@ -13,28 +13,18 @@ struct EventsCommand: AsyncParsableCommand {
 
     /// One subscription.
     struct Selection: ParsableArguments {
-        @Argument(help: "The bucket.")
-        var bucket: String
+        @Argument(help: "The bucket.") var bucket: String
 
-        @Argument(help: "The webhook to which it subscribes.")
-        var webhook: String
+        @Argument(help: "The webhook to which it subscribes.") var webhook: String
 
         @OptionGroup var port: AdminOption
 
-        func page<Page>(of endpoint: Endpoint<EmptyBody, Page>, after: String?) async throws -> Page
-        {
-            try await self.port.call(
-                endpoint,
-                of: self.bucket,
-                self.webhook,
-                query: after.map { "?after=" + $0 } ?? ""
-            )
+        func page<Page>(of endpoint: Endpoint<EmptyBody, Page>, after: String?) async throws -> Page {
+            try await self.port.call(endpoint, of: self.bucket, self.webhook, query: after.map { "?after=" + $0 } ?? "")
         }
 
         /// Calls an endpoint for all pages, and prints how many dead letters are gone.
-        func removeAll(by endpoint: Endpoint<EmptyBody, DeadLetterProgress>, as verb: String)
-            async throws
-        {
+        func removeAll(by endpoint: Endpoint<EmptyBody, DeadLetterProgress>, as verb: String) async throws {
             var total = DeadLetterProgress()
             let progress = ProgressLine()
             repeat {
@@ -64,8 +54,7 @@ struct EventsCommand: AsyncParsableCommand {
             let rows = all.map { report -> [String] in
                 [
                     report.bucket, report.webhook, "\(report.waiting)", "\(report.oldestSeconds) s",
-                    "\(report.deadLetters)" + (report.deadLettersMax.map { " of \($0)" } ?? ""),
-                    report.error ?? "",
+                    "\(report.deadLetters)" + (report.deadLettersMax.map { " of \($0)" } ?? ""), report.error ?? "",
                 ]
             }
             try self.port.print(
@@ -90,10 +79,7 @@ struct EventsCommand: AsyncParsableCommand {
             repeat {
                 let page = try await self.selection.page(of: Endpoints.deadLetters, after: after)
                 for letter in page.letters {
-                    try self.selection.port.print(
-                        letter,
-                        ["\(letter.time)  \(letter.event)  \(letter.key)"]
-                    )
+                    try self.selection.port.print(letter, ["\(letter.time)  \(letter.event)  \(letter.key)"])
                 }
                 after = page.next
             } while after != nil
@@ -121,35 +107,20 @@ struct EventsCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        @Flag(help: "Also the events that are still retried.")
-        var waiting = false
+        @Flag(help: "Also the events that are still retried.") var waiting = false
 
-        @Flag(help: "Confirm that the receiver will never get them.")
-        var yes = false
+        @Flag(help: "Confirm that the receiver will never get them.") var yes = false
 
         func run() async throws {
             let selection = self.selection
             guard self.yes else {
-                throw Failure(
-                    "the receiver would never get these events (add --yes to confirm)",
-                    .usage
-                )
+                throw Failure("the receiver would never get these events (add --yes to confirm)", .usage)
             }
             guard self.waiting else {
-                return try await selection.removeAll(
-                    by: Endpoints.discardDeadLetters,
-                    as: "discarded"
-                )
+                return try await selection.removeAll(by: Endpoints.discardDeadLetters, as: "discarded")
             }
-            _ = try await selection.port.call(
-                Endpoints.discardEvents,
-                of: selection.bucket,
-                selection.webhook
-            )
-            try selection.port.print(
-                ["discarded": "all"],
-                ["dead letters and waiting events discarded"]
-            )
+            _ = try await selection.port.call(Endpoints.discardEvents, of: selection.bucket, selection.webhook)
+            try selection.port.print(["discarded": "all"], ["dead letters and waiting events discarded"])
         }
     }
 }

@@ -17,34 +17,25 @@ struct WebhookCommand: AsyncParsableCommand {
             aliases: ["set"]
         )
 
-        @Argument(help: "The name of the webhook in subscriptions and other commands.")
-        var name: String
+        @Argument(help: "The name of the webhook in subscriptions and other commands.") var name: String
 
-        @Argument(help: "The address to which nodes post, such as https://app.example/events.")
-        var url: String?
+        @Argument(help: "The address to which nodes post, such as https://app.example/events.") var url: String?
 
-        @Option(
-            help: "A bucket that may subscribe, or 'logs-*', or '*'. Repeat it for all of them."
-        )
-        var bucket: [String] = []
+        @Option(help: "A bucket that may subscribe, or 'logs-*', or '*'. Repeat it for all of them.") var bucket:
+            [String] = []
 
-        @Option(help: "File whose first line is the bearer token that the receiver expects.")
-        var bearerFile: String?
+        @Option(help: "File whose first line is the bearer token that the receiver expects.") var bearerFile: String?
 
-        @Flag(help: "Send no bearer token any more. A new URL needs this or --bearer-file.")
-        var noBearer = false
+        @Flag(help: "Send no bearer token any more. A new URL needs this or --bearer-file.") var noBearer = false
 
-        @Option(help: "File with the signing secret, whsec_ and Base64. Default: a generated one.")
-        var secretFile: String?
+        @Option(help: "File with the signing secret, whsec_ and Base64. Default: a generated one.") var secretFile:
+            String?
 
-        @Option(help: "PEM file with the authorities to trust. Default: those of the system.")
-        var caFile: String?
+        @Option(help: "PEM file with the authorities to trust. Default: those of the system.") var caFile: String?
 
-        @Option(help: "How long an event is retried before it is a dead letter. Default: 1h.")
-        var retryFor: String?
+        @Option(help: "How long an event is retried before it is a dead letter. Default: 1h.") var retryFor: String?
 
-        @Option(help: "The bound of the dead letters of each bucket. Default: 100000.")
-        var deadLetters: Int?
+        @Option(help: "The bound of the dead letters of each bucket. Default: 100000.") var deadLetters: Int?
 
         @OptionGroup var port: AdminOption
 
@@ -68,19 +59,14 @@ struct WebhookCommand: AsyncParsableCommand {
                 return Int(time.components.seconds)
             }
             let stored = try await self.port.send(webhook, to: Endpoints.setWebhook).response
-            var lines = [
-                "webhook \(stored.name): \(stored.bucketText) may subscribe to \(stored.arn ?? "")"
-            ]
+            var lines = ["webhook \(stored.name): \(stored.bucketText) may subscribe to \(stored.arn ?? "")"]
             if let secret = stored.signingSecret { lines.append("signing secret: \(secret)") }
             try self.port.print(stored, lines)
         }
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "list",
-            abstract: "List all webhooks."
-        )
+        static let configuration = CommandConfiguration(commandName: "list", abstract: "List all webhooks.")
 
         @OptionGroup var port: AdminOption
 
@@ -88,8 +74,8 @@ struct WebhookCommand: AsyncParsableCommand {
             let webhooks = try await self.port.call(Endpoints.webhooks).webhooks
             let rows = webhooks.map {
                 [
-                    $0.name, $0.url ?? "", $0.bucketText,
-                    DurationText.setting(.seconds($0.retrySeconds ?? 0)), $0.arn ?? "",
+                    $0.name, $0.url ?? "", $0.bucketText, DurationText.setting(.seconds($0.retrySeconds ?? 0)),
+                    $0.arn ?? "",
                 ]
             }
             try self.port.print(
@@ -106,11 +92,9 @@ struct WebhookCommand: AsyncParsableCommand {
             abstract: "Forget a webhook and its secrets."
         )
 
-        @Argument(help: "Its name.")
-        var name: String
+        @Argument(help: "Its name.") var name: String
 
-        @Flag(help: "Confirm it although buckets subscribe to it.")
-        var yes = false
+        @Flag(help: "Confirm it although buckets subscribe to it.") var yes = false
 
         @OptionGroup var port: AdminOption
 

@@ -26,11 +26,7 @@ struct ListIdentities<Command: IdentityCommand>: AsyncParsableCommand {
 
     func run() async throws {
         let rows = Command.rows(in: try await self.port.call(Endpoints.identities))
-        try self.port.print(
-            rows.map(\.entry),
-            [Command.columns] + rows.map(\.cells),
-            empty: "no \(Command.kind)"
-        )
+        try self.port.print(rows.map(\.entry), [Command.columns] + rows.map(\.cells), empty: "no \(Command.kind)")
     }
 }
 
@@ -42,10 +38,8 @@ struct DeleteIdentity<Command: IdentityCommand>: AsyncParsableCommand {
         )
     }
 
-    @Argument(help: "Its name.")
-    var name: String
-    @Flag(help: "Confirm the deletion.")
-    var yes = false
+    @Argument(help: "Its name.") var name: String
+    @Flag(help: "Confirm the deletion.") var yes = false
     @OptionGroup var port: AdminOption
 
     func run() async throws {
@@ -63,8 +57,7 @@ struct DisableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
         )
     }
 
-    @Argument(help: "Its name.")
-    var name: String
+    @Argument(help: "Its name.") var name: String
     @OptionGroup var port: AdminOption
 
     func run() async throws {
@@ -79,14 +72,10 @@ struct DisableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
 
 struct EnableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        CommandConfiguration(
-            commandName: "enable",
-            abstract: "Accept a disabled \(Command.kind.singular) again."
-        )
+        CommandConfiguration(commandName: "enable", abstract: "Accept a disabled \(Command.kind.singular) again.")
     }
 
-    @Argument(help: "Its name.")
-    var name: String
+    @Argument(help: "Its name.") var name: String
     @OptionGroup var port: AdminOption
 
     func run() async throws {
@@ -112,10 +101,7 @@ extension AdminOptions {
 
     /// Prints `user alice: disabled`.
     func report(_ result: String, _ kind: IdentityKind, named name: String) throws {
-        try self.print(
-            [kind.singular: name, "result": result],
-            ["\(kind.singular) \(name): \(result)"]
-        )
+        try self.print([kind.singular: name, "result": result], ["\(kind.singular) \(name): \(result)"])
     }
 }
 

@@ -14,9 +14,7 @@ struct IssuerCommand: IdentityCommand {
     static let loss = "works only if no role has it"
     static let columns = ["issuer", "url"]
 
-    static func rows(in document: IdentityDocument) -> [(
-        entry: IdentityDocument.Issuer, cells: [String]
-    )] {
+    static func rows(in document: IdentityDocument) -> [(entry: IdentityDocument.Issuer, cells: [String])] {
         (document.issuers ?? []).map { ($0, [$0.name, $0.url]) }
     }
 
@@ -27,18 +25,14 @@ struct IssuerCommand: IdentityCommand {
             aliases: ["create"]
         )
 
-        @Argument(help: "Its name, with which the names of its identities begin.")
-        var name: String
-        @Argument(help: "Its URL, exactly as in the claim iss.")
-        var url: String
-        @Option(help: "A PEM file on every node with the authorities of its certificate.")
-        var caFile: String?
-        @Option(help: "A file on every node with a token of this issuer, as Kubernetes demands.")
-        var bearerFile: String?
-        @Option(help: "A file here with the console's client secret. A public client has none.")
-        var clientSecretFile: String?
-        @Option(help: "A scope that the console requests besides openid; repeatable.")
-        var scope: [String] = []
+        @Argument(help: "Its name, with which the names of its identities begin.") var name: String
+        @Argument(help: "Its URL, exactly as in the claim iss.") var url: String
+        @Option(help: "A PEM file on every node with the authorities of its certificate.") var caFile: String?
+        @Option(help: "A file on every node with a token of this issuer, as Kubernetes demands.") var bearerFile:
+            String?
+        @Option(help: "A file here with the console's client secret. A public client has none.") var clientSecretFile:
+            String?
+        @Option(help: "A scope that the console requests besides openid; repeatable.") var scope: [String] = []
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -47,15 +41,8 @@ struct IssuerCommand: IdentityCommand {
             issuer.tokenFile = self.bearerFile
             issuer.scopes = self.scope
             issuer.clientSecret = try self.clientSecretFile.map(ArgumentFile.secret)
-            try await self.port.send(
-                IdentityDocument(issuers: [issuer]),
-                to: Endpoints.setIdentities
-            )
-            try self.port.report(
-                "stored (test it with: triolet issuer check \(self.name))",
-                .issuers,
-                named: self.name
-            )
+            try await self.port.send(IdentityDocument(issuers: [issuer]), to: Endpoints.setIdentities)
+            try self.port.report("stored (test it with: triolet issuer check \(self.name))", .issuers, named: self.name)
         }
     }
 
@@ -65,16 +52,12 @@ struct IssuerCommand: IdentityCommand {
             abstract: "Let a node fetch the keys of an issuer."
         )
 
-        @Argument(help: "Its name.")
-        var name: String
+        @Argument(help: "Its name.") var name: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             let report = try await self.port.call(Endpoints.checkIssuer, of: self.name)
-            try self.port.print(
-                report,
-                ["issuer \(self.name): answers; public keys: \(report.keys)"]
-            )
+            try self.port.print(report, ["issuer \(self.name): answers; public keys: \(report.keys)"])
         }
     }
 }
@@ -84,22 +67,19 @@ struct RoleCommand: IdentityCommand {
         commandName: "role",
         abstract: "Give policies to the holders of an issuer's tokens.",
         subcommands: [
-            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self,
-            EnableIdentity<Self>.self, DeleteIdentity<Self>.self,
+            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self, EnableIdentity<Self>.self,
+            DeleteIdentity<Self>.self,
         ]
     )
     static let kind = IdentityKind.roles
     static let loss = "ends its sessions and their jobs"
     static let columns = ["role", "status", "issuer", "audience", "claims", "policies", "console"]
 
-    static func rows(in document: IdentityDocument) -> [(
-        entry: IdentityDocument.Role, cells: [String]
-    )] {
+    static func rows(in document: IdentityDocument) -> [(entry: IdentityDocument.Role, cells: [String])] {
         (document.roles ?? []).map { role in
             let cells = [
-                role.name, role.disabled == true ? "disabled" : "enabled", role.issuer,
-                role.audience,
-                role.claims.cell, (role.policies ?? []).cell, (role.console ?? .off).rawValue,
+                role.name, role.disabled == true ? "disabled" : "enabled", role.issuer, role.audience, role.claims.cell,
+                (role.policies ?? []).cell, (role.console ?? .off).rawValue,
             ]
             return (role, cells)
         }
@@ -112,22 +92,15 @@ struct RoleCommand: IdentityCommand {
             aliases: ["create"]
         )
 
-        @Argument(help: "Its name.")
-        var name: String
-        @Option(help: "The name of its issuer.")
-        var issuer: String
-        @Option(help: "The claim aud of its tokens; for the console the client id.")
-        var audience: String
-        @Option(help: "CLAIM=PATTERN, with * and ?. Each claim must match one of its patterns.")
-        var claim: [String]
-        @Option(help: "The name of a policy; repeatable.")
-        var policy: [String] = []
-        @Option(help: "Give a session only those of the policies that this claim names.")
-        var policyClaim: String?
-        @Option(help: "The longest session.")
-        var maxSession = "12h"
-        @Option(help: "The pages of the console; cluster includes the whole admin API.")
-        var console = IdentityDocument.Role.Console.off
+        @Argument(help: "Its name.") var name: String
+        @Option(help: "The name of its issuer.") var issuer: String
+        @Option(help: "The claim aud of its tokens; for the console the client id.") var audience: String
+        @Option(help: "CLAIM=PATTERN, with * and ?. Each claim must match one of its patterns.") var claim: [String]
+        @Option(help: "The name of a policy; repeatable.") var policy: [String] = []
+        @Option(help: "Give a session only those of the policies that this claim names.") var policyClaim: String?
+        @Option(help: "The longest session.") var maxSession = "12h"
+        @Option(help: "The pages of the console; cluster includes the whole admin API.") var console = IdentityDocument
+            .Role.Console.off
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -145,11 +118,7 @@ struct RoleCommand: IdentityCommand {
             role.sessionSeconds = Int(duration.components.seconds)
             role.console = self.console
             try await self.port.send(IdentityDocument(roles: [role]), to: Endpoints.setIdentities)
-            try self.port.report(
-                "stored as \(AssumedRole.arn(of: self.name))",
-                .roles,
-                named: self.name
-            )
+            try self.port.report("stored as \(AssumedRole.arn(of: self.name))", .roles, named: self.name)
         }
     }
 }

@@ -7,22 +7,19 @@ struct UserCommand: IdentityCommand {
         commandName: "user",
         abstract: "List, disable and delete users. A user is created with its first key.",
         subcommands: [
-            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self,
-            EnableIdentity<Self>.self, DeleteIdentity<Self>.self,
+            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self, EnableIdentity<Self>.self,
+            DeleteIdentity<Self>.self,
         ]
     )
     static let kind = IdentityKind.users
     static let loss = "deletes its keys, and keeps its buckets and grants"
     static let columns = ["user", "status", "policies", "groups", "creates buckets"]
 
-    static func rows(in document: IdentityDocument) -> [(
-        entry: IdentityDocument.User, cells: [String]
-    )] {
+    static func rows(in document: IdentityDocument) -> [(entry: IdentityDocument.User, cells: [String])] {
         (document.users ?? []).map { user in
             let groups = (document.groups ?? []).filter { $0.members?.contains(user.name) == true }
             let cells = [
-                user.name, user.disabled == true ? "disabled" : "enabled",
-                (user.policies ?? []).cell,
+                user.name, user.disabled == true ? "disabled" : "enabled", (user.policies ?? []).cell,
                 groups.map(\.name).cell, user.createsBuckets == false ? "by a policy" : "yes",
             ]
             return (user, cells)
@@ -36,10 +33,8 @@ struct UserCommand: IdentityCommand {
             aliases: ["create"]
         )
 
-        @Argument(help: "Its name.")
-        var name: String
-        @Option(help: "With false it creates only the buckets that a policy allows.")
-        var createsBuckets: Bool?
+        @Argument(help: "Its name.") var name: String
+        @Option(help: "With false it creates only the buckets that a policy allows.") var createsBuckets: Bool?
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -48,11 +43,7 @@ struct UserCommand: IdentityCommand {
             var user = IdentityDocument.User(name: self.name)
             user.createsBuckets = self.createsBuckets
             try await self.port.send(IdentityDocument(users: [user]), to: Endpoints.setIdentities)
-            try self.port.report(
-                isKnown ? "changed" : "created, without a key",
-                .users,
-                named: self.name
-            )
+            try self.port.report(isKnown ? "changed" : "created, without a key", .users, named: self.name)
         }
     }
 }
@@ -67,19 +58,15 @@ struct GroupCommand: IdentityCommand {
     static let loss = "takes its policies from its members, also those that deny"
     static let columns = ["group", "policies", "members"]
 
-    static func rows(in document: IdentityDocument) -> [(
-        entry: IdentityDocument.Group, cells: [String]
-    )] {
+    static func rows(in document: IdentityDocument) -> [(entry: IdentityDocument.Group, cells: [String])] {
         (document.groups ?? []).map {
             ($0, [$0.name, ($0.policies ?? []).cell, ($0.members ?? []).cell])
         }
     }
 
     struct Members: ParsableArguments {
-        @Argument(help: "The group.")
-        var group: String
-        @Argument(help: "The users.")
-        var users: [String]
+        @Argument(help: "The group.") var group: String
+        @Argument(help: "The users.") var users: [String]
     }
 
     struct Add: AsyncParsableCommand {
@@ -103,10 +90,7 @@ struct GroupCommand: IdentityCommand {
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "remove",
-            abstract: "Remove users from a group."
-        )
+        static let configuration = CommandConfiguration(commandName: "remove", abstract: "Remove users from a group.")
 
         @OptionGroup var members: Members
         @OptionGroup var port: AdminOption

@@ -21,48 +21,35 @@ struct ImportCommand: AsyncParsableCommand {
             discussion: "Stop the writers of the other store first. It refuses while keys fail."
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET; with --all the remote.")
-        var bucket: String
+        @Argument(help: "The bucket here, or REMOTE/BUCKET; with --all the remote.") var bucket: String
 
-        @Flag(help: "All open moves from the remote, one after the other.")
-        var all = false
+        @Flag(help: "All open moves from the remote, one after the other.") var all = false
 
-        @Flag(help: "Finish a move from MinIO without --keys: no key is also a folder's name.")
-        var trustLists = false
+        @Flag(help: "Finish a move from MinIO without --keys: no key is also a folder's name.") var trustLists = false
 
-        @Flag(help: "Finish although keys fail; they stay missing or old.")
-        var acceptLoss = false
+        @Flag(help: "Finish although keys fail; they stay missing or old.") var acceptLoss = false
 
         @Flag(
             name: .customLong("accept-opaque-etags"),
             help: "Finish although objects have an ETag that is not their MD5; they may be damaged."
-        )
-        var acceptOpaqueETags = false
+        ) var acceptOpaqueETags = false
 
-        @Flag(help: "Delete the keys that have vanished from the source; needs --yes.")
-        var delete = false
+        @Flag(help: "Delete the keys that have vanished from the source; needs --yes.") var delete = false
 
-        @Flag(help: "Confirm the deletions.")
-        var yes = false
+        @Flag(help: "Confirm the deletions.") var yes = false
 
         @OptionGroup var runner: ImportRunner
 
         func run() async throws {
             guard self.yes || !self.delete else {
-                throw Failure(
-                    "this deletes the keys that --check calls vanished (add --yes to confirm)",
-                    .usage
-                )
+                throw Failure("this deletes the keys that --check calls vanished (add --yes to confirm)", .usage)
             }
             var request = try self.runner.request(.finish, isForAll: self.all)
             request.delete = self.delete
             request.acceptLoss = self.acceptLoss
             request.acceptOpaqueEtags = self.acceptOpaqueETags
             request.keysComplete = self.trustLists || self.runner.keys != nil
-            let buckets = try await self.runner.port.buckets(
-                movingAs: self.bucket,
-                isRemote: self.all
-            )
+            let buckets = try await self.runner.port.buckets(movingAs: self.bucket, isRemote: self.all)
             try await self.runner.run(buckets.map { ($0, request) })
         }
     }
@@ -71,15 +58,12 @@ struct ImportCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
             abstract: "List all moves, or show the progress or the report of one.",
-            discussion:
-                "Exit code 3 if the last run of an open move has failed, or keys of it have."
+            discussion: "Exit code 3 if the last run of an open move has failed, or keys of it have."
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET.")
-        var bucket: String?
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.") var bucket: String?
 
-        @Flag(help: "Wait for the end of its run, and fail if that does.")
-        var watch = false
+        @Flag(help: "Wait for the end of its run, and fail if that does.") var watch = false
 
         @OptionGroup var port: AdminOption
 
@@ -90,17 +74,10 @@ struct ImportCommand: AsyncParsableCommand {
                 let rows = moves.map {
                     [$0.bucket, $0.source, $0.stateText, $0.run?.summary ?? "-"]
                 }
-                try self.port.print(
-                    moves,
-                    [["bucket", "source", "move", "last run"]] + rows,
-                    empty: "no moves"
-                )
+                try self.port.print(moves, [["bucket", "source", "move", "last run"]] + rows, empty: "no moves")
                 return try ExitCode.degraded(if: moves.contains { $0.failure != nil })
             }
-            let move = try await self.port.call(
-                Endpoints.importStatus,
-                of: self.port.bucket(movingAs: name)
-            )
+            let move = try await self.port.call(Endpoints.importStatus, of: self.port.bucket(movingAs: name))
             if self.watch {
                 try await self.port.watch(move, failingAs: .degraded)
             } else {
@@ -116,16 +93,12 @@ struct ImportCommand: AsyncParsableCommand {
             abstract: "Stop the run of a move; what has arrived stays, and another run goes on."
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET.")
-        var bucket: String
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.") var bucket: String
 
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let asked = try await self.port.call(
-                Endpoints.cancelImport,
-                of: self.port.bucket(movingAs: self.bucket)
-            )
+            let asked = try await self.port.call(Endpoints.cancelImport, of: self.port.bucket(movingAs: self.bucket))
             let move = try await self.port.awaitEnd(of: asked)
             try self.port.print(move, move.lines)
         }
@@ -137,26 +110,20 @@ struct ImportCommand: AsyncParsableCommand {
             abstract: "End a move without asking its source; the bucket keeps what has arrived."
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET.")
-        var bucket: String
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.") var bucket: String
 
-        @Flag(help: "Confirm that the rest is never imported.")
-        var yes = false
+        @Flag(help: "Confirm that the rest is never imported.") var yes = false
 
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             guard self.yes else {
-                throw Failure(
-                    "the rest can then never be read or imported (add --yes to confirm)",
-                    .usage
-                )
+                throw Failure("the rest can then never be read or imported (add --yes to confirm)", .usage)
             }
             let bucket = try await self.port.bucket(movingAs: self.bucket)
             _ = try await self.port.awaitEnd(of: self.port.call(Endpoints.cancelImport, of: bucket))
             try await self.port.watch(
-                self.port.send(RunRequest(mode: .abandon), to: Endpoints.runImport, of: bucket)
-                    .response
+                self.port.send(RunRequest(mode: .abandon), to: Endpoints.runImport, of: bucket).response
             )
         }
     }

@@ -8,14 +8,11 @@ import StoreModel
 
 /// The options of all runs of a move; it starts the runs, and watches them.
 struct ImportRunner: ParsableArguments {
-    @Option(help: "File with keys that the source's lists may omit: one a line, or ended by NUL.")
-    var keys: String?
+    @Option(help: "File with keys that the source's lists may omit: one a line, or ended by NUL.") var keys: String?
 
-    @Option(help: "Read at most this much a second, for example 50MB.")
-    var bandwidth: String?
+    @Option(help: "Read at most this much a second, for example 50MB.") var bandwidth: String?
 
-    @Flag(help: "Return once the job has started.")
-    var noWait = false
+    @Flag(help: "Return once the job has started.") var noWait = false
 
     @OptionGroup var port: AdminOption
 
@@ -41,8 +38,7 @@ struct ImportRunner: ParsableArguments {
         for (bucket, request) in runs {
             do {
                 if let path = self.keys { try await self.sendKeys(in: path, of: bucket) }
-                let move = try await self.port.send(request, to: Endpoints.runImport, of: bucket)
-                    .response
+                let move = try await self.port.send(request, to: Endpoints.runImport, of: bucket).response
                 for text in move.warnings ?? [] { Terminal.warn("\(bucket): \(text)") }
                 if self.noWait {
                     try self.port.print(move, move.lines)
@@ -95,8 +91,7 @@ private struct KeyListFile {
     mutating func next(upTo limit: Int) throws -> [ObjectKey] {
         var keys: [ObjectKey] = []
         while keys.count < limit {
-            while self.unread.count <= Limit.keyBytes,
-                case let more = try self.file.read(upTo: 64 << 10), !more.isEmpty
+            while self.unread.count <= Limit.keyBytes, case let more = try self.file.read(upTo: 64 << 10), !more.isEmpty
             {
                 self.unread = (Array(self.unread) + more)[...]
             }
@@ -107,13 +102,8 @@ private struct KeyListFile {
             self.unread = self.unread.dropFirst(name.count + 1)
             if name.isEmpty { continue }
             self.count += 1
-            guard let key = ObjectKey(Array(name)),
-                separator == 0 || name.last != UInt8(ascii: "\r")
-            else {
-                throw Failure(
-                    "key \(self.count) of \(self.path) is too long, no UTF-8, or ends with CR",
-                    .usage
-                )
+            guard let key = ObjectKey(Array(name)), separator == 0 || name.last != UInt8(ascii: "\r") else {
+                throw Failure("key \(self.count) of \(self.path) is too long, no UTF-8, or ends with CR", .usage)
             }
             keys.append(key)
         }
@@ -131,10 +121,7 @@ extension AdminOption {
         guard name.contains("/") else { return name }
         let moves = try await self.call(Endpoints.imports).imports.filter { $0.source == name }
         guard moves.count == 1 else {
-            throw Failure(
-                "\(name) has \(moves.count) moves (see: triolet import status)",
-                .notFound
-            )
+            throw Failure("\(name) has \(moves.count) moves (see: triolet import status)", .notFound)
         }
         return moves[0].bucket
     }
@@ -160,17 +147,13 @@ extension AdminOption {
             line.show("\(move.bucket): \(run.summary)")
             try await Task.sleep(for: pause)
             pause = min(pause * 1.1, .milliseconds(250))
-            move = try await self.outlasting(
-                hint: "the job goes on: triolet import status \(move.bucket) --watch"
-            ) {
+            move = try await self.outlasting(hint: "the job goes on: triolet import status \(move.bucket) --watch") {
                 try await self.call(Endpoints.importStatus, of: started.bucket)
             }
             guard move.run?.id == run.id else {
                 throw Failure("the run has ended, and another one has begun: triolet import status")
             }
-            if let state = move.run?.state, state != run.state,
-                ["waiting", "sealing", "stalled"].contains(state)
-            {
+            if let state = move.run?.state, state != run.state, ["waiting", "sealing", "stalled"].contains(state) {
                 line.clear()
                 Terminal.warn("\(move.bucket): \(move.run?.summary ?? "")")
             }
@@ -189,8 +172,7 @@ extension AdminOption {
         guard run.state != "done" || differing > 0 else { return }
         let cause =
             run.failure
-            ?? (run.state == "cancelled"
-                ? "The run was cancelled." : "\(differing) keys are not as at the source.")
+            ?? (run.state == "cancelled" ? "The run was cancelled." : "\(differing) keys are not as at the source.")
         let cure = run.mode == "finish" && differing > 0 ? " Mend them, or pass --accept-loss." : ""
         throw Failure("\(move.bucket): \(cause)\(cure)", kind)
     }

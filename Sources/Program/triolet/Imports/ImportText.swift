@@ -8,24 +8,15 @@ extension ImportPlan {
     var lines: [String] {
         guard self.obstacles.isEmpty else { return [] }
         let room = self.roomBytes ?? 0
-        var found =
-            "\(self.inspected) keys: \(self.encrypted) encrypted,"
-            + " \(self.lockedForGood) locked for good"
+        var found = "\(self.inspected) keys: \(self.encrypted) encrypted," + " \(self.lockedForGood) locked for good"
         if let end = self.lockedUntil { found += " (the last until \(KeyText.time(Double(end))))" }
-        found +=
-            ", \(self.refused) refused"
-            + (self.inspected < self.keys ? " (all keys: --inspect)" : "")
-        let versions =
-            self.versions > self.keys ? " with \(self.versions) versions and delete markers" : ""
+        found += ", \(self.refused) refused" + (self.inspected < self.keys ? " (all keys: --inspect)" : "")
+        let versions = self.versions > self.keys ? " with \(self.versions) versions and delete markers" : ""
         return ["Plan for \(self.source), into the bucket \(self.bucket)"]
             + labelled([
                 "objects": ["\(self.keys) keys\(versions), \(ByteSize.text(bytes: self.bytes))"],
-                "room here": [
-                    ByteSize.text(bytes: room) + (room < self.bytes ? ": TOO LITTLE" : "")
-                ],
-                "settings": [
-                    self.settings.isEmpty ? "none" : self.settings.joined(separator: ", ")
-                ],
+                "room here": [ByteSize.text(bytes: room) + (room < self.bytes ? ": TOO LITTLE" : "")],
+                "settings": [self.settings.isEmpty ? "none" : self.settings.joined(separator: ", ")],
                 "inspected": [found],
                 "refused": self.problems.map(\.line),
                 "not taken": self.losses,
@@ -48,15 +39,12 @@ extension ImportReport {
     var stateText: String { self.live && self.state == "open" ? "live" : self.state }
 
     var lines: [String] {
-        let state =
-            self.state == "open"
-            ? "\(self.stateText), until: triolet import finish \(self.bucket)" : self.state
+        let state = self.state == "open" ? "\(self.stateText), until: triolet import finish \(self.bucket)" : self.state
         guard let run = self.run else {
             return ["\(self.bucket): no run"] + labelled(["move": [state]])
         }
         let proofs = counted([
-            "by MD5": run.verifiedByMd5, "by checksum": run.verifiedByChecksum,
-            "by length": run.verifiedByLength,
+            "by MD5": run.verifiedByMd5, "by checksum": run.verifiedByChecksum, "by length": run.verifiedByLength,
         ])
         let named = run.failedKeys + run.vanishedKeys + run.localKeys + run.absentKeys
         let more = named > run.problems.count ? ["(the logs of the nodes name further keys)"] : []
@@ -78,15 +66,11 @@ extension RunReport {
         case "waiting": return "waiting for the source: \(self.failure ?? "")"
         case "sealing":
             let cause = self.failure.map { ": \($0)" } ?? ""
-            return
-                "sealing: the source is no longer used; waiting for all nodes\(cause)"
-                + " (triolet status)"
+            return "sealing: the source is no longer used; waiting for all nodes\(cause)" + " (triolet status)"
         case "stalled": return "stalled: the cluster cannot store its progress (triolet status)"
         case "running":
-            return ProgressLine.bar(self.fraction)
-                + ", \(self.processedKeys) of \(self.totalKeys) keys,"
-                + " \(ByteSize.text(bytes: self.processedBytes))"
-                + " of \(ByteSize.text(bytes: self.totalBytes))"
+            return ProgressLine.bar(self.fraction) + ", \(self.processedKeys) of \(self.totalKeys) keys,"
+                + " \(ByteSize.text(bytes: self.processedBytes))" + " of \(ByteSize.text(bytes: self.totalBytes))"
                 + (self.secondsLeft.map {
                     ", \(DurationText.rough(seconds: UInt64(max(0, $0)))) left"
                 } ?? "")
@@ -101,9 +85,9 @@ extension RunReport {
                 "not at the source": self.absentKeys,
                 self.mode == "check" ? "differing" : "failed": self.failedKeys,
             ])
-            return
-                (["\(self.mode) \(self.state) after \(DurationText.text(.seconds(self.seconds)))"]
-                + counts).joined(separator: ", ")
+            return (["\(self.mode) \(self.state) after \(DurationText.text(.seconds(self.seconds)))"] + counts).joined(
+                separator: ", "
+            )
         }
     }
 }

@@ -16,23 +16,17 @@ struct RemoteCommand: AsyncParsableCommand {
             abstract: "Try the key of a store, and keep it under a name; this replaces an old key."
         )
 
-        @Argument(help: "The name of the store in other commands.")
-        var name: String
+        @Argument(help: "The name of the store in other commands.") var name: String
 
-        @Argument(help: "Its address as the nodes reach it, such as https://minio.example:9000.")
-        var url: String
+        @Argument(help: "Its address as the nodes reach it, such as https://minio.example:9000.") var url: String
 
-        @Option(help: "A key that may read its buckets, or write to the targets among them.")
-        var accessKey: String
+        @Option(help: "A key that may read its buckets, or write to the targets among them.") var accessKey: String
 
-        @Option(help: "File whose first line is the secret key.")
-        var secretFile: String
+        @Option(help: "File whose first line is the secret key.") var secretFile: String
 
-        @Option(help: "Default: us-east-1, or the one that the store demands.")
-        var region: String?
+        @Option(help: "Default: us-east-1, or the one that the store demands.") var region: String?
 
-        @Option(help: "PEM file with the authorities to trust. Default: those of the system.")
-        var caFile: String?
+        @Option(help: "PEM file with the authorities to trust. Default: those of the system.") var caFile: String?
 
         @OptionGroup var port: AdminOption
 
@@ -47,21 +41,14 @@ struct RemoteCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "list",
-            abstract: "List all remotes."
-        )
+        static let configuration = CommandConfiguration(commandName: "list", abstract: "List all remotes.")
 
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             let remotes = try await self.port.call(Endpoints.remotes).remotes
             let rows = remotes.map { [$0.name, $0.url, $0.region ?? "", $0.accessKey] }
-            try self.port.print(
-                remotes,
-                [["remote", "url", "region", "access key"]] + rows,
-                empty: "no remotes"
-            )
+            try self.port.print(remotes, [["remote", "url", "region", "access key"]] + rows, empty: "no remotes")
         }
     }
 
@@ -71,14 +58,9 @@ struct RemoteCommand: AsyncParsableCommand {
             abstract: "Forget a remote and its key; what uses it fails until it is added again."
         )
 
-        @Argument(help: "Its name.")
-        var name: String
+        @Argument(help: "Its name.") var name: String
 
-        @Flag(
-            help:
-                "Confirm it although buckets use it; they go on with the next remote of this name."
-        )
-        var yes = false
+        @Flag(help: "Confirm it although buckets use it; they go on with the next remote of this name.") var yes = false
 
         @OptionGroup var port: AdminOption
 

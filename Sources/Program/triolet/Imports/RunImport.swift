@@ -9,38 +9,27 @@ struct RunImport: AsyncParsableCommand {
         discussion: "The job of a bucket goes on if this command ends."
     )
 
-    @Argument(help: "REMOTE/BUCKET; only REMOTE with --all, or for its users alone.")
-    var source: String
+    @Argument(help: "REMOTE/BUCKET; only REMOTE with --all, or for its users alone.") var source: String
 
-    @Argument(help: "The bucket here, which is new or empty. Default: the same name.")
-    var target: String?
+    @Argument(help: "The bucket here, which is new or empty. Default: the same name.") var target: String?
 
-    @Flag(help: "All buckets of the remote, one after the other.")
-    var all = false
+    @Flag(help: "All buckets of the remote, one after the other.") var all = false
 
-    @Flag(help: "Also old versions and delete markers; the first run decides that.")
-    var versions = false
+    @Flag(help: "Also old versions and delete markers; the first run decides that.") var versions = false
 
-    @Flag(help: "Serve clients at once, and read from the source what has not arrived yet.")
-    var live = false
+    @Flag(help: "Serve clients at once, and read from the source what has not arrived yet.") var live = false
 
-    @Flag(help: "Also the users, secrets and policies of a MinIO.")
-    var users = false
+    @Flag(help: "Also the users, secrets and policies of a MinIO.") var users = false
 
-    @Option(help: "The user who owns the bucket here. Default: root.")
-    var owner: String?
+    @Option(help: "The user who owns the bucket here. Default: root.") var owner: String?
 
-    @Flag(help: "Inspect all objects for the plan, instead of the first 1,000.")
-    var inspect = false
+    @Flag(help: "Inspect all objects for the plan, instead of the first 1,000.") var inspect = false
 
-    @Flag(help: "Only compare a move that has begun with its source.")
-    var check = false
+    @Flag(help: "Only compare a move that has begun with its source.") var check = false
 
-    @Flag(help: "Only show the plan.")
-    var dryRun = false
+    @Flag(help: "Only show the plan.") var dryRun = false
 
-    @Flag(help: "Confirm the plan.")
-    var yes = false
+    @Flag(help: "Confirm the plan.") var yes = false
 
     @OptionGroup var runner: ImportRunner
 
@@ -50,9 +39,7 @@ struct RunImport: AsyncParsableCommand {
 
     func run() async throws {
         let bucket = self.source.split(separator: "/").dropFirst().joined(separator: "/")
-        guard bucket.isEmpty ? (self.all || self.users) && self.target == nil : !self.all,
-            !bucket.contains("/")
-        else {
+        guard bucket.isEmpty ? (self.all || self.users) && self.target == nil : !self.all, !bucket.contains("/") else {
             throw Failure("expected REMOTE/BUCKET, or REMOTE with --all or --users", .usage)
         }
         var request = try self.runner.request(self.check ? .check : .copy, isForAll: self.all)

@@ -18,8 +18,7 @@ struct AWSProfile {
         guard own != nil || keys != nil else { return nil }
         self.values = (own ?? [:]).merging(keys ?? [:]) { _, ofCredentials in ofCredentials }
         let services = self["services"].flatMap { sections["services \($0)"] }
-        self.values["endpoint_url"] =
-            services?["s3.endpoint_url"] ?? self["endpoint_url"] ?? self["s3.endpoint_url"]
+        self.values["endpoint_url"] = services?["s3.endpoint_url"] ?? self["endpoint_url"] ?? self["s3.endpoint_url"]
     }
 
     /// Reads the files that the environment names; a missing file is an empty one.
@@ -40,8 +39,8 @@ struct AWSProfile {
     /// Whether the profile has a key, or names a way to get one.
     var hasCredentials: Bool {
         [
-            "aws_access_key_id", "aws_secret_access_key", "credential_process", "role_arn",
-            "sso_session", "sso_start_url",
+            "aws_access_key_id", "aws_secret_access_key", "credential_process", "role_arn", "sso_session",
+            "sso_start_url",
         ].contains { self[$0] != nil }
     }
 
@@ -58,9 +57,7 @@ struct AWSProfile {
                 sections[title] = sections[title] ?? [:]
                 parent = nil
             }
-            guard content.first?.isLetter == true, let equals = content.firstIndex(of: "=") else {
-                continue
-            }
+            guard content.first?.isLetter == true, let equals = content.firstIndex(of: "=") else { continue }
             let name = String(content[..<equals]).trimmed().lowercased()
             let value = String(content[equals...].dropFirst()).trimmed()
             if let parent, indent > parent.indent {

@@ -18,10 +18,11 @@ struct JobClient {
     /// Starts a job on a bucket; `elements` are those of the document `Job`.
     ///
     /// An error names the `subject`.
-    func start(in bucket: String, elements: [(name: String, text: String)], about subject: String)
-        async throws
-        -> JobStatus
-    {
+    func start(
+        in bucket: String,
+        elements: [(name: String, text: String)],
+        about subject: String
+    ) async throws -> JobStatus {
         let body = XMLWriter.document("Job") { writer in
             for element in elements { writer.element(element.name, element.text) }
         }
@@ -56,8 +57,7 @@ struct JobClient {
         let ids = try await self.jobs().map(\.id).filter { !prefix.isEmpty && $0.hasPrefix(prefix) }
         guard ids.count == 1 else {
             throw Failure(
-                ids.isEmpty
-                    ? "no such job: \(prefix)" : "ambiguous id \(prefix): \(ids.count) jobs match",
+                ids.isEmpty ? "no such job: \(prefix)" : "ambiguous id \(prefix): \(ids.count) jobs match",
                 .notFound
             )
         }

@@ -14,8 +14,7 @@ struct JobCommand: AsyncParsableCommand {
     struct Subject: ParsableArguments {
         @OptionGroup var s3: S3Options
 
-        @Flag(help: "Instead of jobs: single copies that move content, from the admin port.")
-        var copies = false
+        @Flag(help: "Instead of jobs: single copies that move content, from the admin port.") var copies = false
 
         @OptionGroup var port: NodeSelection
     }
@@ -31,11 +30,7 @@ struct JobCommand: AsyncParsableCommand {
         func run() async throws {
             guard !self.subject.copies else { return try await self.subject.port.listCopies() }
             let jobs = try await JobClient(session: self.subject.s3.session()).jobs()
-            try self.subject.port.print(
-                jobs,
-                [JobStatus.columns] + jobs.map(\.row),
-                empty: "no jobs"
-            )
+            try self.subject.port.print(jobs, [JobStatus.columns] + jobs.map(\.row), empty: "no jobs")
         }
     }
 
@@ -45,8 +40,7 @@ struct JobCommand: AsyncParsableCommand {
             abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown."
         )
 
-        @Argument(help: "The job or the copy: a prefix of its id.")
-        var id: String
+        @Argument(help: "The job or the copy: a prefix of its id.") var id: String
 
         @OptionGroup var subject: Subject
 
@@ -69,11 +63,9 @@ struct JobCommand: AsyncParsableCommand {
             abstract: "Stop a job, and wait until it has ended. What it has done stays."
         )
 
-        @Argument(help: "The job: a prefix of its id.")
-        var id: String
+        @Argument(help: "The job: a prefix of its id.") var id: String
 
-        @Flag(help: "Print JSON.")
-        var json = false
+        @Flag(help: "Print JSON.") var json = false
 
         @OptionGroup var s3: S3Options
 

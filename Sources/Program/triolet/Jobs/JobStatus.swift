@@ -104,16 +104,14 @@ struct JobStatus: Encodable {
         let bytes = counts.reduce(0) { $0 &+ $1.bytes }
         return ProgressLine.bar(Double(keys) / Double(max(1, self.total.keys)))
             + ", \(keys) of \(self.total.keys) keys, \(ByteSize.text(bytes: bytes))"
-            + " of \(ByteSize.text(bytes: self.total.bytes))"
-            + ", \(self.keysPerSecond) keys/s" + (self.secondsLeft.map { ", \($0) s left" } ?? "")
+            + " of \(ByteSize.text(bytes: self.total.bytes))" + ", \(self.keysPerSecond) keys/s"
+            + (self.secondsLeft.map { ", \($0) s left" } ?? "")
     }
 
     /// "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
     var result: String {
         guard !self.isDryRun else { return "would \(self.operation) \(self.total)" }
-        let verbs = [
-            "copy": "copied", "fork": "copied", "rollback": "restored", "import": "imported",
-        ]
+        let verbs = ["copy": "copied", "fork": "copied", "rollback": "restored", "import": "imported"]
         let verb = verbs[self.operation] ?? self.operation + "d"
         let hundredths = Int((self.elapsedSeconds * 100).rounded())
         var text = "\(verb) \(self.done) in \(Double(hundredths) / 100) s"

@@ -13,14 +13,11 @@ struct ListCommand: AsyncParsableCommand {
 
     private typealias Entry = ObjectPage.Entry
 
-    @Argument(help: "s3://BUCKET, s3://BUCKET/FOLDER or s3://BUCKET/KEY. Default: all buckets.")
-    var address: String?
+    @Argument(help: "s3://BUCKET, s3://BUCKET/FOLDER or s3://BUCKET/KEY. Default: all buckets.") var address: String?
 
-    @Flag(name: .shortAndLong, help: "Also the keys in the folders below.")
-    var recursive = false
+    @Flag(name: .shortAndLong, help: "Also the keys in the folders below.") var recursive = false
 
-    @Flag(help: "Print JSON, one object per line.")
-    var json = false
+    @Flag(help: "Print JSON, one object per line.") var json = false
 
     @OptionGroup var s3: S3Options
 
@@ -29,14 +26,10 @@ struct ListCommand: AsyncParsableCommand {
         guard let text = self.address, text != "s3://" else {
             let list = try await client.document(for: S3Request("GET", ""))
             let buckets = list.all("Buckets").flatMap(\.children)
-            return try self.print(
-                buckets.map { Entry(name: $0["Name"] ?? "", modified: $0["CreationDate"]) }
-            )
+            return try self.print(buckets.map { Entry(name: $0["Name"] ?? "", modified: $0["CreationDate"]) })
         }
         let address = try S3Address(text)
-        func page(_ query: [(String, String)], after token: String? = nil) async throws
-            -> ObjectPage
-        {
+        func page(_ query: [(String, String)], after token: String? = nil) async throws -> ObjectPage {
             let request = ObjectPage.request(in: address.bucket, query: query, after: token)
             return try ObjectPage(try await client.document(for: request, about: "\(address)"))
         }
@@ -75,9 +68,7 @@ struct ListCommand: AsyncParsableCommand {
             let time = padded(entry.modified.map { $0.prefix(19) + "Z" } ?? "", to: 20)
             let size = padded(entry.size.map { "\($0)" } ?? "", to: 13)
             Terminal.print(
-                self.json
-                    ? try AdminOption.encode(entry)
-                    : "\(time) \(size)  \(LogRecord.printable(entry.name))"
+                self.json ? try AdminOption.encode(entry) : "\(time) \(size)  \(LogRecord.printable(entry.name))"
             )
         }
     }

@@ -20,9 +20,7 @@ struct ObjectPage {
     let next: String?
 
     /// The request for the first page, or for the page that follows a continuation token.
-    static func request(in bucket: String, query: [(String, String)], after token: String? = nil)
-        -> S3Request
-    {
+    static func request(in bucket: String, query: [(String, String)], after token: String? = nil) -> S3Request {
         var request = S3Request("GET", bucket)
         request.query = [("list-type", "2"), ("encoding-type", "url")] + query
         if let token { request.query.append(("continuation-token", token)) }
@@ -38,16 +36,10 @@ struct ObjectPage {
         }
         let isTruncated = page["IsTruncated"] == "true"
         self.next = isTruncated ? page["NextContinuationToken"] : nil
-        guard page.name == "ListBucketResult", !isTruncated || self.next != nil else {
-            throw S3Options.otherServer
-        }
+        guard page.name == "ListBucketResult", !isTruncated || self.next != nil else { throw S3Options.otherServer }
         var entries = page.all("CommonPrefixes").map { Entry(name: decoded($0["Prefix"])) }
         entries += page.all("Contents").map {
-            Entry(
-                name: decoded($0["Key"]),
-                size: UInt64($0["Size"] ?? ""),
-                modified: $0["LastModified"]
-            )
+            Entry(name: decoded($0["Key"]), size: UInt64($0["Size"] ?? ""), modified: $0["LastModified"])
         }
         self.entries = entries.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
     }

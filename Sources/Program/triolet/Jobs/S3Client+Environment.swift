@@ -12,31 +12,23 @@ extension S3Client {
 
     /// A client with the key and the endpoint that the AWS CLI would use.
     ///
-    /// Options take precedence over variables, and those over the profile; only the key of a
-    /// `profile` that is given here precedes that of the variables. With HTTPS the certificates of
-    /// `AWS_CA_BUNDLE` are trusted, or else those of the system. With neither an endpoint nor
-    /// a key, the result is nil.
+    /// Options take precedence over variables, and those over the profile; only the key of a `profile` that is given
+    /// here precedes that of the variables. With HTTPS the certificates of `AWS_CA_BUNDLE` are trusted, or else those
+    /// of the system. With neither an endpoint nor a key, the result is nil.
     init?(
         endpoint: String?,
         profile given: String?,
         environment: [String: String] = ProcessInfo.processInfo.environment
-    )
-        throws(Failure)
-    {
+    ) throws(Failure) {
         func variable(_ names: String...) -> String? {
             names.compactMap { environment[$0] }.first { !$0.isEmpty }
         }
         let profileName = given ?? variable("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
         let profile = AWSProfile(named: profileName ?? "default", environment: environment)
         if let profileName, profile == nil {
-            throw Failure(
-                "no profile \(profileName) in ~/.aws/config or ~/.aws/credentials",
-                .usage
-            )
+            throw Failure("no profile \(profileName) in ~/.aws/config or ~/.aws/credentials", .usage)
         }
-        guard
-            let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-                ?? profile?["endpoint_url"]
+        guard let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") ?? profile?["endpoint_url"]
         else {
             // A user who has any key means another store, even if this program cannot read the key.
             let hasKey =
@@ -52,48 +44,30 @@ extension S3Client {
         }
         let url = URL(string: text)
         let isSecure = url?.scheme == "https"
-        guard let url, isSecure || url.scheme == "http", let host = url.host(),
-            ["", "/"].contains(url.path()),
-            let address = SocketName(
-                "\(HTTPOrigin(host: host, port: url.port ?? (isSecure ? 443 : 80)))"
-            )
-        else {
-            throw Failure(
-                "invalid endpoint \"\(text)\" (expected for example https://s3.example.com)",
-                .usage
-            )
-        }
+        guard let url, isSecure || url.scheme == "http", let host = url.host(), ["", "/"].contains(url.path()),
+            let address = SocketName("\(HTTPOrigin(host: host, port: url.port ?? (isSecure ? 443 : 80)))")
+        else { throw Failure("invalid endpoint \"\(text)\" (expected for example https://s3.example.com)", .usage) }
         let usesProfile = given != nil || variable("AWS_ACCESS_KEY_ID") == nil
         func key(_ name: String) -> String? {
             usesProfile ? profile?[name.lowercased()] : variable(name)
         }
-        guard let accessKey = key("AWS_ACCESS_KEY_ID"), let secret = key("AWS_SECRET_ACCESS_KEY")
-        else {
+        guard let accessKey = key("AWS_ACCESS_KEY_ID"), let secret = key("AWS_SECRET_ACCESS_KEY") else {
             if usesProfile, let profileName {
-                throw Failure(
-                    "the profile \(profileName) lacks aws_access_key_id or aws_secret_access_key",
-                    .usage
-                )
+                throw Failure("the profile \(profileName) lacks aws_access_key_id or aws_secret_access_key", .usage)
             }
-            throw Failure(
-                "missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY (\(Self.cure))",
-                .usage
-            )
+            throw Failure("missing AWS_ACCESS_KEY_ID or AWS_SECRET_ACCESS_KEY (\(Self.cure))", .usage)
         }
         self.init(
             address,
             .init(accessKey: accessKey, secretKey: Secret(secret)),
             token: key("AWS_SESSION_TOKEN"),
-            region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? profile?["region"]
-                ?? ClientSettings.defaultRegion
+            region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? profile?["region"] ?? ClientSettings.defaultRegion
         )
         guard isSecure else { return }
 
         let bundle = variable("AWS_CA_BUNDLE") ?? profile?["ca_bundle"]
         do {
-            try self.http.useTLS(
-                trusting: bundle.map { Array(try Data(contentsOf: URL(filePath: $0))) }
-            )
+            try self.http.useTLS(trusting: bundle.map { Array(try Data(contentsOf: URL(filePath: $0))) })
         } catch {
             throw Failure("cannot read the certificates of \(bundle ?? "the system")", .usage)
         }

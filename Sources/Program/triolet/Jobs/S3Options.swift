@@ -8,9 +8,7 @@ import S3Protocol
 
 /// The options of all commands on `s3://` addresses.
 struct S3Options: ParsableArguments {
-    static let otherServer = Failure(
-        "unexpected response: is the endpoint one of Triolet 0.3.0 or later?"
-    )
+    static let otherServer = Failure("unexpected response: is the endpoint one of Triolet 0.3.0 or later?")
 
     @Option(
         name: [.customLong("endpoint-url"), .customLong("endpoint")],
@@ -18,11 +16,9 @@ struct S3Options: ParsableArguments {
             "The URL of the S3 port. Default: AWS_ENDPOINT_URL, or that of the profile.",
             valueName: "url"
         )
-    )
-    var endpoint: String?
+    ) var endpoint: String?
 
-    @Option(help: "The profile in ~/.aws with the key and the endpoint. Default: AWS_PROFILE.")
-    var profile: String?
+    @Option(help: "The profile in ~/.aws with the key and the endpoint. Default: AWS_PROFILE.") var profile: String?
 
     /// A session with the configured key and endpoint, or one with the trial cluster.
     func session() throws(Failure) -> S3Session {
@@ -31,10 +27,8 @@ struct S3Options: ParsableArguments {
             return trial
         }
         return S3Session(client) { [endpoint = self.endpoint, profile = self.profile] in
-            // An edit of the profile must not send the rest of a transfer to another store, or
-            // change its TLS settings.
-            guard var renewed = try? S3Client(endpoint: endpoint, profile: profile),
-                renewed.origin == client.origin
+            // An edit of the profile must not send the rest of a transfer to another store, or change its TLS settings.
+            guard var renewed = try? S3Client(endpoint: endpoint, profile: profile), renewed.origin == client.origin
             else { return nil }
             renewed.http = client.http
             return renewed
@@ -51,9 +45,11 @@ extension S3Client {
     ///   - doubt: Ends an error after which the request may have taken effect.
     /// - Returns: the root element.
     /// - Throws: a failure whose exit code follows from the status.
-    func document(for request: S3Request, about subject: String? = nil, doubt: String = "")
-        async throws(Failure) -> XMLNode
-    {
+    func document(
+        for request: S3Request,
+        about subject: String? = nil,
+        doubt: String = ""
+    ) async throws(Failure) -> XMLNode {
         var client = self
         client.http.idleTimeout = .seconds(30)
         let response: S3Response
@@ -79,22 +75,13 @@ extension S3Client {
                 default: .failed
                 }
             let place = (failure.bucket.map { "s3://\($0)" } ?? subject).map { "\($0): " } ?? ""
-            return Failure(
-                LogRecord.printable(place) + "\(failure)\(failure.status == 500 ? doubt : "")",
-                kind
-            )
+            return Failure(LogRecord.printable(place) + "\(failure)\(failure.status == 500 ? doubt : "")", kind)
         case HTTPFailure.notConnected(let origin, let reason):
             return Failure("cannot connect to \(origin): \(reason)", .degraded)
         case HTTPFailure.untrusted:
-            return Failure(
-                "no TLS connection to \(self.origin); for a private authority set AWS_CA_BUNDLE",
-                .usage
-            )
+            return Failure("no TLS connection to \(self.origin); for a private authority set AWS_CA_BUNDLE", .usage)
         default:
-            return Failure(
-                "no response from \(self.origin): \(PlainError.text(error))\(doubt)",
-                .degraded
-            )
+            return Failure("no response from \(self.origin): \(PlainError.text(error))\(doubt)", .degraded)
         }
     }
 }

@@ -9,11 +9,7 @@ final class S3Session: Sendable {
     private let renewal: @Sendable () -> S3Client?
 
     /// `renewal` returns a new client of the same store, or nil to keep the current one.
-    init(
-        _ client: S3Client,
-        wasReachable: Bool = false,
-        renewal: @escaping @Sendable () -> S3Client? = { nil }
-    ) {
+    init(_ client: S3Client, wasReachable: Bool = false, renewal: @escaping @Sendable () -> S3Client? = { nil }) {
         self.wasReachable = wasReachable
         self.current = Mutex(client)
         self.renewal = renewal

@@ -19,9 +19,7 @@ extension NodeSelection {
             let found = try await self.copies().copies(id)
             guard found.count == 1, let copy = found.first else {
                 throw Failure(
-                    found.isEmpty
-                        ? "no such copy: \(id)"
-                        : "ambiguous id \(id): \(found.count) copies match",
+                    found.isEmpty ? "no such copy: \(id)" : "ambiguous id \(id): \(found.count) copies match",
                     .notFound
                 )
             }

@@ -41,20 +41,15 @@ struct S3Address: CustomStringConvertible {
 
 /// The options of `cp`, `mv` and `rm`.
 struct JobOptions: ParsableArguments {
-    @Flag(name: .shortAndLong, help: "All keys of the folder or the bucket.")
-    var recursive = false
+    @Flag(name: .shortAndLong, help: "All keys of the folder or the bucket.") var recursive = false
 
-    @Flag(help: "Old versions and delete markers, too. Their deletion is permanent.")
-    var versions = false
+    @Flag(help: "Old versions and delete markers, too. Their deletion is permanent.") var versions = false
 
-    @Flag(help: "Only count keys and bytes.")
-    var dryRun = false
+    @Flag(help: "Only count keys and bytes.") var dryRun = false
 
-    @Flag(help: "Print the id of the job, and do not wait for it.")
-    var detach = false
+    @Flag(help: "Print the id of the job, and do not wait for it.") var detach = false
 
-    @Flag(help: "Print JSON.")
-    var json = false
+    @Flag(help: "Print JSON.") var json = false
 
     @OptionGroup var s3: S3Options
 
@@ -69,8 +64,7 @@ struct JobOptions: ParsableArguments {
             throw Failure("\(source) is a folder: add --recursive", .usage)
         }
         let own = [
-            ("Operation", operation),
-            self.recursive ? ("Prefix", source.prefix) : ("Key", source.key),
+            ("Operation", operation), self.recursive ? ("Prefix", source.prefix) : ("Key", source.key),
             ("Versions", String(self.versions)), ("DryRun", String(self.dryRun)),
         ]
         let client = JobClient(session: try self.s3.session())
@@ -91,8 +85,7 @@ struct JobOptions: ParsableArguments {
         guard job.isSuccess, job.total.keys == 0, job.done.keys == 0 else { return }
         throw Failure(
             self.recursive
-                ? "no key begins with \(job.source)"
-                : "no such object: \(job.source) (for a folder add --recursive)",
+                ? "no key begins with \(job.source)" : "no such object: \(job.source) (for a folder add --recursive)",
             .notFound
         )
     }
@@ -105,19 +98,13 @@ struct TransferOptions: ParsableArguments {
         case replaceIfDifferent = "replace-if-different"
     }
 
-    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive. For cp also a local path.")
-    var source: String
+    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive. For cp also a local path.") var source: String
 
-    @Argument(
-        help: "s3://BUCKET/KEY, or a folder that receives the keys. For cp also a local path."
-    )
-    var target: String
+    @Argument(help: "s3://BUCKET/KEY, or a folder that receives the keys. For cp also a local path.") var target: String
 
-    @Option(help: "What happens to objects that the target has.")
-    var existing = Existing.replace
+    @Option(help: "What happens to objects that the target has.") var existing = Existing.replace
 
-    @Option(help: "STANDARD or REDUCED_REDUNDANCY. Default: that of each source.")
-    var storageClass: String?
+    @Option(help: "STANDARD or REDUCED_REDUNDANCY. Default: that of each source.") var storageClass: String?
 
     @OptionGroup var job: JobOptions
 
@@ -167,8 +154,7 @@ struct CopyCommand: AsyncParsableCommand {
 
     @OptionGroup var options: TransferOptions
 
-    @Flag(help: "Keep Last-Modified, as mv does. A downloaded file gets it as its time.")
-    var preserve = false
+    @Flag(help: "Keep Last-Modified, as mv does. A downloaded file gets it as its time.") var preserve = false
 
     func run() async throws {
         guard S3Address.isAddress(self.options.source) else { return try await self.upload() }
@@ -196,8 +182,7 @@ struct RemoveCommand: AsyncParsableCommand {
         discussion: jobDiscussion
     )
 
-    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive.")
-    var source: String
+    @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive.") var source: String
 
     @OptionGroup var job: JobOptions
 

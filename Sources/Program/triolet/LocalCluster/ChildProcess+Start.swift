@@ -5,8 +5,8 @@ import Platform
 extension ChildProcess {
     /// Starts a program that survives this one.
     ///
-    /// It has its own process group, so that Ctrl+C in a terminal does not end it, and no open file
-    /// of this process except `output`, which gets what it prints.
+    /// It has its own process group, so that Ctrl+C in a terminal does not end it, and no open file of this process
+    /// except `output`, which gets what it prints.
     ///
     /// - Returns: nil if it has exited already.
     static func start(

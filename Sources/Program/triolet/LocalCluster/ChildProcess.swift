@@ -20,8 +20,7 @@ struct ChildProcess: Hashable, Sendable {
     init?(file: String) {
         guard let text = try? String(contentsOfFile: file, encoding: .utf8) else { return nil }
         let words = text.split { $0.isWhitespace }
-        guard words.count == 2, let id = Int32(words[0]), id > 0, let ticks = UInt64(words[1])
-        else { return nil }
+        guard words.count == 2, let id = Int32(words[0]), id > 0, let ticks = UInt64(words[1]) else { return nil }
         self.id = id
         self.startTicks = ticks
     }
@@ -60,17 +59,14 @@ struct ChildProcess: Hashable, Sendable {
         return true
     }
 
-    /// Reads fields 3, 20 and 22 of `/proc/ID/stat`; the name in field 2 may contain anything but
-    /// ends with `)`.
+    /// Reads fields 3, 20 and 22 of `/proc/ID/stat`; the name in field 2 may contain anything but ends with `)`.
     private static func status(of id: Int32) -> (hasExited: Bool, startTicks: UInt64)? {
-        guard
-            let text = try? String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8),
+        guard let text = try? String(contentsOfFile: "/proc/\(id)/stat", encoding: .utf8),
             let end = text.lastIndex(of: ")")
         else { return nil }
         let fields = text[text.index(after: end)...].split(separator: " ")
         guard fields.count > 19, let ticks = UInt64(fields[19]) else { return nil }
-        // The state is that of the main thread. Files and their locks stay open until the last
-        // thread has exited.
+        // The state is that of the main thread. Files and their locks stay open until the last thread has exited.
         return (hasExited: fields[0] == "Z" && fields[17] == "1", startTicks: ticks)
     }
 }

@@ -33,10 +33,7 @@ struct ClusterPlan: Codable, Hashable, Sendable {
 
     private func address(_ number: Int, offset: Int) -> SocketName {
         precondition(self.numbers.contains(number), "No node \(number).")
-        return SocketName(
-            host: "127.0.0.1",
-            port: self.basePort + (number - 1) * Self.portStep + offset
-        )
+        return SocketName(host: "127.0.0.1", port: self.basePort + (number - 1) * Self.portStep + offset)
     }
 
     /// The YAML file of one node.

@@ -14,8 +14,8 @@ extension LocalCluster {
     /// Unlike `triolet env`, this function never reads the settings of an installed node.
     ///
     /// - Returns: nil if the working directory has no cluster.
-    /// - Throws: if the cluster belongs to another user, or none of its nodes runs. In both cases
-    ///   a stranger's program could listen on its ports and receive the user's files.
+    /// - Throws: if the cluster belongs to another user, or none of its nodes runs. In both cases a stranger's program
+    ///   could listen on its ports and receive the user's files.
     static func trialSession() throws(Failure) -> S3Session? {
         let name = ClusterDirectory.standard
         let directory = ClusterDirectory(name)
@@ -31,10 +31,7 @@ extension LocalCluster {
         let cluster: LocalCluster
         do { cluster = try self.open(directory) } catch { throw Failure("\(error)", .usage) }
         guard let running = cluster.runningNode else {
-            throw Failure(
-                "the trial cluster in \(name) is not running (start it with: triolet cluster up)",
-                .degraded
-            )
+            throw Failure("the trial cluster in \(name) is not running (start it with: triolet cluster up)", .degraded)
         }
         Terminal.printError("triolet: using the trial cluster in \(name)")
         return S3Session(cluster.client(running), wasReachable: true) {

@@ -49,8 +49,7 @@ extension LocalCluster {
 
     func addressLines() -> [String] {
         self.plan.numbers.map { number in
-            "n\(number)  S3 http://\(self.plan.s3(number))"
-                + "  admin http://\(self.plan.admin(number))"
+            "n\(number)  S3 http://\(self.plan.s3(number))" + "  admin http://\(self.plan.admin(number))"
                 + "  console http://\(self.plan.console(number))"
         }
     }

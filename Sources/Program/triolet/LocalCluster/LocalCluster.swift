@@ -63,8 +63,7 @@ struct LocalCluster: Sendable {
                 secretKey = try SecretFile.read(file)
             } else {
                 throw Failure(
-                    "TRIOLET_ROOT_ACCESS_KEY needs TRIOLET_ROOT_SECRET_KEY_FILE"
-                        + " or TRIOLET_ROOT_SECRET_KEY",
+                    "TRIOLET_ROOT_ACCESS_KEY needs TRIOLET_ROOT_SECRET_KEY_FILE" + " or TRIOLET_ROOT_SECRET_KEY",
                     .usage
                 )
             }
@@ -107,25 +106,17 @@ struct LocalCluster: Sendable {
         defer { extendLifetime(lock) }
         guard self.process(number) == nil else { return }
         try Self.checkPorts(of: number, in: self.plan)
-        try FileManager.default.createDirectory(
-            atPath: self.directory.node(number),
-            withIntermediateDirectories: true
+        try FileManager.default.createDirectory(atPath: self.directory.node(number), withIntermediateDirectories: true)
+        try self.plan.settings(of: number, in: self.directory, accessKey: self.root.accessKey).write(
+            toFile: self.directory.settings(number),
+            atomically: true,
+            encoding: .utf8
         )
-        try self.plan.settings(
-            of: number,
-            in: self.directory,
-            accessKey: self.root.accessKey
-        ).write(toFile: self.directory.settings(number), atomically: true, encoding: .utf8)
         let log = self.directory.log(number)
         // These are flags, so that the file stays valid for release 0.2.0.
-        let console = SocketName(
-            host: self.plan.host ?? "127.0.0.1",
-            port: self.plan.console(number).port
-        )
+        let console = SocketName(host: self.plan.host ?? "127.0.0.1", port: self.plan.console(number).port)
         _ = try self.consoleToken()
-        let flags = [
-            "--console-listen", "\(console)", "--console-token-file", self.directory.consoleToken,
-        ]
+        let flags = ["--console-listen", "\(console)", "--console-token-file", self.directory.consoleToken]
         let child: ChildProcess?
         do {
             child = try ChildProcess.start(
@@ -161,8 +152,7 @@ struct LocalCluster: Sendable {
             case .notReady(let reason):
                 guard ContinuousClock.now < deadline else {
                     throw Failure(
-                        "timed out after \(DurationText.setting(limit)) waiting for node"
-                            + " n\(number): \(reason)\n"
+                        "timed out after \(DurationText.setting(limit)) waiting for node" + " n\(number): \(reason)\n"
                             + self.lastLines(number, count: 20),
                         .degraded
                     )
@@ -186,16 +176,8 @@ struct LocalCluster: Sendable {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
         var reuses: Int32 = 1
-        unsafe setsockopt(
-            descriptor,
-            SOL_SOCKET,
-            SO_REUSEADDR,
-            &reuses,
-            socklen_t(MemoryLayout<Int32>.size)
-        )
-        guard let address = try? SocketAddress(ipAddress: address.host, port: address.port) else {
-            return false
-        }
+        unsafe setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &reuses, socklen_t(MemoryLayout<Int32>.size))
+        guard let address = try? SocketAddress(ipAddress: address.host, port: address.port) else { return false }
         return unsafe address.withSockAddr {
             unsafe bind(descriptor, $0, socklen_t($1)) != 0 && errno == EADDRINUSE
         }
@@ -229,9 +211,7 @@ struct LocalCluster: Sendable {
     func state(_ number: Int) async -> NodeState {
         guard self.process(number) != nil else { return .down }
         do {
-            let answer = try await HTTPEndpoint.admin(self.plan.admin(number)).fetch(
-                "/health/ready"
-            )
+            let answer = try await HTTPEndpoint.admin(self.plan.admin(number)).fetch("/health/ready")
             if answer.status == 200 { return .ready }
             return .notReady(answer.text.trimmed())
         } catch { return .notReady("no response from its admin port") }
@@ -239,8 +219,7 @@ struct LocalCluster: Sendable {
 
     /// The last lines of a node's log, of its last 256 KiB.
     func lastLines(_ number: Int, count: Int) -> String {
-        guard let file = try? PlainFile(self.directory.log(number), O_RDONLY),
-            let size = try? file.status().bytes
+        guard let file = try? PlainFile(self.directory.log(number), O_RDONLY), let size = try? file.status().bytes
         else { return "" }
         let bytesMax = 256 << 10
         lseek(file.descriptor, off_t(size) - off_t(min(size, UInt64(bytesMax))), SEEK_SET)

@@ -7,8 +7,7 @@ extension ReplicationCommand {
     struct Promote: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "promote",
-            abstract:
-                "At the target: fail over. Return to a recovery point, and let clients write.",
+            abstract: "At the target: fail over. Return to a recovery point, and let clients write.",
             discussion: """
                 It shows its plan first. It needs no source, and only a quorum of this cluster. \
                 The replication ends for good; for a drill, fork a point instead.
@@ -17,17 +16,13 @@ extension ReplicationCommand {
 
         @OptionGroup var selection: Selection
 
-        @Argument(help: "The name or version of the point. Default: the newest one.")
-        var point: String?
+        @Argument(help: "The name or version of the point. Default: the newest one.") var point: String?
 
-        @Flag(help: "Take the bucket as it is; it may be damaged, not just behind.")
-        var current = false
+        @Flag(help: "Take the bucket as it is; it may be damaged, not just behind.") var current = false
 
-        @Flag(help: "Keep no snapshot of the present state; this works while a node is down.")
-        var noUndo = false
+        @Flag(help: "Keep no snapshot of the present state; this works while a node is down.") var noUndo = false
 
-        @Flag(help: "Confirm the promotion.")
-        var yes = false
+        @Flag(help: "Confirm the promotion.") var yes = false
 
         func run() async throws {
             let port = self.selection.port
@@ -36,22 +31,16 @@ extension ReplicationCommand {
             request.point = self.point
             request.current = self.current
             request.undo = !self.noUndo
-            let plan = try await port.send(request, to: Endpoints.planPromotion, of: bucket)
-                .response
+            let plan = try await port.send(request, to: Endpoints.planPromotion, of: bucket).response
             // The JSON of a command is one object.
             if !self.yes || !port.json {
-                try port.print(
-                    plan,
-                    plan.lines + (port.json ? [] : try await self.changes(to: plan.point))
-                )
+                try port.print(plan, plan.lines + (port.json ? [] : try await self.changes(to: plan.point)))
             }
             guard self.yes else {
                 throw Failure("nothing was changed in \(bucket) (add --yes to confirm)", .usage)
             }
             guard plan.point == nil || plan.canKeepUndo || self.noUndo else {
-                throw Failure(
-                    "nothing was changed in \(bucket) (add --no-undo, or start all nodes)"
-                )
+                throw Failure("nothing was changed in \(bucket) (add --no-undo, or start all nodes)")
             }
             request.point = plan.point
             let started = try await port.send(

@@ -11,40 +11,31 @@ extension ReplicationCommand {
             abstract: "Send a bucket's objects, and then every change, to another S3 store."
         )
 
-        @Argument(help: "The bucket here.")
-        var bucket: String
+        @Argument(help: "The bucket here.") var bucket: String
 
-        @Option(help: "The target, which has to exist: REMOTE/BUCKET, or REMOTE/BUCKET/FOLDER.")
-        var to: String
+        @Option(help: "The target, which has to exist: REMOTE/BUCKET, or REMOTE/BUCKET/FOLDER.") var to: String
 
         @Flag(
             inversion: .prefixedNo,
             exclusivity: .exclusive,
             help: "Required: whether deletions are passed on. Those of versions never are."
-        )
-        var deletions: Bool?
+        ) var deletions: Bool?
 
-        @Flag(help: "Only allow the target: the bucket's owner starts with PutBucketReplication.")
-        var delegate = false
+        @Flag(help: "Only allow the target: the bucket's owner starts with PutBucketReplication.") var delegate = false
 
-        @Option(help: "The pause between two comparisons with the target. Default: 1d.")
-        var compareEvery: String?
+        @Option(help: "The pause between two comparisons with the target. Default: 1d.") var compareEvery: String?
 
-        @Option(help: "Send at most this much content a second, such as 50MB; 0 ends the limit.")
-        var bandwidth: String?
+        @Option(help: "Send at most this much content a second, such as 50MB; 0 ends the limit.") var bandwidth: String?
 
         @Flag(
             inversion: .prefixedNo,
             exclusivity: .exclusive,
             help: "Require or refuse recovery points. By default a target gets them if it can."
-        )
-        var points: Bool?
+        ) var points: Bool?
 
-        @Option(help: "The pause between two recovery points. Default: 1m.")
-        var pointsEvery: String?
+        @Option(help: "The pause between two recovery points. Default: 1m.") var pointsEvery: String?
 
-        @Flag(help: "Confirm that locks, or replicas from another site, are not sent.")
-        var yes = false
+        @Flag(help: "Confirm that locks, or replicas from another site, are not sent.") var yes = false
 
         @OptionGroup var port: AdminOption
 
@@ -96,8 +87,7 @@ extension ReplicationCommand {
                 + (report.deletions ? "passed on" : "not passed on") + (limit ?? "")
             try self.port.print(
                 started,
-                [summary, points, next].compactMap(\.self)
-                    + started.warnings.map { "warning: " + $0 }
+                [summary, points, next].compactMap(\.self) + started.warnings.map { "warning: " + $0 }
             )
         }
     }
@@ -110,26 +100,19 @@ extension ReplicationCommand {
 
         @OptionGroup var selection: Selection
 
-        @Option(help: "The user that writes the replicas; buckets with one user share its key.")
-        var user: String?
+        @Option(help: "The user that writes the replicas; buckets with one user share its key.") var user: String?
 
-        @Flag(help: "Enable versioning, so that the bucket survives overwrites and deletions.")
-        var versions = false
+        @Flag(help: "Enable versioning, so that the bucket survives overwrites and deletions.") var versions = false
 
-        @Flag(help: "Enable object lock and versioning, so that replicas keep their locks.")
-        var objectLock = false
+        @Flag(help: "Enable object lock and versioning, so that replicas keep their locks.") var objectLock = false
 
-        @Option(help: "Keep this many of the newest recovery points. Default: 10.")
-        var keepLast: Int?
+        @Option(help: "Keep this many of the newest recovery points. Default: 10.") var keepLast: Int?
 
-        @Option(help: "Keep the first point of this many hours. Default: 24.")
-        var keepHourly: Int?
+        @Option(help: "Keep the first point of this many hours. Default: 24.") var keepHourly: Int?
 
-        @Option(help: "Keep the first point of this many days. Default: 30.")
-        var keepDaily: Int?
+        @Option(help: "Keep the first point of this many days. Default: 30.") var keepDaily: Int?
 
-        @Flag(help: "Let a recovered source go on. The present state and the newest point stay.")
-        var again = false
+        @Flag(help: "Let a recovered source go on. The present state and the newest point stay.") var again = false
 
         func run() async throws {
             var request = AcceptRequest()
@@ -141,11 +124,8 @@ extension ReplicationCommand {
             request.keepDaily = self.keepDaily
             request.again = self.again
             let port = self.selection.port
-            let accepted = try await port.send(
-                request,
-                to: Endpoints.acceptReplication,
-                of: self.selection.bucket
-            ).response
+            let accepted = try await port.send(request, to: Endpoints.acceptReplication, of: self.selection.bucket)
+                .response
             let target = accepted.target
             let key = accepted.key.map {
                 [
@@ -159,8 +139,7 @@ extension ReplicationCommand {
             }
             try port.print(
                 accepted,
-                [target.line] + (kept ?? [])
-                    + (key ?? ["The keys that \(target.user) has stay valid."])
+                [target.line] + (kept ?? []) + (key ?? ["The keys that \(target.user) has stay valid."])
                     + accepted.warnings.map { "warning: " + $0 }
             )
         }

@@ -9,15 +9,14 @@ struct ReplicationCommand: AsyncParsableCommand {
         commandName: "replication",
         abstract: "Send buckets to another S3 store, or take replicas; show the lag.",
         subcommands: [
-            Status.self, Add.self, Failed.self, Skip.self, Release.self, Compare.self, Pause.self,
-            Resume.self, Stop.self, Accept.self, Revoke.self, Promote.self,
+            Status.self, Add.self, Failed.self, Skip.self, Release.self, Compare.self, Pause.self, Resume.self,
+            Stop.self, Accept.self, Revoke.self, Promote.self,
         ],
         defaultSubcommand: Status.self
     )
 
     struct Selection: ParsableArguments {
-        @Argument(help: "The bucket.")
-        var bucket: String
+        @Argument(help: "The bucket.") var bucket: String
 
         @OptionGroup var port: AdminOption
 
@@ -32,11 +31,9 @@ struct ReplicationCommand: AsyncParsableCommand {
             abstract: "Show what the targets lack. Exit code 3 after an error, or if keys fail."
         )
 
-        @Argument(help: "Only this bucket.")
-        var bucket: String?
+        @Argument(help: "Only this bucket.") var bucket: String?
 
-        @Flag(help: "Return when the target, or a recovery point there, has every earlier write.")
-        var wait = false
+        @Flag(help: "Return when the target, or a recovery point there, has every earlier write.") var wait = false
 
         @OptionGroup var port: AdminOption
 
@@ -55,24 +52,17 @@ struct ReplicationCommand: AsyncParsableCommand {
             }
             let report =
                 self.wait
-                ? try await self.lastReport(of: bucket)
-                : try await self.port.call(Endpoints.replication, of: bucket)
+                ? try await self.lastReport(of: bucket) : try await self.port.call(Endpoints.replication, of: bucket)
             try self.port.print([report])
             guard self.wait else { return try ExitCode.degraded(if: report.hasFailed) }
             guard ![.paused, .unused, .promoted].contains(report.state) else {
                 throw Failure("the replication is \(report.state)", .degraded)
             }
             guard report.failed == 0 || report.verified && report.points != nil else {
-                throw Failure(
-                    "some keys cannot be sent (see: triolet replication failed \(bucket))",
-                    .degraded
-                )
+                throw Failure("some keys cannot be sent (see: triolet replication failed \(bucket))", .degraded)
             }
             guard report.verified else {
-                throw Failure(
-                    "copies in other buckets have failed (see: triolet replication)",
-                    .degraded
-                )
+                throw Failure("copies in other buckets have failed (see: triolet replication)", .degraded)
             }
         }
 
@@ -91,8 +81,7 @@ struct ReplicationCommand: AsyncParsableCommand {
             var report = try await self.port.call(Endpoints.verifyReplication, of: bucket)
             while !report.isFinal {
                 let reason =
-                    report.error ?? report.obstacle
-                    ?? (report.state == .starting ? nil : report.points?.obstacle)
+                    report.error ?? report.obstacle ?? (report.state == .starting ? nil : report.points?.obstacle)
                 if let reason, reason != shown {
                     progress.clear()
                     Terminal.printError("triolet: waiting: \(reason)")
@@ -128,10 +117,7 @@ struct ReplicationCommand: AsyncParsableCommand {
                     query: after.map { "?after=" + $0 } ?? ""
                 )
                 for entry in page.keys {
-                    try port.print(
-                        entry,
-                        ["\(entry.problem)  \(entry.key.debugDescription)  \(entry.detail)"]
-                    )
+                    try port.print(entry, ["\(entry.problem)  \(entry.key.debugDescription)  \(entry.detail)"])
                 }
                 after = page.next
             } while after != nil
@@ -146,11 +132,9 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        @Argument(help: "The key.")
-        var key: String
+        @Argument(help: "The key.") var key: String
 
-        @Flag(help: "Confirm that the target never gets it.")
-        var yes = false
+        @Flag(help: "Confirm that the target never gets it.") var yes = false
 
         func run() async throws {
             let port = self.selection.port
@@ -172,8 +156,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        @Flag(help: "Confirm that the target may lose data which only those writes have.")
-        var yes = false
+        @Flag(help: "Confirm that the target may lose data which only those writes have.") var yes = false
 
         func run() async throws {
             let port = self.selection.port
@@ -198,10 +181,7 @@ struct ReplicationCommand: AsyncParsableCommand {
     }
 
     struct Pause: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "pause",
-            abstract: "Send nothing; changes wait."
-        )
+        static let configuration = CommandConfiguration(commandName: "pause", abstract: "Send nothing; changes wait.")
 
         @OptionGroup var selection: Selection
 
@@ -227,8 +207,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        @Flag(help: "Confirm it although the target may lack objects.")
-        var yes = false
+        @Flag(help: "Confirm it although the target may lack objects.") var yes = false
 
         func run() async throws {
             let bucket = self.selection.bucket
@@ -251,11 +230,9 @@ extension AdminOption {
         ]
         let rows = reports.map { report -> [String] in
             [
-                report.bucket, report.target, report.deletions ? "yes" : "no",
-                report.state.rawValue, report.lag, report.pointAge, "\(report.waiting)",
-                "\(report.failed)",
-                ReplicationReport.age(report.contact), ReplicationReport.age(report.compared),
-                report.sender ?? "none", report.error ?? "",
+                report.bucket, report.target, report.deletions ? "yes" : "no", report.state.rawValue, report.lag,
+                report.pointAge, "\(report.waiting)", "\(report.failed)", ReplicationReport.age(report.contact),
+                ReplicationReport.age(report.compared), report.sender ?? "none", report.error ?? "",
             ]
         }
         try self.print(reports, [header] + rows, empty: "no bucket has a target")
@@ -284,8 +261,7 @@ extension ReplicationReport {
     /// Whether waiting cannot change the result.
     fileprivate var isFinal: Bool {
         self.verified || [.paused, .unused, .promoted].contains(self.state)
-            || self.state == .active && self.failed + self.held > 0
-                && (self.waiting == self.held || self.points != nil)
+            || self.state == .active && self.failed + self.held > 0 && (self.waiting == self.held || self.points != nil)
     }
 
     fileprivate var remarks: [String] {
@@ -300,8 +276,7 @@ extension ReplicationReport {
             self.points?.obstacle.flatMap {
                 $0 == self.error ? nil : "no new recovery point: " + $0
             },
-            self.points?.differed.map { _ in "the target has differed, so older points may be wrong"
-            },
+            self.points?.differed.map { _ in "the target has differed, so older points may be wrong" },
             self.omitsReplicas ? "replicas from another site are not sent on" : nil,
             self.obstacle.map { $0 + cure },
             self.doubted.map { _ in "the target may have lost objects, so a comparison is due" },

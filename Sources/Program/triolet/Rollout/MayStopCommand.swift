@@ -11,19 +11,15 @@ struct MayStopCommand: AsyncParsableCommand {
         abstract: "Check whether a node may stop and leave all data available. Exit code 3 if not."
     )
 
-    @Flag(help: "Wait until it may. The other nodes then count it as down, and so take turns.")
-    var wait = false
+    @Flag(help: "Wait until it may. The other nodes then count it as down, and so take turns.") var wait = false
 
-    @Option(help: "Longest wait, in seconds.")
-    var timeout: UInt16 = 600
+    @Option(help: "Longest wait, in seconds.") var timeout: UInt16 = 600
 
-    @Flag(help: "With --wait: also go on if all other nodes that are up are waiting to stop.")
-    var orAll = false
+    @Flag(help: "With --wait: also go on if all other nodes that are up are waiting to stop.") var orAll = false
 
     @OptionGroup var node: AdminAddress
 
-    @Option(help: AdminClient.tokenFileHelp)
-    var tokenFile: String?
+    @Option(help: AdminClient.tokenFileHelp) var tokenFile: String?
 
     func run() async throws {
         let client = try AdminClient(self.node.text, tokenFile: self.tokenFile)
@@ -37,10 +33,7 @@ struct MayStopCommand: AsyncParsableCommand {
         let deadline = ContinuousClock.now + .seconds(Int(self.timeout))
         var shown: String?
         while true {
-            let report = try await port.send(
-                StopRequest(orAll: self.orAll),
-                to: Endpoints.claimStop
-            ).response
+            let report = try await port.send(StopRequest(orAll: self.orAll), to: Endpoints.claimStop).response
             guard let reason = report.reason else { return Terminal.print(report.permission) }
             guard ContinuousClock.now < deadline else {
                 throw Failure("must not stop: \(reason)", .degraded)

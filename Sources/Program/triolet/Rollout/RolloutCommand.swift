@@ -15,11 +15,9 @@ struct RolloutCommand: AsyncParsableCommand {
     )
 
     struct Pods: ParsableArguments {
-        @Argument(help: "The pods after the upgrade; each name is that of a node and of its host.")
-        var names: [String]
+        @Argument(help: "The pods after the upgrade; each name is that of a node and of its host.") var names: [String]
 
-        @Option(help: AdminClient.tokenFileHelp)
-        var tokenFile: String?
+        @Option(help: AdminClient.tokenFileHelp) var tokenFile: String?
 
         /// The first pod that answers with a layout, and that layout.
         func layout() async throws -> (port: AdminTarget, layout: LayoutReport) {
@@ -43,8 +41,7 @@ struct RolloutCommand: AsyncParsableCommand {
             abstract: "Refuse fewer pods than members, and a degraded cluster."
         )
 
-        @Flag(help: "Refuse only fewer pods than members.")
-        var allowDegraded = false
+        @Flag(help: "Refuse only fewer pods than members.") var allowDegraded = false
 
         @OptionGroup var pods: Pods
 
@@ -80,8 +77,7 @@ struct RolloutCommand: AsyncParsableCommand {
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "finish",
-            abstract:
-                "Forget removed nodes whose pods are gone, so that their names may join again."
+            abstract: "Forget removed nodes whose pods are gone, so that their names may join again."
         )
 
         private static let timeout = Duration.seconds(120)
@@ -99,10 +95,7 @@ struct RolloutCommand: AsyncParsableCommand {
                 // A node that still answers would join again at once.
                 if let node = gone.first(where: { !$0.up }), layout.state == .stable {
                     do {
-                        try await port.send(
-                            LayoutChangeRequest(forget: node.id),
-                            to: Endpoints.changeLayout
-                        )
+                        try await port.send(LayoutChangeRequest(forget: node.id), to: Endpoints.changeLayout)
                         continue
                     } catch { Terminal.printError("\(node.name) is not forgotten yet: \(error)") }
                 }

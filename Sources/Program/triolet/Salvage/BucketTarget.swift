@@ -33,9 +33,7 @@ struct BucketTarget: SalvageTarget {
             } catch let failure as S3Failure where failure.code == "KeyTooLongError" {
                 return [SalvageLoss(key.name, .nameTooLong)]
             } catch {
-                throw Failure(
-                    "cannot write \(name) to \(self.client.origin): \(PlainError.text(error))"
-                )
+                throw Failure("cannot write \(name) to \(self.client.origin): \(PlainError.text(error))")
             }
         }
         return losses
@@ -57,8 +55,9 @@ struct BucketTarget: SalvageTarget {
         if let until = lock.retention?.until, until <= now + 1 { lock.retention = nil }
         LockHeaders.write(lock) { headers.append(HeaderField($0, $1)) }
         guard version.size > self.partBytes else {
-            try await self.client.put(name, in: self.bucket, count: version.size, headers: headers)
-            { try await body.next() }
+            try await self.client.put(name, in: self.bucket, count: version.size, headers: headers) {
+                try await body.next()
+            }
             return
         }
         let upload = try await MultipartUpload(to: name, in: self.bucket, headers: headers) {

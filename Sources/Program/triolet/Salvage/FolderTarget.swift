@@ -56,13 +56,7 @@ final class FolderTarget: SalvageTarget {
             do {
                 let file =
                     version.isMarker
-                    ? nil
-                    : try await self.write(
-                        salvage.body(of: found),
-                        key.name,
-                        version,
-                        isCurrent: isCurrent
-                    )
+                    ? nil : try await self.write(salvage.body(of: found), key.name, version, isCurrent: isCurrent)
                 try self.record(version, of: key.name, in: file, isCurrent: isCurrent)
             } catch is MissingContent {
                 losses.append(SalvageLoss(key.name, .content(version.name)))
@@ -106,10 +100,7 @@ final class FolderTarget: SalvageTarget {
 
     /// Whether a key names a file inside its bucket's folder.
     static func isPath(_ key: ObjectKey) -> Bool {
-        let segments = key.bytes.split(
-            separator: UInt8(ascii: "/"),
-            omittingEmptySubsequences: false
-        )
+        let segments = key.bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         return !key.bytes.contains(0)
             && !segments.contains { $0.count <= 2 && $0.allSatisfy { $0 == UInt8(ascii: ".") } }
     }
@@ -121,9 +112,7 @@ final class FolderTarget: SalvageTarget {
         return try PlainFile(self.path + "/" + name, O_WRONLY | O_CREAT | O_EXCL)
     }
 
-    private func record(_ version: Version, of name: ObjectName, in file: String?, isCurrent: Bool)
-        throws
-    {
+    private func record(_ version: Version, of name: ObjectName, in file: String?, isCurrent: Bool) throws {
         var headers: [String: String] = [:]
         if file != nil { MetadataHeaders.write(version.metadata) { headers[$0] = $1 } }
         LockHeaders.write(version.lock) { headers[$0] = $1 }

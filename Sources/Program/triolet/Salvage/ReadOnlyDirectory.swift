@@ -42,12 +42,7 @@ private struct ReadOnlyFile: DiskFile {
             var bytes = ByteBuffer()
             var number = Int32(0)
             unsafe bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { buffer in
-                let read = unsafe pread(
-                    self.file.descriptor,
-                    buffer.baseAddress,
-                    count,
-                    off_t(offset)
-                )
+                let read = unsafe pread(self.file.descriptor, buffer.baseAddress, count, off_t(offset))
                 if read < 0 { number = errno }
                 return max(0, read)
             }

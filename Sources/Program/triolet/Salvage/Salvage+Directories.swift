@@ -14,21 +14,16 @@ import StoreModel
 extension Salvage {
     /// Opens data directories for reading.
     ///
-    /// - Throws: ``Failure`` if one is no data directory, is in use or of another cluster, or if
-    ///   none has metadata.
+    /// - Throws: ``Failure`` if one is no data directory, is in use or of another cluster, or if none has metadata.
     init(directories paths: [String], keys: ClusterKeys, snapshots: [String] = []) async throws {
         let progress = ProgressLine()
         defer { progress.clear() }
         var sources: [SalvageSource] = []
         for (index, path) in paths.enumerated() {
-            progress.show(
-                "\(ProgressLine.bar(Double(index) / Double(paths.count)))  reading \(path)"
-            )
+            progress.show("\(ProgressLine.bar(Double(index) / Double(paths.count)))  reading \(path)")
             guard !Self.isDisk(path) else {
                 try Self.checkIsStopped(path, lock: "/.lock")
-                sources.append(
-                    await SalvageSource(name: path, rows: nil, disk: ReadOnlyDirectory(path: path))
-                )
+                sources.append(await SalvageSource(name: path, rows: nil, disk: ReadOnlyDirectory(path: path)))
                 continue
             }
             try Self.check(path)
@@ -41,9 +36,7 @@ extension Salvage {
             )
         }
         guard sources.contains(where: { $0.rows != nil }) else {
-            throw Failure(
-                "the metadata (rows/) of no directory can be opened: chunks alone have no names"
-            )
+            throw Failure("the metadata (rows/) of no directory can be opened: chunks alone have no names")
         }
         await self.init(sources, keys: keys)
         for text in snapshots {
@@ -52,17 +45,11 @@ extension Salvage {
                 let known = self.buckets.flatMap { name, record in
                     record.snapshots.filter(\.isVisible).map { "\(name)/\($0.label)" }
                 }
-                throw Failure(
-                    "no such snapshot: \(text) (valid: \(known.joined(separator: ", ")))",
-                    .usage
-                )
+                throw Failure("no such snapshot: \(text) (valid: \(known.joined(separator: ", ")))", .usage)
             }
         }
         guard self.strangers.isEmpty else {
-            throw Failure(
-                "directories of another cluster: \(self.strangers.joined(separator: ", "))",
-                .usage
-            )
+            throw Failure("directories of another cluster: \(self.strangers.joined(separator: ", "))", .usage)
         }
     }
 
@@ -83,15 +70,13 @@ extension Salvage {
     /// Whether it is a further disk of a node, which has volumes and no metadata.
     private static func isDisk(_ path: String) -> Bool {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-        return names.contains { $0 == DiskLocation.markName || $0.hasPrefix("volume-") }
-            && !Self.isDataDirectory(path)
+        return names.contains { $0 == DiskLocation.markName || $0.hasPrefix("volume-") } && !Self.isDataDirectory(path)
     }
 
     private static func check(_ path: String) throws(Failure) {
         guard Self.isDataDirectory(path) else {
             throw Failure(
-                "\(path) is no data directory that this user can read"
-                    + " (expected rows/ and chunks/ in it)",
+                "\(path) is no data directory that this user can read" + " (expected rows/ and chunks/ in it)",
                 .usage
             )
         }
@@ -100,8 +85,8 @@ extension Salvage {
     }
 
     private static func checkIsStopped(_ path: String, lock name: String) throws(Failure) {
-        if let lock = try? PlainFile(path + name, O_RDONLY),
-            flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0, errno == EWOULDBLOCK
+        if let lock = try? PlainFile(path + name, O_RDONLY), flock(lock.descriptor, LOCK_SH | LOCK_NB) != 0,
+            errno == EWOULDBLOCK
         {
             throw Failure("\(path) is in use: stop its node first", .usage)
         }
@@ -114,8 +99,7 @@ extension Salvage {
                 source.name,
                 self.layout?.nodes.first { $0.id == source.rows?.node }?.name ?? "?",
                 source.rows.map { Self.text($0.lastWrite) }
-                    ?? (Self.isDisk(source.name) ? "a disk" : "metadata unreadable"),
-                "\(source.volumes.count)",
+                    ?? (Self.isDisk(source.name) ? "a disk" : "metadata unreadable"), "\(source.volumes.count)",
             ]
         }
         let coverage = self.coverage
@@ -128,18 +112,14 @@ extension Salvage {
             "- Writes after \(Self.text(coverage.cutoff)) may be missing,"
                 + " and objects deleted after it may reappear."
         )
-        lines.append(
-            "- Objects that were renamed or moved after it may be missing under both names."
-        )
+        lines.append("- Objects that were renamed or moved after it may be missing under both names.")
 
         if coverage.partial > 0 {
             lines.append(
                 "- Of \(coverage.partial) of \(Limit.partitions) partitions too few replicas are"
                     + " left: earlier writes that these had missed"
             )
-            lines.append(
-                "  (while they were down or cut off, or in their last second) are missing, too."
-            )
+            lines.append("  (while they were down or cut off, or in their last second) are missing, too.")
         }
         if coverage.lost > 0 {
             lines.append(
@@ -156,9 +136,7 @@ extension Salvage {
                 "- The \(upstream.isLive ? "live " : "")import of \(upstream) into \(name)"
                     + " was open, and ends: the bucket lacks what had not arrived,"
             )
-            lines.append(
-                "  and its lifecycle rules. Keep that store, and import it into a new bucket."
-            )
+            lines.append("  and its lifecycle rules. Keep that store, and import it into a new bucket.")
         }
         for source in self.sources {
             lines += source.volumes.unreadable.map {
@@ -168,28 +146,20 @@ extension Salvage {
         if !self.missingKeys.isEmpty {
             let names = self.missingKeys.map(\.description).joined(separator: ", ")
             lines.append("- Encrypted objects are missing without these keys: \(names).")
-            lines.append(
-                "  Give their file: --key-file for salvage, encryption.key_file for recover."
-            )
+            lines.append("  Give their file: --key-file for salvage, encryption.key_file for recover.")
         }
         if self.encryptedAccessKeys > 0 {
-            lines.append(
-                "- Missing, because they are encrypted: \(self.encryptedAccessKeys) access keys."
-            )
+            lines.append("- Missing, because they are encrypted: \(self.encryptedAccessKeys) access keys.")
         }
         for (name, record) in self.buckets where record.snapshots.contains(where: \.isVisible) {
             let labels = record.snapshots.filter(\.isVisible).map(\.label)
             let chosen = self.snapshots[record.id].flatMap(record.snapshot(closing:))?.label
             if let chosen {
-                lines.append(
-                    "- \(name) is taken from its snapshot \(chosen), without old versions."
-                )
+                lines.append("- \(name) is taken from its snapshot \(chosen), without old versions.")
             }
             let others = labels.filter { $0 != chosen }.joined(separator: ", ")
             if !others.isEmpty {
-                lines.append(
-                    "- The snapshots of \(name) are not restored (see --snapshot): \(others)."
-                )
+                lines.append("- The snapshots of \(name) are not restored (see --snapshot): \(others).")
             }
         }
         for (name, record) in self.buckets where record.state == .filling {
@@ -211,9 +181,7 @@ struct SalvageOutput {
     func report(_ summary: SalvageSummary, _ losses: [SalvageLoss]) {
         if !losses.isEmpty { self.progress.clear() }
         for loss in losses {
-            Terminal.print(
-                "missing: \(LogRecord.printable("\(loss.name)")): \(Self.text(loss.reason))"
-            )
+            Terminal.print("missing: \(LogRecord.printable("\(loss.name)")): \(Self.text(loss.reason))")
         }
         self.progress.show(Self.text(summary))
     }
@@ -223,8 +191,7 @@ struct SalvageOutput {
         self.progress.clear()
         for name in summary.damaged {
             Terminal.print(
-                "damaged: \(name): some rows were skipped;"
-                    + " keys and settings may be missing, or in an older state"
+                "damaged: \(name): some rows were skipped;" + " keys and settings may be missing, or in an older state"
             )
         }
         Terminal.print("found \(Self.text(summary))")
@@ -250,9 +217,7 @@ struct SalvageOutput {
         case .refused(let version, let reason): "not restored from version \(version) on: \(reason)"
         case .encrypted(let version, let isCustomer):
             "version \(version) is encrypted with "
-                + (isCustomer
-                    ? "a client's key (SSE-C); triolet recover keeps it"
-                    : "a cluster key that was not given")
+                + (isCustomer ? "a client's key (SSE-C); triolet recover keeps it" : "a cluster key that was not given")
         case .record: "its record is damaged"
         case .nameTooLong: "not written, the key is too long with its prefix"
         case .archivedVersions(let count): "up to \(count) old versions"

@@ -14,20 +14,13 @@ struct RollbackCommand: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The bucket.")
-    var bucket: String
-    @Argument(help: "The name or version of the snapshot.")
-    var snapshot: String
-    @Option(help: "Only the keys of this folder.")
-    var prefix: String?
-    @Option(help: "Only this key.")
-    var key: String?
-    @Flag(help: "Keep no snapshot of the present state; this works while a node is down.")
-    var noUndo = false
-    @Flag(help: "Only show the plan.")
-    var dryRun = false
-    @Flag(help: "Confirm the rollback.")
-    var yes = false
+    @Argument(help: "The bucket.") var bucket: String
+    @Argument(help: "The name or version of the snapshot.") var snapshot: String
+    @Option(help: "Only the keys of this folder.") var prefix: String?
+    @Option(help: "Only this key.") var key: String?
+    @Flag(help: "Keep no snapshot of the present state; this works while a node is down.") var noUndo = false
+    @Flag(help: "Only show the plan.") var dryRun = false
+    @Flag(help: "Confirm the rollback.") var yes = false
     @OptionGroup var port: AdminOption
 
     func run() async throws {
@@ -49,8 +42,7 @@ struct RollbackCommand: AsyncParsableCommand {
             if self.dryRun { return }
             throw Failure("nothing was changed in \(self.bucket) (add --yes to confirm)", .usage)
         }
-        let job = try await self.port.send(request, to: Endpoints.rollBack, of: self.bucket)
-            .response
+        let job = try await self.port.send(request, to: Endpoints.rollBack, of: self.bucket).response
         if let undo = job.undo, !self.port.json {
             Terminal.print("the state before is the snapshot \(undo)")
         }

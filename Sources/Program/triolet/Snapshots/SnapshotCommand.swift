@@ -8,9 +8,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         commandName: "snapshot",
         abstract: "Keep a whole bucket as it is now, and roll it back.",
         discussion: "Any S3 client reads a snapshot as the bucket BUCKET--NAME.",
-        subcommands: [
-            Create.self, List.self, Delete.self, Schedule.self, RollbackCommand.self, Cancel.self,
-        ]
+        subcommands: [Create.self, List.self, Delete.self, Schedule.self, RollbackCommand.self, Cancel.self]
     )
 
     struct Create: AsyncParsableCommand {
@@ -19,10 +17,8 @@ struct SnapshotCommand: AsyncParsableCommand {
             abstract: "Create a snapshot that no access key can delete; it needs all nodes."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
-        @Option(help: "Lower-case letters, digits and hyphens. Default: it has only its version.")
-        var name: String?
+        @Argument(help: "The bucket.") var bucket: String
+        @Option(help: "Lower-case letters, digits and hyphens. Default: it has only its version.") var name: String?
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -33,9 +29,7 @@ struct SnapshotCommand: AsyncParsableCommand {
             ).response
             let pause = DurationText.text(.seconds(report.pauseSeconds ?? 0))
             let alias = "\(self.bucket)--\(report.name ?? report.version)"
-            let place =
-                alias.utf8.count > 63
-                ? "\(alias), which is too long for a bucket's name" : "s3://\(alias)"
+            let place = alias.utf8.count > 63 ? "\(alias), which is too long for a bucket's name" : "s3://\(alias)"
             try self.port.print(report, ["created \(place); writes waited for at most \(pause)"])
         }
     }
@@ -46,17 +40,13 @@ struct SnapshotCommand: AsyncParsableCommand {
             abstract: "List the snapshots of a bucket, oldest first, and show its schedule."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
+        @Argument(help: "The bucket.") var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             let list = try await self.port.call(Endpoints.snapshots, of: self.bucket)
             let rows = list.snapshots.map {
-                [
-                    $0.name ?? "-", $0.version, KeyText.time($0.created),
-                    $0.isProtected ? "yes" : "no",
-                ]
+                [$0.name ?? "-", $0.version, KeyText.time($0.created), $0.isProtected ? "yes" : "no"]
             }
             try self.port.print(
                 list.snapshots,
@@ -73,20 +63,14 @@ struct SnapshotCommand: AsyncParsableCommand {
             abstract: "Delete a snapshot, and the content that only it has."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
-        @Argument(help: "The name or version of the snapshot.")
-        var snapshot: String
-        @Flag(help: "Confirm the deletion.")
-        var yes = false
+        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The name or version of the snapshot.") var snapshot: String
+        @Flag(help: "Confirm the deletion.") var yes = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             guard self.yes else {
-                throw Failure(
-                    "this deletes \(self.snapshot) for good (add --yes to confirm)",
-                    .usage
-                )
+                throw Failure("this deletes \(self.snapshot) for good (add --yes to confirm)", .usage)
             }
             _ = try await self.port.call(Endpoints.deleteSnapshot, of: self.bucket, self.snapshot)
             try self.port.print(["deleted": self.snapshot], ["deleted \(self.snapshot)"])
@@ -99,20 +83,13 @@ struct SnapshotCommand: AsyncParsableCommand {
             abstract: "Create snapshots regularly, and delete the old ones among them."
         )
 
-        @Argument(help: "The bucket.")
-        var bucket: String
-        @Option(help: "The interval, for example 15m or 24h.")
-        var every: String?
-        @Option(help: "Keep the n most recent snapshots.")
-        var keepLast = 0
-        @Option(help: "Keep the newest snapshot of each of the last n hours.")
-        var keepHourly = 0
-        @Option(help: "Keep the newest snapshot of each of the last n days (UTC).")
-        var keepDaily = 0
-        @Option(help: "Keep the newest snapshot of each of the last n weeks.")
-        var keepWeekly = 0
-        @Flag(help: "End the schedule; its snapshots stay.")
-        var off = false
+        @Argument(help: "The bucket.") var bucket: String
+        @Option(help: "The interval, for example 15m or 24h.") var every: String?
+        @Option(help: "Keep the n most recent snapshots.") var keepLast = 0
+        @Option(help: "Keep the newest snapshot of each of the last n hours.") var keepHourly = 0
+        @Option(help: "Keep the newest snapshot of each of the last n days (UTC).") var keepDaily = 0
+        @Option(help: "Keep the newest snapshot of each of the last n weeks.") var keepWeekly = 0
+        @Flag(help: "End the schedule; its snapshots stay.") var off = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -126,13 +103,8 @@ struct SnapshotCommand: AsyncParsableCommand {
             guard let interval = DurationText.duration(every) else {
                 throw Failure("invalid --every \"\(every)\" (expected for example 24h)", .usage)
             }
-            guard
-                [self.keepLast, self.keepHourly, self.keepDaily, self.keepWeekly] != [0, 0, 0, 0]
-            else {
-                throw Failure(
-                    "expected --keep-last, --keep-hourly, --keep-daily or --keep-weekly",
-                    .usage
-                )
+            guard [self.keepLast, self.keepHourly, self.keepDaily, self.keepWeekly] != [0, 0, 0, 0] else {
+                throw Failure("expected --keep-last, --keep-hourly, --keep-daily or --keep-weekly", .usage)
             }
             var schedule = ScheduleReport(everySeconds: Int(interval.components.seconds))
             schedule.keepLast = self.keepLast
@@ -150,16 +122,12 @@ struct SnapshotCommand: AsyncParsableCommand {
             abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays."
         )
 
-        @Argument(help: "The bucket that is written.")
-        var bucket: String
+        @Argument(help: "The bucket that is written.") var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             let job = try await self.port.call(Endpoints.cancelRestore, of: self.bucket)
-            try self.port.print(
-                job,
-                ["job \(job.id) \(job.isActive ? "stops" : "has ended already")"]
-            )
+            try self.port.print(job, ["job \(job.id) \(job.isActive ? "stops" : "has ended already")"])
         }
     }
 }
@@ -177,18 +145,14 @@ struct ForkCommand: AsyncParsableCommand {
             abstract: "Create a bucket with the objects of another; it has the same owner."
         )
 
-        @Argument(help: "The bucket that is forked.")
-        var source: String
-        @Argument(help: "The new bucket.")
-        var target: String
-        @Option(help: "The name or version of a snapshot. Default: the present state.")
-        var snapshot: String?
+        @Argument(help: "The bucket that is forked.") var source: String
+        @Argument(help: "The new bucket.") var target: String
+        @Option(help: "The name or version of a snapshot. Default: the present state.") var snapshot: String?
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             let request = ForkRequest(name: self.target, snapshot: self.snapshot)
-            let job = try await self.port.send(request, to: Endpoints.fork, of: self.source)
-                .response
+            let job = try await self.port.send(request, to: Endpoints.fork, of: self.source).response
             try await self.port.watch(job, writingTo: self.target)
         }
     }
@@ -199,8 +163,7 @@ extension ScheduleReport {
         let kept = [
             ("last", self.keepLast), ("hourly", self.keepHourly), ("daily", self.keepDaily),
             ("weekly", self.keepWeekly),
-        ]
-        .compactMap { kind, count in count ?? 0 > 0 ? "\(count ?? 0) \(kind)" : nil }
+        ].compactMap { kind, count in count ?? 0 > 0 ? "\(count ?? 0) \(kind)" : nil }
         return "a snapshot every \(DurationText.setting(.seconds(self.everySeconds)));"
             + " kept: \(kept.joined(separator: ", "))"
     }
@@ -239,22 +202,14 @@ extension AdminOption {
         job.undo = started.undo
         // The plan of a rollback has shown its warnings.
         if job.operation == "fork" { job.warnings.forEach(Terminal.warn) }
-        var result =
-            "\(job.operation == "fork" ? "copied" : "restored or deleted") \(job.doneKeys) keys"
+        var result = "\(job.operation == "fork" ? "copied" : "restored or deleted") \(job.doneKeys) keys"
         result += " in \(DurationText.text(.seconds(job.seconds)))"
         if job.skippedKeys > 0 { result += ", \(job.skippedKeys) skipped" }
-        try self.print(
-            job,
-            job.problems.map { "\(LogRecord.printable($0.key)): \($0.message)" } + [result]
-        )
+        try self.print(job, job.problems.map { "\(LogRecord.printable($0.key)): \($0.message)" } + [result])
         guard job.state == "done", job.failedKeys == 0, job.skippedKeys == 0 else {
             let cause =
-                job.failure
-                ?? (job.failedKeys > 0
-                    ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
-            let state =
-                job.operation == "fork"
-                ? "is an incomplete fork" : "is partly rolled back: repeat the command"
+                job.failure ?? (job.failedKeys > 0 ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
+            let state = job.operation == "fork" ? "is an incomplete fork" : "is partly rolled back: repeat the command"
             throw Failure("\(cause) (\(bucket) \(state))")
         }
     }

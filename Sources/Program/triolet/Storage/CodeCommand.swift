@@ -31,14 +31,12 @@ struct CodeCommand: AsyncParsableCommand {
             discussion: "No content moves. Choose the code for a bucket with triolet bucket set."
         )
 
-        @Argument(help: "The code: 4+2.")
-        var code: String
+        @Argument(help: "The code: 4+2.") var code: String
         @Flag(
             name: .customLong("default"),
             inversion: .prefixedNo,
             help: "Whether all buckets without a setting of their own use it."
-        )
-        var isDefault: Bool?
+        ) var isDefault: Bool?
         @OptionGroup var port: AdminOption
 
         func run() async throws {

@@ -55,8 +55,7 @@ struct DiskCommand: AsyncParsableCommand {
             abstract: "Give up disks that have failed or are drained."
         )
 
-        @Flag(help: "Also give up a failed disk that may have the only copy of some content.")
-        var yes = false
+        @Flag(help: "Also give up a failed disk that may have the only copy of some content.") var yes = false
 
         @OptionGroup var disks: Selection
 
@@ -65,10 +64,8 @@ struct DiskCommand: AsyncParsableCommand {
 
     /// Some disks of one node.
     struct Selection: ParsableArguments {
-        @Argument(help: "Directories, as triolet disk lists them.")
-        var paths: [String]
-        @Option(help: "The member: its name or a prefix of its id. Default: the node at --admin.")
-        var node: String?
+        @Argument(help: "Directories, as triolet disk lists them.") var paths: [String]
+        @Option(help: "The member: its name or a prefix of its id. Default: the node at --admin.") var node: String?
         @OptionGroup var port: AdminOption
 
         func run(_ action: DiskRequest.Action, isConfirmed: Bool = false) async throws {
@@ -101,9 +98,7 @@ struct DiskCommand: AsyncParsableCommand {
                     disk.reason ?? disk.notes.joined(separator: "; ")
                 ]
         }
-        let header = [
-            "node", "disk", "path", "state", "chunks", "stored", "free", "size", "reason",
-        ]
+        let header = ["node", "disk", "path", "state", "chunks", "stored", "free", "size", "reason"]
         try port.print(disks, [header] + rows, empty: "no node responds")
         for text in disks.compactMap(\.sharingWarning) { Terminal.printError("warning: \(text)") }
     }

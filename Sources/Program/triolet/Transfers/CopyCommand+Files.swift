@@ -48,10 +48,7 @@ extension CopyCommand {
     /// Returns the argument, unless it is a mistyped address, or the options need a job.
     private func localPath(_ text: String) throws(Failure) -> String {
         guard !["", "-"].contains(text), !LocalFolder.components(of: text)[0].hasSuffix(":") else {
-            throw Failure(
-                "invalid address \"\(text)\" (expected s3://BUCKET/KEY, or a path such as ./FILE)",
-                .usage
-            )
+            throw Failure("invalid address \"\(text)\" (expected s3://BUCKET/KEY, or a path such as ./FILE)", .usage)
         }
         guard !self.options.job.versions, !self.options.job.detach else {
             throw Failure("--versions and --detach need two s3:// addresses", .usage)
@@ -91,8 +88,7 @@ extension CopyCommand {
         let bucket = transfer.client.bucket
         switch (error as? S3Failure)?.code {
         case "NoSuchBucket":
-            let cure =
-                transfer is Upload ? " (create it with: triolet bucket create \(bucket))" : ""
+            let cure = transfer is Upload ? " (create it with: triolet bucket create \(bucket))" : ""
             return Failure("no such bucket: \(bucket)\(cure)", .notFound)
         case "NoSuchKey":
             let source = self.options.source
@@ -126,8 +122,8 @@ extension CopyCommand {
         guard let received else { return }
         line.clear()
         signal(received.rawValue, SIG_DFL)
-        // A signal that is sent to the whole process may fail to end it before the command
-        // exits. So this thread unblocks the signal, and sends it to itself.
+        // A signal that is sent to the whole process may fail to end it before the command exits. So this thread
+        // unblocks the signal, and sends it to itself.
         var mask = sigset_t()
         unsafe sigaddset(&mask, received.rawValue)
         unsafe pthread_sigmask(SIG_UNBLOCK, &mask, nil)

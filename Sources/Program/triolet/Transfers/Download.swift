@@ -10,8 +10,8 @@ import StoreModel
 
 /// Downloads an object, or all objects of a folder.
 ///
-/// ``LocalFolder`` keeps every file inside the target, and ``PartialFile`` keeps incomplete content
-/// away from the final name.
+/// ``LocalFolder`` keeps every file inside the target, and ``PartialFile`` keeps incomplete content away from the final
+/// name.
 struct Download: Transfer {
     /// An object that is replaced during its download is fetched anew, this many times in all.
     private static let attemptsMax = 3
@@ -66,9 +66,11 @@ struct Download: Transfer {
     }
 
     /// Copies an object of the source folder; `path` is its key after the prefix.
-    private func copy(listed path: String, bytes: UInt64, meter: TransferProgress.Meter)
-        async throws -> TransferItem.Outcome
-    {
+    private func copy(
+        listed path: String,
+        bytes: UInt64,
+        meter: TransferProgress.Meter
+    ) async throws -> TransferItem.Outcome {
         var folders = LocalFolder.components(of: path)
         let name = folders.removeLast()
         let isMarker = name.isEmpty && bytes == 0
@@ -112,8 +114,7 @@ struct Download: Transfer {
                 let isCommitted = try await Self.threads.run {
                     Result { try file.commit(replacing: self.existing != .keep) }
                 }.get()
-                return isCommitted
-                    ? .copied(bytes: object.bytes, isVerified: object.checksum != nil) : .kept
+                return isCommitted ? .copied(bytes: object.bytes, isVerified: object.checksum != nil) : .kept
             } catch let failure as S3Failure where failure.status == 412 { continue }
         }
         throw Failure("the object was replaced during each of \(Self.attemptsMax) downloads")
@@ -163,11 +164,9 @@ struct Download: Transfer {
         func requestRest() async throws {
             let span = end - offset == object.bytes ? nil : "\(offset)-\(end - 1)"
             let range = span.map { [HeaderField("range", "bytes=\($0)")] } ?? []
-            try await self.client.s3.get(
-                key,
-                in: self.client.bucket,
-                headers: [object.condition] + range
-            ) { head, body in
+            try await self.client.s3.get(key, in: self.client.bucket, headers: [object.condition] + range) {
+                head,
+                body in
                 guard head.etag == object.etag,
                     head[header: "content-range"] == span.map({ "bytes \($0)/\(object.bytes)" })
                 else { throw Failure("the server has sent another object or range than requested") }

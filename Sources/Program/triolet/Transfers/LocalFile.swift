@@ -38,9 +38,7 @@ struct LocalFile: Sendable {
     }
 
     /// Reads a range once, and returns its checksum by each of the algorithms.
-    func checksums(of range: Range<UInt64>, by algorithms: [Checksum.Algorithm]) async throws
-        -> [Checksum]
-    {
+    func checksums(of range: Range<UInt64>, by algorithms: [Checksum.Algorithm]) async throws -> [Checksum] {
         var running = algorithms.map(RunningChecksum.init)
         var rest = range
         while let buffer = try self.read(from: &rest) {
@@ -56,10 +54,8 @@ struct LocalFile: Sendable {
     func checkUnchanged() throws {
         let now = try Self.status(of: self.file)
         // The files of /proc have content although their size is 0.
-        guard now.st_size == self.opened.st_size,
-            now.st_mtim.tv_sec == self.opened.st_mtim.tv_sec,
-            now.st_mtim.tv_nsec == self.opened.st_mtim.tv_nsec,
-            try self.read(1, at: self.bytes).readableBytes == 0
+        guard now.st_size == self.opened.st_size, now.st_mtim.tv_sec == self.opened.st_mtim.tv_sec,
+            now.st_mtim.tv_nsec == self.opened.st_mtim.tv_nsec, try self.read(1, at: self.bytes).readableBytes == 0
         else { throw Self.changed }
     }
 

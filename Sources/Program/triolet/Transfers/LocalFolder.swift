@@ -4,9 +4,9 @@ import Platform
 
 /// An open folder of this machine.
 ///
-/// Keys are chosen by other users, and a folder may change while a transfer runs. So all names
-/// below the folder that the user has named are resolved one at a time, relative to an open
-/// descriptor. No name is `..`, and no symbolic link is followed: no path leaves the folder.
+/// Keys are chosen by other users, and a folder may change while a transfer runs. So all names below the folder that
+/// the user has named are resolved one at a time, relative to an open descriptor. No name is `..`, and no symbolic link
+/// is followed: no path leaves the folder.
 struct LocalFolder: Sendable {
     let file: PlainFile
 
@@ -25,18 +25,16 @@ struct LocalFolder: Sendable {
 
     /// Whether a name is that of a trial cluster or of a ``PartialFile``, in any case.
     ///
-    /// The copy of a folder leaves them out: an upload would publish the cluster's root key, and a
-    /// download would let the bucket's writers replace its data and its settings.
+    /// The copy of a folder leaves them out: an upload would publish the cluster's root key, and a download would let
+    /// the bucket's writers replace its data and its settings.
     static func isReserved(_ name: String) -> Bool {
         let name = name.lowercased()
-        return name == ClusterDirectory.standard
-            || name.hasPrefix(".triolet-") && name.hasSuffix(".partial")
+        return name == ClusterDirectory.standard || name.hasPrefix(".triolet-") && name.hasSuffix(".partial")
     }
 
     /// Splits a key or a path at each slash; the result has at least one element.
     static func components(of path: String) -> [String] {
-        path.utf8.split(separator: 0x2F, omittingEmptySubsequences: false)
-            .map { String(decoding: $0, as: UTF8.self) }
+        path.utf8.split(separator: 0x2F, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// Opens an entry, unless it is a symbolic link; `mode` is for a new file.
@@ -76,9 +74,7 @@ struct LocalFolder: Sendable {
     /// The names of all entries, sorted; they need not be UTF-8.
     func names() throws(SystemError) -> [[UInt8]] {
         let descriptor = unsafe openat(self.file.descriptor, ".", O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0, let stream = unsafe fdopendir(descriptor) else {
-            throw SystemError()
-        }
+        guard descriptor >= 0, let stream = unsafe fdopendir(descriptor) else { throw SystemError() }
         defer { unsafe closedir(stream) }
         var names: [[UInt8]] = []
         while true {

@@ -5,8 +5,8 @@ import StoreModel
 
 /// The size and the checksum of an object, and the ranges in which its content is verified.
 ///
-/// The checksum of the object follows from those of the ranges, so the ranges can be fetched at
-/// the same time, and no byte is read twice.
+/// The checksum of the object follows from those of the ranges, so the ranges can be fetched at the same time, and no
+/// byte is read twice.
 ///
 /// Source: S3 User Guide, "Checking object integrity".
 struct ObjectDigest: Sendable {
@@ -62,9 +62,7 @@ struct ObjectDigest: Sendable {
 
     /// Whether a file is known to have the content of the object.
     func matches(_ file: LocalFile) async throws -> Bool {
-        guard let algorithm = self.checksum?.algorithm, file.bytes == self.bytes else {
-            return false
-        }
+        guard let algorithm = self.checksum?.algorithm, file.bytes == self.bytes else { return false }
         var checksums: [Checksum] = []
         for range in self.ranges {
             checksums += try await file.checksums(of: range, by: [algorithm])
@@ -75,9 +73,9 @@ struct ObjectDigest: Sendable {
     private static func checksum(in head: S3Response, etag: String) -> Checksum? {
         for algorithm in Checksum.Algorithm.allCases {
             let name = BodyChecks.prefix + algorithm.headerSuffix
-            guard let text = head[header: name],
-                let found = try? ExpectedChecksum([HeaderField(name, text)])
-            else { continue }
+            guard let text = head[header: name], let found = try? ExpectedChecksum([HeaderField(name, text)]) else {
+                continue
+            }
             var parts = found.parts ?? 0
             // Garage omits the type and the "-N" of a composite checksum.
             if parts == 0, algorithm != .crc64nvme,
@@ -96,9 +94,7 @@ struct ObjectDigest: Sendable {
     }
 
     /// The ranges of the object's parts; nil if the server does not know them.
-    private func parts(_ count: Int, of key: String, from client: TransferClient) async throws
-        -> [Range<UInt64>]?
-    {
+    private func parts(_ count: Int, of key: String, from client: TransferClient) async throws -> [Range<UInt64>]? {
         let sizes: [UInt64]
         do {
             sizes = try await (1...count).concurrentMap { number in

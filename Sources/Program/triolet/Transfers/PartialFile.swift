@@ -20,11 +20,7 @@ final class PartialFile: Sendable {
         precondition(LocalFolder.isName(target), "A name does not leave its folder.")
         self.folder = folder
         self.target = target
-        self.file = try folder.open(
-            self.name,
-            flags: O_WRONLY | O_CREAT | O_EXCL,
-            mode: old == nil ? 0o666 : 0o600
-        )
+        self.file = try folder.open(self.name, flags: O_WRONLY | O_CREAT | O_EXCL, mode: old == nil ? 0o666 : 0o600)
         guard let old else { return }
         // In a folder such as /tmp, a stranger could have created the file to get the download.
         let parent = try folder.file.status()
@@ -72,9 +68,7 @@ final class PartialFile: Sendable {
         // A hard link replaces nothing. On a file system without links, a check has to do.
         if unsafe replaces || linkat(folder, self.name, folder, self.target, 0) != 0 {
             if !replaces, try self.folder.status(of: self.target) != nil { return false }
-            guard unsafe renameat(folder, self.name, folder, self.target) == 0 else {
-                throw SystemError()
-            }
+            guard unsafe renameat(folder, self.name, folder, self.target) == 0 else { throw SystemError() }
         }
         try self.folder.sync()
         return true

@@ -7,8 +7,8 @@ import S3Client
 
 /// An upload or a download of files: the part of `triolet cp` that no node can do.
 ///
-/// A transfer lists its items as a stream, and copies a few at a time. An item is copied whole or
-/// not at all. The failure of one item does not stop the others, unless they would all fail alike.
+/// A transfer lists its items as a stream, and copies a few at a time. An item is copied whole or not at all. The
+/// failure of one item does not stop the others, unless they would all fail alike.
 protocol Transfer: Sendable {
     var client: TransferClient { get }
 
@@ -92,8 +92,8 @@ extension Transfer {
         case let error as SystemError: [ENOSPC, EDQUOT, EROFS].contains(error.number)
         case let failure as S3Failure:
             [
-                "ExpiredToken", "InvalidAccessKeyId", "InvalidStorageClass", "NoSuchBucket",
-                "RequestTimeTooSkewed", "SignatureDoesNotMatch",
+                "ExpiredToken", "InvalidAccessKeyId", "InvalidStorageClass", "NoSuchBucket", "RequestTimeTooSkewed",
+                "SignatureDoesNotMatch",
             ].contains(failure.code)
         default: false
         }

@@ -51,8 +51,7 @@ final class TransferClient: Sendable {
         switch error {
         case let failure as S3Failure:
             [408, 429, 500, 502, 503, 504].contains(failure.status)
-                || ["InternalError", "RequestTimeout", "ServiceUnavailable", "SlowDown"]
-                    .contains(failure.code)
+                || ["InternalError", "RequestTimeout", "ServiceUnavailable", "SlowDown"].contains(failure.code)
         case is Failure, is SystemError, is CancellationError: false
         case HTTPFailure.untrusted, HTTPFailure.tooLong: false
         default: true
@@ -61,8 +60,7 @@ final class TransferClient: Sendable {
 
     /// Calls `attempt`, which sends one request, again after each transient error.
     ///
-    /// Its argument is the header by which the server recognizes the retry of a write
-    /// (docs/reference/retries.md).
+    /// Its argument is the header by which the server recognizes the retry of a write (docs/reference/retries.md).
     func retrying<Value>(_ attempt: (HeaderField) async throws -> Value) async throws -> Value {
         let invocation = HeaderField("amz-sdk-invocation-id", SecretFile.random(32).text)
         var pauses = Self.pauses[...]
@@ -75,9 +73,7 @@ final class TransferClient: Sendable {
                 self.hasConnected.store(true, ordering: .relaxed)
                 return value
             } catch {
-                if case HTTPFailure.notConnected = error,
-                    !self.hasConnected.load(ordering: .relaxed)
-                {
+                if case HTTPFailure.notConnected = error, !self.hasConnected.load(ordering: .relaxed) {
                     throw error
                 }
                 self.hasConnected.store(true, ordering: .relaxed)
@@ -98,9 +94,7 @@ final class TransferClient: Sendable {
     }
 
     /// Calls `visit` for each object of a folder, with its key after `prefix`, and its size.
-    func list(_ prefix: String, visit: (_ path: String, _ bytes: UInt64) async throws -> Void)
-        async throws
-    {
+    func list(_ prefix: String, visit: (_ path: String, _ bytes: UInt64) async throws -> Void) async throws {
         var token: String?
         var last = ""
         var emptyPages = 0
@@ -110,8 +104,9 @@ final class TransferClient: Sendable {
             let page = try ObjectPage(try await self.send(request).document())
             for entry in page.entries {
                 let key = entry.name.utf8
-                guard key.starts(with: prefix.utf8), last.utf8.lexicographicallyPrecedes(key)
-                else { throw Failure("the server lists a key twice, or one of another folder") }
+                guard key.starts(with: prefix.utf8), last.utf8.lexicographicallyPrecedes(key) else {
+                    throw Failure("the server lists a key twice, or one of another folder")
+                }
                 last = entry.name
                 let path = String(decoding: key.dropFirst(prefix.utf8.count), as: UTF8.self)
                 try await visit(path, entry.size ?? 0)

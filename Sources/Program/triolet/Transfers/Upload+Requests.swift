@@ -9,30 +9,23 @@ import Synchronization
 
 /// The requests that store one file.
 ///
-/// Each range is read twice: first for its SHA-256 and its CRC64NVME, and then as the body. The
-/// server compares both, so it stores only what the first read has seen.
+/// Each range is read twice: first for its SHA-256 and its CRC64NVME, and then as the body. The server compares both,
+/// so it stores only what the first read has seen.
 extension Upload {
     private static let checksumHeader = "x-amz-checksum-crc64nvme"
-    private static let checksumType = HeaderField(
-        ChecksumType.header,
-        ChecksumType.fullObject.rawValue
-    )
+    private static let checksumType = HeaderField(ChecksumType.header, ChecksumType.fullObject.rawValue)
 
     /// Browsers need these media types to show an object.
     private static let mediaTypes = [
-        "avif": "image/avif", "css": "text/css", "csv": "text/csv", "gif": "image/gif",
-        "htm": "text/html", "html": "text/html", "ico": "image/vnd.microsoft.icon",
-        "jpeg": "image/jpeg", "jpg": "image/jpeg", "js": "text/javascript",
-        "json": "application/json", "md": "text/markdown", "mjs": "text/javascript",
-        "mov": "video/quicktime", "mp3": "audio/mpeg", "mp4": "video/mp4",
-        "pdf": "application/pdf", "png": "image/png", "svg": "image/svg+xml", "txt": "text/plain",
-        "wasm": "application/wasm", "webm": "video/webm", "webp": "image/webp",
-        "woff2": "font/woff2", "xml": "application/xml", "zip": "application/zip",
+        "avif": "image/avif", "css": "text/css", "csv": "text/csv", "gif": "image/gif", "htm": "text/html",
+        "html": "text/html", "ico": "image/vnd.microsoft.icon", "jpeg": "image/jpeg", "jpg": "image/jpeg",
+        "js": "text/javascript", "json": "application/json", "md": "text/markdown", "mjs": "text/javascript",
+        "mov": "video/quicktime", "mp3": "audio/mpeg", "mp4": "video/mp4", "pdf": "application/pdf", "png": "image/png",
+        "svg": "image/svg+xml", "txt": "text/plain", "wasm": "application/wasm", "webm": "video/webm",
+        "webp": "image/webp", "woff2": "font/woff2", "xml": "application/xml", "zip": "application/zip",
     ]
 
-    func store(_ file: LocalFile, as key: String, meter: TransferProgress.Meter) async throws
-        -> TransferItem.Outcome
-    {
+    func store(_ file: LocalFile, as key: String, meter: TransferProgress.Meter) async throws -> TransferItem.Outcome {
         guard file.bytes <= Limit.assembledBytes else {
             throw Failure("an object has at most \(ByteSize.text(bytes: Limit.assembledBytes))")
         }
@@ -59,9 +52,7 @@ extension Upload {
         var request = S3Request("PUT", self.client.bucket, key)
         request.headers = [HeaderField("if-none-match", "*")]
         do {
-            guard try await self.client.send(request).etag != nil else {
-                throw S3Options.otherServer
-            }
+            guard try await self.client.send(request).etag != nil else { throw S3Options.otherServer }
         } catch let failure as S3Failure where failure.status == 412 { return .kept }
         return .copied(bytes: 0)
     }
@@ -91,9 +82,7 @@ extension Upload {
         }
     }
 
-    private func storeInParts(_ file: LocalFile, as key: String, meter: TransferProgress.Meter)
-        async throws
-    {
+    private func storeInParts(_ file: LocalFile, as key: String, meter: TransferProgress.Meter) async throws {
         let algorithm = HeaderField("x-amz-checksum-algorithm", Checksum.Algorithm.crc64nvme.name)
         let upload = try await MultipartUpload(
             to: key,
@@ -114,11 +103,8 @@ extension Upload {
             )
             var request = upload.completionRequest(of: parts.map { ($0.etag, $0.crc64.text) })
             request.headers =
-                [HeaderField(Self.checksumHeader, Base64.text(whole ?? [])), Self.checksumType]
-                + self.conditions
-            guard try await self.client.send(request).document()["ETag"] != nil else {
-                throw S3Options.otherServer
-            }
+                [HeaderField(Self.checksumHeader, Base64.text(whole ?? [])), Self.checksumType] + self.conditions
+            guard try await self.client.send(request).document()["ETag"] != nil else { throw S3Options.otherServer }
         } catch {
             await self.abort(upload, of: key)
             throw error
@@ -168,9 +154,7 @@ extension Upload {
         var client = self.client.s3
         client.http.idleTimeout = .seconds(10)
         let result = await Task { [client] in try await client.send(upload.abortRequest) }.result
-        guard case .failure(let error) = result, (error as? S3Failure)?.status != 404 else {
-            return
-        }
+        guard case .failure(let error) = result, (error as? S3Failure)?.status != 404 else { return }
         Terminal.warn(
             LogRecord.printable(
                 "the upload \(upload.id) of s3://\(self.client.bucket)/\(key) could not be"

@@ -20,10 +20,7 @@ struct Upload: Transfer {
         var status = stat()
         guard unsafe stat(self.path, &status) == 0 else { throw SystemError() }
         guard status.isFolder == self.isRecursive else {
-            throw Failure(
-                status.isFolder ? "it is a folder: add --recursive" : "it is not a folder",
-                .usage
-            )
+            throw Failure(status.isFolder ? "it is a folder: add --recursive" : "it is not a folder", .usage)
         }
         if self.isRecursive {
             let folder = try LocalFolder(self.path)
@@ -79,9 +76,7 @@ struct Upload: Transfer {
         case folder(LocalFolder, names: [[UInt8]])
     }
 
-    private func entry(_ name: String, of folder: LocalFolder, key: String, at path: String) throws
-        -> Entry
-    {
+    private func entry(_ name: String, of folder: LocalFolder, key: String, at path: String) throws -> Entry {
         guard key.utf8.count <= Limit.keyBytes else {
             throw Failure("its key would be longer than \(Limit.keyBytes) bytes")
         }
@@ -98,10 +93,7 @@ struct Upload: Transfer {
             return .folder(inner, names: try inner.names())
         }
         guard status.isRegularFile else {
-            return .item(
-                TransferItem(name: path) { _ in .leftOut("it is a symbolic link or a special file")
-                }
-            )
+            return .item(TransferItem(name: path) { _ in .leftOut("it is a symbolic link or a special file") })
         }
         return .item(
             TransferItem(name: path, bytes: UInt64(status.st_size)) { meter in

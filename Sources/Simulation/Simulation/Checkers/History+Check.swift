@@ -1,12 +1,9 @@
 extension History {
     /// Checks that the operations on each key, and on the bucket, are linearizable.
     ///
-    /// - Parameter partner: The other key of a pair within which objects are renamed; nil if the
-    ///   key has none.
+    /// - Parameter partner: The other key of a pair within which objects are renamed; nil if the key has none.
     /// - Returns: The number of operations checked, and of keys on which the checker gave up.
-    package func check(
-        pairs partner: (Int) -> Int? = { _ in nil }
-    ) -> (checked: Int, gaveUp: Int) {
+    package func check(pairs partner: (Int) -> Int? = { _ in nil }) -> (checked: Int, gaveUp: Int) {
         var checked = 0
         var gaveUp = 0
         let bodies = self.bodies
@@ -47,8 +44,8 @@ extension History {
     /// Search limit for one sighting; a run has hundreds of them.
     private static let sightingConfigurationsMax = 10_000
 
-    /// Checks that a key explains each listed common prefix and each "bucket not empty": its
-    /// operations are still linearizable with one more that found an object.
+    /// Checks that a key explains each listed common prefix and each "bucket not empty": its operations are still
+    /// linearizable with one more that found an object.
     private func checkSightings(_ bodies: [Int: Int], pairs partner: (Int) -> Int?) {
         for sight in self.sightings {
             let isExplained = sight.keys.contains { key in
@@ -63,10 +60,7 @@ extension History {
             guard !isExplained else { continue }
             let keys = sight.keys.map { "k\($0)" }.joined(separator: ", ")
             self.report(
-                Violation(
-                    .phantomKey,
-                    "#\(sight.operation.number) found an object among \(keys), which have none"
-                )
+                Violation(.phantomKey, "#\(sight.operation.number) found an object among \(keys), which have none")
             )
         }
     }

@@ -37,8 +37,7 @@ package final class History: Sendable {
         ///
         /// Never a list of parts, not even of empty ones: a completion may use another list.
         var isPlain: Bool {
-            self == Body(put: self.put, bytes: self.bytes, etag: self.etag)
-                && !self.etag.contains("-")
+            self == Body(put: self.put, bytes: self.bytes, etag: self.etag) && !self.etag.contains("-")
         }
 
         /// A range of the body, without an ETag.
@@ -50,9 +49,7 @@ package final class History: Sendable {
                 let to = min(range.upperBound, start + piece.range.count)
                 if from < to {
                     let base = piece.range.lowerBound - start
-                    pieces.append(
-                        Piece(put: piece.put, bytes: piece.bytes, range: base + from..<base + to)
-                    )
+                    pieces.append(Piece(put: piece.put, bytes: piece.bytes, range: base + from..<base + to))
                 }
                 start += piece.range.count
             }
@@ -190,9 +187,7 @@ package final class History: Sendable {
         self.state.withLock { state in
             var first: [String: Int] = [:]
             for (tag, bodies) in state.bodies.sorted(by: { $0.key < $1.key }) {
-                guard let body = bodies.first, bodies.count == 1, first[body.etag] == nil else {
-                    continue
-                }
+                guard let body = bodies.first, bodies.count == 1, first[body.etag] == nil else { continue }
                 first[body.etag] = tag
             }
             return state.bodies.compactMapValues { bodies in

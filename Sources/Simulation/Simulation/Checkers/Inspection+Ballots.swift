@@ -16,8 +16,7 @@ extension Inspection {
             guard let layout = member.node?.layouts.layout, let id = member.id else { continue }
             let engine = member.machine.engine
             for (name, value) in [engine.rows(of: .rows), engine.rows(of: .deleted)].joined() {
-                guard let key = try? RegisterKey(row: name),
-                    layout.replicaSet(of: key.partition).contains(id),
+                guard let key = try? RegisterKey(row: name), layout.replicaSet(of: key.partition).contains(id),
                     let row = try? AcceptorRow(sealed: value, under: name), row.value != nil
                 else { continue }
                 rows[key, default: []].append((member, row))
@@ -28,14 +27,13 @@ extension Inspection {
 
     /// The ballot that each replica of a register has accepted, for the text of a violation.
     func ballots(of key: RegisterKey) -> String {
-        self.storedRows()[key, default: []].map { "\($0.member.name): \($0.row.accepted)" }
-            .joined(separator: ", ")
+        self.storedRows()[key, default: []].map { "\($0.member.name): \($0.row.accepted)" }.joined(separator: ", ")
     }
 
     /// Checks that the highest ballot of each register is on a majority of its replicas.
     ///
-    /// Otherwise a later read may still choose that value. Background work goes on changing
-    /// registers, so only a ballot that stays undecided for 15 s counts.
+    /// Otherwise a later read may still choose that value. Background work goes on changing registers, so only a ballot
+    /// that stays undecided for 15 s counts.
     ///
     /// - Precondition: Faults have ended, and all nodes are up.
     func checkDecided() async {

@@ -10,8 +10,7 @@ import StoreModel
 extension Inspection {
     /// Leaked and missing data: chunks, references, manifests, parts and garbage.
     ///
-    /// Empty once garbage collection and orphan searches have had time to finish, whatever crashes
-    /// interrupted.
+    /// Empty once garbage collection and orphan searches have had time to finish, whatever crashes interrupted.
     func leaks(keys: Int) async -> [String] {
         var holders: [ManifestID: [ReferenceOwner]] = [:]
         var chunks: Set<ChunkName> = []
@@ -25,16 +24,15 @@ extension Inspection {
             chunks.formUnion(archive.pages.map { $0.segment.chunk(0) })
             for version in record.holders + archive.versions {
                 guard case .manifest(let manifest, _, _, _) = version.content else { continue }
-                let segments =
-                    await self.segments(of: version.content) + self.lentSegments(to: manifest)
+                let segments = await self.segments(of: version.content) + self.lentSegments(to: manifest)
                 holders[manifest, default: []].append(.version(register, version.id))
                 chunks.formUnion(segments.replicatedChunks)
                 // The names of empty places are on no node, and so do not count.
                 chunks.formUnion(segments.stripes.flatMap(\.stripe.chunks))
             }
         }
-        return await self.wrongReferences(holders) + self.leakedChunks(chunks.sorted())
-            + self.remainingGarbage() + self.leakedParts() + self.leakedObjects() + revised
+        return await self.wrongReferences(holders) + self.leakedChunks(chunks.sorted()) + self.remainingGarbage()
+            + self.leakedParts() + self.leakedObjects() + revised
     }
 
     /// The segments of all manifests that one borrows from, directly or not.
@@ -45,9 +43,7 @@ extension Inspection {
         var seen: Set = [manifest]
         var pending = await self.record(of: manifest)?.borrows ?? []
         while let lender = pending.popLast() {
-            guard seen.insert(lender).inserted, let record = await self.record(of: lender) else {
-                continue
-            }
+            guard seen.insert(lender).inserted, let record = await self.record(of: lender) else { continue }
             segments += record.segments
             pending += record.borrows
         }
@@ -63,8 +59,8 @@ extension Inspection {
             await self.bucket(ExpiryClient.name("-").bucket.name),
         ]
         for name in JobClient.buckets + SnapshotClient.buckets + [
-            LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket,
-            ReplicationClient.bucket, ReplicationClient.otherBucket, PointClient.bucket,
+            LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket, ReplicationClient.bucket,
+            ReplicationClient.otherBucket, PointClient.bucket,
         ] {
             existing.append(await self.bucket(name))
         }
@@ -85,8 +81,8 @@ extension Inspection {
         return problems
     }
 
-    /// Manifests whose references are not exactly those of the versions that name them and of the
-    /// manifests that borrow from them.
+    /// Manifests whose references are not exactly those of the versions that name them and of the manifests that borrow
+    /// from them.
     private func wrongReferences(_ versions: [ManifestID: [ReferenceOwner]]) async -> [String] {
         var problems: [String] = []
         var records: [(manifest: ManifestID, record: ManifestRecord)] = []
@@ -112,9 +108,7 @@ extension Inspection {
             let owners = record.references.map(\.owner)
             let wanted = (expected[manifest] ?? []).sorted()
             guard owners != wanted else { continue }
-            problems.append(
-                "manifest \(manifest) has references of \(owners), expected \(wanted)"
-            )
+            problems.append("manifest \(manifest) has references of \(owners), expected \(wanted)")
         }
         return problems
     }
@@ -159,10 +153,7 @@ extension Inspection {
         var problems: [String] = []
         for member in self.cluster.members {
             guard
-                case .rows(let page)? = await self.request(
-                    member,
-                    .scan(ScanRequest(.garbage, after: nil, limit: 100))
-                )
+                case .rows(let page)? = await self.request(member, .scan(ScanRequest(.garbage, after: nil, limit: 100)))
             else { continue }
             for row in page.rows {
                 // A replica that missed the last change is no leak.

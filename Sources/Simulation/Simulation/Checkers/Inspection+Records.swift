@@ -58,13 +58,9 @@ extension Inspection {
         }
         let isOrdered = zip(versions, versions.dropFirst()).allSatisfy { $0.sequence > $1.sequence }
         if !isOrdered || Set(versions.map(\.id)).count < versions.count {
-            self.history.report(
-                Violation(.wrongVersions, "pages have the numbers \(versions.map(\.sequence))")
-            )
+            self.history.report(Violation(.wrongVersions, "pages have the numbers \(versions.map(\.sequence))"))
         }
-        return (
-            pages, versions.filter { !root.masks.contains($0.sequence) && record[$0.name] == nil }
-        )
+        return (pages, versions.filter { !root.masks.contains($0.sequence) && record[$0.name] == nil })
     }
 
     private func page(_ reference: PageReference) async -> ArchivePage? {
@@ -73,8 +69,7 @@ extension Inspection {
                 case .blocks(let slice)? = await self.request(
                     member,
                     .readChunk(reference.segment.chunk(0), blocks: nil)
-                ),
-                let content = try? slice.content()
+                ), let content = try? slice.content()
             else { continue }
             return try? ArchivePage(decoding: Array(content.readableBytesView))
         }
@@ -85,8 +80,7 @@ extension Inspection {
     func openUploads() async -> [(register: RegisterKey, upload: Upload)] {
         var open: [(register: RegisterKey, upload: Upload)] = []
         for register in self.keys(where: { if case .upload = $0 { true } else { false } }) {
-            guard let record = try? UploadRecord(await self.chosen(register)), !record.isClosed
-            else { continue }
+            guard let record = try? UploadRecord(await self.chosen(register)), !record.isClosed else { continue }
             open.append((register, record.upload))
         }
         return open

@@ -8,22 +8,18 @@ import StorageNode
 import StoreModel
 
 extension Inspection {
-    /// Checks that every live version has a reference to its manifest, and that the manifest is
-    /// sealed and has references to those it borrows from.
+    /// Checks that every live version has a reference to its manifest, and that the manifest is sealed and has
+    /// references to those it borrows from.
     ///
-    /// Holds at any time, also during operations. A missing reference is reported only if no
-    /// machine was down and the version is still live afterwards.
+    /// Holds at any time, also during operations. A missing reference is reported only if no machine was down and the
+    /// version is still live afterwards.
     func checkReferences(keys: Int) async {
         let crashCounts = self.crashCounts
         guard !crashCounts.contains(nil) else { return }
         for (key, register, version) in await self.liveVersions(keys: keys) {
-            guard let problem = await self.missingReference(of: version, in: register) else {
-                continue
-            }
+            guard let problem = await self.missingReference(of: version, in: register) else { continue }
             let now = await self.liveVersions(keys: keys)
-            guard crashCounts == self.crashCounts,
-                now.contains(where: { $0.version.id == version.id })
-            else {
+            guard crashCounts == self.crashCounts, now.contains(where: { $0.version.id == version.id }) else {
                 continue
             }
             self.report(key, version, problem)
@@ -39,14 +35,9 @@ extension Inspection {
         for key in 0..<keys {
             let register = RegisterKey.object(bucket, self.cluster.name(key).key)
             for version in await self.chosenVersions(of: register) {
-                guard let problem = await self.missingReference(of: version, in: register) else {
-                    continue
-                }
+                guard let problem = await self.missingReference(of: version, in: register) else { continue }
                 let now = await self.chosenVersions(of: register)
-                guard crashCounts == self.crashCounts, now.contains(where: { $0.id == version.id })
-                else {
-                    continue
-                }
+                guard crashCounts == self.crashCounts, now.contains(where: { $0.id == version.id }) else { continue }
                 self.report(key, version, problem)
             }
         }
@@ -58,14 +49,10 @@ extension Inspection {
     }
 
     /// Describes a missing reference of a version; nil if there is none, or it is inline.
-    private func missingReference(
-        of version: Version,
-        in register: RegisterKey
-    ) async -> String? {
+    private func missingReference(of version: Version, in register: RegisterKey) async -> String? {
         guard case .manifest(let manifest, _, let digest, _) = version.content else { return nil }
         let record = await self.record(of: manifest)
-        guard let record, record.state == .sealed,
-            record.list.digest == digest,
+        guard let record, record.state == .sealed, record.list.digest == digest,
             record.references.contains(where: { $0.owner == .version(register, version.id) })
         else {
             return "has no reference to its manifest \(manifest), which is \(Self.text(record))"
@@ -85,14 +72,12 @@ extension Inspection {
     }
 
     private func chosenVersions(of register: RegisterKey) async -> [Version] {
-        guard let value = await self.agreed(register), let record = try? ObjectRecord(value) else {
-            return []
-        }
+        guard let value = await self.agreed(register), let record = try? ObjectRecord(value) else { return [] }
         return record.holders
     }
 
-    /// The value that a majority of a register's replicas has accepted at one ballot; nil if there
-    /// is none, or it has no row.
+    /// The value that a majority of a register's replicas has accepted at one ballot; nil if there is none, or it has
+    /// no row.
     func agreed(_ key: RegisterKey) async -> RegisterValue? {
         let layouts = self.cluster.members.lazy.compactMap { $0.node?.layouts.layout }
         guard let layout = layouts.first, !layout.isJoint else { return nil }
@@ -100,8 +85,7 @@ extension Inspection {
         var rows: [(ballot: Ballot, value: RegisterValue)] = []
         for member in self.cluster.members {
             guard let node = member.node, replicas.contains(node.id),
-                case .register(.row(let accepted, let value))? =
-                    await self.request(member, .register(key, .read)),
+                case .register(.row(let accepted, let value))? = await self.request(member, .register(key, .read)),
                 let value
             else { continue }
             rows.append((accepted, value))
@@ -115,8 +99,7 @@ extension Inspection {
     func checkOpenManifests(keys: Int) async {
         for (register, upload) in await self.openUploads() {
             guard let value = await self.agreed(.manifest(upload.manifest)), self.isDeleted(value),
-                (try? await self.agreed(register).names(upload.manifest, entry: .upload(upload.id)))
-                    == true
+                (try? await self.agreed(register).names(upload.manifest, entry: .upload(upload.id))) == true
             else { continue }
             let details = "manifest \(upload.manifest) of an open upload in \(register) is deleted"
             self.history.report(Violation(.contentAtRisk, details))
@@ -131,14 +114,10 @@ extension Inspection {
     /// Checks that deleted manifests stay deleted (I2).
     func checkDeletedManifests() async {
         for manifest in self.manifests() {
-            guard let value = await self.agreed(.manifest(manifest)), value.changeNumber > 0 else {
-                continue
-            }
+            guard let value = await self.agreed(.manifest(manifest)), value.changeNumber > 0 else { continue }
             let isDeleted = self.isDeleted(value)
             guard self.history.record(manifest, isDeleted: isDeleted), !isDeleted else { continue }
-            self.history.report(
-                Violation(.contentAtRisk, "the deleted manifest \(manifest) exists again")
-            )
+            self.history.report(Violation(.contentAtRisk, "the deleted manifest \(manifest) exists again"))
         }
     }
 }

@@ -16,13 +16,12 @@ extension Inspection {
         for member in self.cluster.members {
             var problem: String?
             for _ in 0..<Self.comparisonsMax {
-                guard case .usage(let sizes)? = await self.request(member, .usage(buckets)),
-                    !sizes.isEmpty
-                else { continue }
+                guard case .usage(let sizes)? = await self.request(member, .usage(buckets)), !sizes.isEmpty else {
+                    continue
+                }
                 let kept = sizes.reduce(.zero, +)
                 let truth = await self.sizes(of: registers, on: member)
-                problem =
-                    kept == truth ? nil : "\(member.name) has counted \(kept), and has \(truth)"
+                problem = kept == truth ? nil : "\(member.name) has counted \(kept), and has \(truth)"
                 if problem == nil { break }
             }
             if let problem { self.history.report(Violation(.wrongSizes, problem)) }
@@ -35,11 +34,8 @@ extension Inspection {
         var open = Set<UploadID>()
         var parts = [UploadID: Int64]()
         for key in registers {
-            guard
-                case .register(.row(_, let value?))? = await self.request(
-                    member,
-                    .register(key, .read)
-                ), let body = value.body
+            guard case .register(.row(_, let value?))? = await self.request(member, .register(key, .read)),
+                let body = value.body
             else { continue }
             switch key {
             case .object:
@@ -52,14 +48,9 @@ extension Inspection {
                 let size = Int64((try? PartRecord(decoding: body))?.countedBytes ?? 0)
                 parts[id, default: 0] += size
             case .manifest(let manifest):
-                guard let record = try? ManifestRecord(decoding: body), record.state == .sealed
-                else { continue }
-                usage.ownedBytes += Int64(
-                    record.segments.filter { $0.manifest == manifest }.bytes ?? 0
-                )
-            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
-                .clusterKeys:
-                break
+                guard let record = try? ManifestRecord(decoding: body), record.state == .sealed else { continue }
+                usage.ownedBytes += Int64(record.segments.filter { $0.manifest == manifest }.bytes ?? 0)
+            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
             }
         }
         usage.uploads = Int64(open.count)

@@ -20,12 +20,9 @@ extension Inspection {
         var copies: [Copy] = []
         for member in self.cluster.members {
             for (place, chunk) in stripe.chunks.enumerated() {
-                guard
-                    case .blocks(let slice)? = await self.request(
-                        member,
-                        .readChunk(chunk, blocks: nil)
-                    )
-                else { continue }
+                guard case .blocks(let slice)? = await self.request(member, .readChunk(chunk, blocks: nil)) else {
+                    continue
+                }
                 copies.append(Copy(member: member, place: place, slice: slice))
             }
         }
@@ -55,38 +52,32 @@ extension Inspection {
     private func risk(of sized: SizedStripe) async -> String? {
         let wasDamaged = self.damagedReplicas > 0
         let copies = await self.copies(of: sized.stripe)
-        let losses =
-            wasDamaged || self.damagedReplicas > 0 ? ["no node"] : self.cluster.members.map(\.name)
+        let losses = wasDamaged || self.damagedReplicas > 0 ? ["no node"] : self.cluster.members.map(\.name)
         for lost in losses {
             let left = copies.filter { $0.member.name != lost }
             let places = Set(left.map(\.place))
             // A borrowed run may end inside the stripe, so only the table has its size.
             let needed = Self.table(among: left, of: sized.stripe)?.headers.count ?? .max
-            guard places.count < needed, !places.isSuperset(of: 0..<sized.dataChunks) else {
-                continue
-            }
+            guard places.count < needed, !places.isSuperset(of: 0..<sized.dataChunks) else { continue }
             let all = copies.map { "\($0.member.name):\($0.place)" }
             return "stripe \(sized.stripe) is unreadable without \(lost), its chunks are \(all)"
         }
         return nil
     }
 
-    /// Checks that each chunk of the runs' stripes is at its primary location and nowhere else,
-    /// that the parity matches the data, and that no two chunks share a disk without need.
+    /// Checks that each chunk of the runs' stripes is at its primary location and nowhere else, that the parity matches
+    /// the data, and that no two chunks share a disk without need.
     ///
     /// - Precondition: Faults have ended, and repair has had time to finish.
     func checkStripes(in runs: [SegmentRun], by layout: Layout) async {
         for stripe in runs.stripes.map(\.stripe) {
             let copies = await self.copies(of: stripe).sorted { $0.place < $1.place }
-            guard let table = Self.table(among: copies, of: stripe),
-                let locations = layout.locations(of: stripe),
+            guard let table = Self.table(among: copies, of: stripe), let locations = layout.locations(of: stripe),
                 copies.map(\.place) == SizedStripe(stripe, dataChunks: table.headers.count).places,
                 copies.allSatisfy({ $0.member.id == locations[$0.place] })
             else {
                 let all = copies.map { "\($0.member.name):\($0.place)" }
-                self.history.report(
-                    Violation(.notRepaired, "stripe \(stripe) has the chunks \(all)")
-                )
+                self.history.report(Violation(.notRepaired, "stripe \(stripe) has the chunks \(all)"))
                 continue
             }
             let data = copies.prefix(table.headers.count)

@@ -41,23 +41,18 @@ struct Inspection: Sendable {
     func newest(_ key: RegisterKey) async -> RegisterValue? {
         var newest: (ballot: Ballot, value: RegisterValue?) = (.zero, nil)
         for member in self.cluster.members {
-            guard
-                case .register(.row(let accepted, let value))? =
-                    await self.request(member, .register(key, .read))
+            guard case .register(.row(let accepted, let value))? = await self.request(member, .register(key, .read))
             else { continue }
             if accepted > newest.ballot { newest = (accepted, value) }
         }
         return newest.value
     }
 
-    /// The value that a majority of a register's replicas has accepted at one ballot; the newest if
-    /// there is none.
+    /// The value that a majority of a register's replicas has accepted at one ballot; the newest if there is none.
     func chosen(_ key: RegisterKey) async -> RegisterValue? {
         var rows: [(ballot: Ballot, value: RegisterValue?)] = []
         for member in self.cluster.members {
-            guard
-                case .register(.row(let accepted, let value))? =
-                    await self.request(member, .register(key, .read))
+            guard case .register(.row(let accepted, let value))? = await self.request(member, .register(key, .read))
             else { continue }
             rows.append((accepted, value))
         }
@@ -67,31 +62,23 @@ struct Inspection: Sendable {
         return (agreed ?? rows.max { $0.ballot < $1.ballot })?.value
     }
 
-    /// Versions that clients can see: by the newest row of any replica, or with `isChosen` by the
-    /// chosen value.
-    func liveVersions(
-        keys: Int,
-        isChosen: Bool = false
-    ) async -> [(key: Int, register: RegisterKey, version: Version)] {
+    /// Versions that clients can see: by the newest row of any replica, or with `isChosen` by the chosen value.
+    func liveVersions(keys: Int, isChosen: Bool = false) async -> [(key: Int, register: RegisterKey, version: Version)]
+    {
         var live: [(key: Int, register: RegisterKey, version: Version)] = []
         for (key, register, record) in await self.objects(keys: keys, isChosen: isChosen) {
-            let archived =
-                isChosen || self.readsPages ? await self.archive(of: record).versions : []
+            let archived = isChosen || self.readsPages ? await self.archive(of: record).versions : []
             live += (record.holders + archived).map { (key, register, $0) }
         }
         return live
     }
 
     /// The records of all keys that have one.
-    func objects(
-        keys: Int,
-        isChosen: Bool
-    ) async -> [(key: Int, register: RegisterKey, record: ObjectRecord)] {
+    func objects(keys: Int, isChosen: Bool) async -> [(key: Int, register: RegisterKey, record: ObjectRecord)] {
 
         var live: [(key: Int, register: RegisterKey, record: ObjectRecord)] = []
         for (key, register) in await self.registers(keys: keys) {
-            guard let value = isChosen ? await self.chosen(register) : await self.newest(register)
-            else { continue }
+            guard let value = isChosen ? await self.chosen(register) : await self.newest(register) else { continue }
             guard let record = try? ObjectRecord(value) else {
                 self.history.report(Violation(.wrongBytes, "the record of k\(key) is corrupt"))
                 continue
@@ -129,8 +116,8 @@ struct Inspection: Sendable {
 
     /// Checks that each chunk of a live version is intact on a write quorum of its storage class.
     ///
-    /// Holds at any time. A missing replica is reported only if no machine was down and the version
-    /// is still live afterwards.
+    /// Holds at any time. A missing replica is reported only if no machine was down and the version is still live
+    /// afterwards.
     func checkContent(keys: Int) async {
         let crashCounts = self.crashCounts
         guard !crashCounts.contains(nil) else { return }
@@ -139,9 +126,7 @@ struct Inspection: Sendable {
             if let risk = await self.stripeAtRisk(in: segments), crashCounts == self.crashCounts,
                 await self.liveVersions(keys: keys).contains(where: { $0.version.id == version.id })
             {
-                self.history.report(
-                    Violation(.contentAtRisk, "k\(key), tag \(Self.tag(version)): \(risk)")
-                )
+                self.history.report(Violation(.contentAtRisk, "k\(key), tag \(Self.tag(version)): \(risk)"))
             }
             for (chunk, bytes) in Self.chunks(segments) {
                 let quorum = min(version.storageClass.writeQuorum, self.cluster.members.count)
@@ -150,14 +135,11 @@ struct Inspection: Sendable {
                 let holders = await self.holders(of: chunk, bytes: bytes)
                 guard holders.count < needed else { continue }
                 let now = await self.liveVersions(keys: keys)
-                guard crashCounts == self.crashCounts,
-                    now.contains(where: { $0.version.id == version.id })
-                else { continue }
-                let details =
-                    "chunk \(chunk) of k\(key), tag \(Self.tag(version)), is on \(holders) only"
-                self.history.report(
-                    Violation(.contentAtRisk, "\(details), expected \(needed) nodes")
-                )
+                guard crashCounts == self.crashCounts, now.contains(where: { $0.version.id == version.id }) else {
+                    continue
+                }
+                let details = "chunk \(chunk) of k\(key), tag \(Self.tag(version)), is on \(holders) only"
+                self.history.report(Violation(.contentAtRisk, "\(details), expected \(needed) nodes"))
             }
         }
     }
@@ -189,14 +171,12 @@ struct Inspection: Sendable {
 
     /// Checks that each chunk of a part of an open upload is on two nodes, borrowed ones too (I6).
     ///
-    /// A missing replica is reported only if no machine was down and the part is still listed
-    /// afterwards.
+    /// A missing replica is reported only if no machine was down and the part is still listed afterwards.
     func checkUploads(keys: Int) async {
         let crashCounts = self.crashCounts
         guard !crashCounts.contains(nil) else { return }
         for (row, part) in await self.openParts(keys: keys) {
-            if let risk = await self.stripeAtRisk(in: part.segments),
-                crashCounts == self.crashCounts,
+            if let risk = await self.stripeAtRisk(in: part.segments), crashCounts == self.crashCounts,
                 await self.openParts(keys: keys).contains(where: {
                     $0.row == row && $0.part == part
                 })
@@ -209,9 +189,9 @@ struct Inspection: Sendable {
                 let holders = await self.holders(of: chunk, bytes: bytes)
                 guard holders.count < needed else { continue }
                 let now = await self.openParts(keys: keys)
-                guard crashCounts == self.crashCounts,
-                    now.contains(where: { $0.row == row && $0.part == part })
-                else { continue }
+                guard crashCounts == self.crashCounts, now.contains(where: { $0.row == row && $0.part == part }) else {
+                    continue
+                }
                 let details = "chunk \(chunk) of \(row) is on \(holders) only, the upload is open"
                 self.history.report(Violation(.contentAtRisk, details))
             }
@@ -223,8 +203,7 @@ struct Inspection: Sendable {
         let open = Set(await self.openUploads().map(\.upload.id))
         var found: [(row: RegisterKey, part: PartRecord)] = []
         for row in self.partRows() {
-            guard case .part(_, _, let upload, _) = row, open.contains(upload),
-                let body = await self.chosen(row)?.body,
+            guard case .part(_, _, let upload, _) = row, open.contains(upload), let body = await self.chosen(row)?.body,
                 let part = try? PartRecord(decoding: body)
             else { continue }
             found.append((row, part))
@@ -246,8 +225,7 @@ struct Inspection: Sendable {
         return found.sorted()
     }
 
-    /// Checks that each chunk of a live version is intact on its primary replicas and on no other
-    /// node.
+    /// Checks that each chunk of a live version is intact on its primary replicas and on no other node.
     ///
     /// - Precondition: Faults have ended, and repair has had time to finish.
     func checkRepaired(keys: Int) async {
@@ -256,8 +234,7 @@ struct Inspection: Sendable {
             let segments = await self.segments(of: version.content)
             await self.checkStripes(in: segments, by: layout)
             for (chunk, bytes) in Self.chunks(segments) {
-                let primaryReplicas = layout.preferenceList(of: chunk.partition)
-                    .prefix(version.storageClass.replicas)
+                let primaryReplicas = layout.preferenceList(of: chunk.partition).prefix(version.storageClass.replicas)
                 let wanted = self.cluster.members.filter { member in
                     member.node.map { primaryReplicas.contains($0.id) } ?? false
                 }.map(\.name)
@@ -265,9 +242,7 @@ struct Inspection: Sendable {
                 // In a cluster of one, the only replica may have a flipped bit.
                 if found == wanted || wanted.count == 1 && self.damagedReplicas > 0 { continue }
                 let details = "chunk \(chunk) of k\(key), tag \(Self.tag(version))"
-                self.history.report(
-                    Violation(.notRepaired, "\(details), is on \(found), expected \(wanted)")
-                )
+                self.history.report(Violation(.notRepaired, "\(details), is on \(found), expected \(wanted)"))
             }
         }
     }
@@ -275,10 +250,8 @@ struct Inspection: Sendable {
     private func holders(of chunk: ChunkName, bytes: Int) async -> [String] {
         var holders: [String] = []
         for member in self.cluster.members {
-            guard
-                case .blocks(let slice)? =
-                    await self.request(member, .readChunk(chunk, blocks: nil)),
-                slice.isIntact, slice.header.contentRange == 0..<bytes
+            guard case .blocks(let slice)? = await self.request(member, .readChunk(chunk, blocks: nil)), slice.isIntact,
+                slice.header.contentRange == 0..<bytes
             else { continue }
             holders.append(member.name)
         }

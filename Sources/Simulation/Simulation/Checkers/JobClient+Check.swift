@@ -18,16 +18,11 @@ extension JobClient {
                 continue
             }
             for key in round.keys {
-                guard let source = await self.versions(of: key.source),
-                    let target = await self.versions(of: key.target)
+                guard let source = await self.versions(of: key.source), let target = await self.versions(of: key.target)
                 else { continue }
-                guard let fault = self.fault(of: key, job: job, source: source, target: target)
-                else { continue }
+                guard let fault = self.fault(of: key, job: job, source: source, target: target) else { continue }
                 self.history.report(
-                    Violation(
-                        .wrongJob,
-                        "\(job.definition.operation) \(key.source) (\(key.interference)): \(fault)"
-                    )
+                    Violation(.wrongJob, "\(job.definition.operation) \(key.source) (\(key.interference)): \(fault)")
                 )
             }
         }
@@ -35,9 +30,7 @@ extension JobClient {
     }
 
     /// What is wrong with a key; its versions are oldest first, with nil for a delete marker.
-    private func fault(of key: Key, job: JobRecord, source: [Content?], target: [Content?])
-        -> String?
-    {
+    private func fault(of key: Key, job: JobRecord, source: [Content?], target: [Content?]) -> String? {
         let definition = job.definition
         let original = key.originals.last
         let atSource = source.last ?? nil
@@ -48,12 +41,10 @@ extension JobClient {
             if definition.operation == .delete, !self.scenario.hasExactClocks { return nil }
             let valid = key.isAcknowledged ? [key.written] : [key.written, original]
             if definition.operation == .delete, !key.isAcknowledged { return nil }
-            return valid.contains(atSource)
-                || definition.operation == .move && valid.contains(atTarget)
+            return valid.contains(atSource) || definition.operation == .move && valid.contains(atTarget)
                 ? nil : "the write to the source is lost"
         case .overwritesCopy:
-            return !key.isAcknowledged || atTarget == key.written
-                ? nil : "the client's write to the target is replaced"
+            return !key.isAcknowledged || atTarget == key.written ? nil : "the client's write to the target is replaced"
         case .deletesCopy:
             // A key remembers the job's copy as long as its tombstone exists.
             return !key.isAcknowledged || atTarget == nil || self.scenario.erasesEarly
@@ -80,26 +71,22 @@ extension JobClient {
             let isExplained =
                 isByClock
                 ? !self.scenario.hasExactClocks
-                : problem == .unavailable
-                    || problem == .dataUnavailable && self.scenario.faults.damagesReplicas
+                : problem == .unavailable || problem == .dataUnavailable && self.scenario.faults.damagesReplicas
             return isExplained ? nil : "it has failed with \(problem)"
         }
-        if definition.operation != .copy,
-            definition.includesVersions ? !source.isEmpty : atSource != nil
-        {
+        if definition.operation != .copy, definition.includesVersions ? !source.isEmpty : atSource != nil {
             return "the source is left"
         }
         guard definition.operation != .delete else { return nil }
         let old = definition.target?.bucket == Self.buckets[0] ? nil : key.oldTarget
-        return target == (old.map { [$0] } ?? []) + key.originals
-            ? nil : "the target is no exact copy"
+        return target == (old.map { [$0] } ?? []) + key.originals ? nil : "the target is no exact copy"
     }
 
     /// - Returns: nil if jobs are still active after two minutes.
     private func endedJobs() async -> [JobRecord]? {
         for _ in 0..<120 {
-            let result = await self.cluster.execute("list jobs") {
-                coordinator throws(ClusterError) in try await coordinator.jobs.jobs()
+            let result = await self.cluster.execute("list jobs") { coordinator throws(ClusterError) in
+                try await coordinator.jobs.jobs()
             }
             // The end of an import rightly waits for a node that is lost for good (rule UP-7).
             let lacksNode = self.cluster.all.contains(where: \.isRetired)
@@ -132,9 +119,7 @@ extension JobClient {
                     let reader = object.read(0..<version.size)
                     var bytes = ByteBuffer()
                     while let piece = try await reader.next() { bytes.writeImmutableBuffer(piece) }
-                    contents.append(
-                        Content(etag: BodyOracle.etag(of: bytes), tags: object.summary.tags)
-                    )
+                    contents.append(Content(etag: BodyOracle.etag(of: bytes), tags: object.summary.tags))
                 }
                 return contents
             }
@@ -151,17 +136,11 @@ extension JobClient {
         for name in self.unsettled.withLock({ $0 }) { _ = await self.put(name) }
         for bucket in buckets {
             for _ in 0..<5 {
-                let result = await self.cluster.execute("empty \(bucket)") {
-                    coordinator throws(ClusterError) in
-                    let listed = try await coordinator.listVersions(
-                        ListVersionsRequest(bucket: bucket)
-                    )
+                let result = await self.cluster.execute("empty \(bucket)") { coordinator throws(ClusterError) in
+                    let listed = try await coordinator.listVersions(ListVersionsRequest(bucket: bucket))
                     let deletions = listed.entries.compactMap { entry -> DeleteRequest? in
                         guard case .version(let version) = entry else { return nil }
-                        return DeleteRequest(
-                            name: ObjectName(bucket, version.key),
-                            version: version.name
-                        )
+                        return DeleteRequest(name: ObjectName(bucket, version.key), version: version.name)
                     }
                     _ = await coordinator.delete(deletions)
                     return deletions.isEmpty

@@ -1,7 +1,6 @@
 /// An operation on one key and what the client observed.
 ///
-/// A key's state is the tag of its current version: the number of the put or copy that created it;
-/// 0 if there is none.
+/// A key's state is the tag of its current version: the number of the put or copy that created it; 0 if there is none.
 package struct KeyOperation: Hashable, Sendable {
     package enum Condition: Hashable, Sendable, CustomStringConvertible {
         case none
@@ -34,8 +33,7 @@ package struct KeyOperation: Hashable, Sendable {
         case refused(Condition)
         /// Refused: there was no version to compare with.
         case missing
-        /// Moved this version, nil if unknown, to the other key of the pair, under a condition on
-        /// that key.
+        /// Moved this version, nil if unknown, to the other key of the pair, under a condition on that key.
         case rename(Int?, if: Condition)
 
         package var description: String {
@@ -70,8 +68,8 @@ package struct KeyOperation: Hashable, Sendable {
     package let action: Action
     /// Time of the request, in virtual nanoseconds.
     package let invoked: UInt64
-    /// Time of the response, in virtual nanoseconds; nil if the outcome is unknown: the operation
-    /// may take effect at any later time, or never.
+    /// Time of the response, in virtual nanoseconds; nil if the outcome is unknown: the operation may take effect at
+    /// any later time, or never.
     package let responded: UInt64?
     /// Which key of a pair: 0 or 1.
     package var place = 0

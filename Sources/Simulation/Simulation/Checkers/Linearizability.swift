@@ -1,9 +1,7 @@
-/// Linearizability checker for the operations on one key, or on a pair of keys between which
-/// objects are renamed.
+/// Linearizability checker for the operations on one key, or on a pair of keys between which objects are renamed.
 ///
-/// The search of Wing and Gong with Lowe's cache: each set of linearized operations together with
-/// the state it leads to is explored once. Reads that match the current state are linearized
-/// immediately: they never exclude another order.
+/// The search of Wing and Gong with Lowe's cache: each set of linearized operations together with the state it leads to
+/// is explored once. Reads that match the current state are linearized immediately: they never exclude another order.
 ///
 /// Operations of unknown outcome may be omitted, which prunes most of their positions:
 /// * one is placed only where the next operation needs it (`isRedundant`);
@@ -94,8 +92,8 @@ package struct Linearizability {
         return search.run()
     }
 
-    /// Removes irrelevant operations of unknown outcome: reads, and puts that no read observed on
-    /// keys without evaluated conditions.
+    /// Removes irrelevant operations of unknown outcome: reads, and puts that no read observed on keys without
+    /// evaluated conditions.
     private static func relevant(_ operations: [KeyOperation]) -> [KeyOperation] {
         var seen: Set<Int> = []
         var isConditional = false
@@ -124,9 +122,7 @@ package struct Linearizability {
 
     private static func sorted(_ operations: [KeyOperation]) -> [KeyOperation] {
         operations.sorted {
-            ($0.invoked, $0.responded ?? .max, $0.number) < (
-                $1.invoked, $1.responded ?? .max, $1.number
-            )
+            ($0.invoked, $0.responded ?? .max, $0.number) < ($1.invoked, $1.responded ?? .max, $1.number)
         }
     }
 
@@ -206,15 +202,9 @@ package struct Linearizability {
         while true {
             if self.isDone { return .linearizable }
             if let index = others.popFirst() {
-                guard let after = self.next(after: self.state, self.operations[index]),
-                    !self.isRedundant(index, after)
+                guard let after = self.next(after: self.state, self.operations[index]), !self.isRedundant(index, after)
                 else { continue }
-                let frame = Frame(
-                    index: index,
-                    before: self.state,
-                    unjustified: self.unjustified,
-                    others: others
-                )
+                let frame = Frame(index: index, before: self.state, unjustified: self.unjustified, others: others)
                 self.place(index, after)
                 guard self.isNew else {
                     self.undo(frame)
@@ -245,34 +235,27 @@ package struct Linearizability {
         self.unjustified = frame.unjustified
     }
 
-    /// Whether the search can skip orders with this operation next: another explored order is
-    /// equivalent.
+    /// Whether the search can skip orders with this operation next: another explored order is equivalent.
     ///
-    /// An operation of unknown outcome can be omitted if it changes nothing, or if the next
-    /// operation leads to the same state without it. If the two can be swapped, the one with a
-    /// known outcome goes first.
+    /// An operation of unknown outcome can be omitted if it changes nothing, or if the next operation leads to the same
+    /// state without it. If the two can be swapped, the one with a known outcome goes first.
     private func isRedundant(_ index: Int, _ after: SIMD2<Int>) -> Bool {
         let operation = self.operations[index]
         if operation.responded == nil, after == self.state { return true }
-        guard let unjustified = self.unjustified,
-            let without = self.next(after: unjustified.before, operation)
-        else { return false }
+        guard let unjustified = self.unjustified, let without = self.next(after: unjustified.before, operation) else {
+            return false
+        }
         if without == after { return true }
-        return operation.responded != nil
-            && self.next(after: without, self.operations[unjustified.index]) == after
+        return operation.responded != nil && self.next(after: without, self.operations[unjustified.index]) == after
     }
 
-    /// Whether the current configuration is unexplored with these operations of unknown outcome or
-    /// a subset of them; adds it to the cache.
+    /// Whether the current configuration is unexplored with these operations of unknown outcome or a subset of them;
+    /// adds it to the cache.
     private var isNew: Bool {
         mutating get {
             let known = zip(self.placed, self.certain).map { $0 & $1 }
             let unknown = zip(self.placed, self.certain).map { $0 & ~$1 }
-            let configuration = Configuration(
-                placed: known,
-                state: self.state,
-                unjustified: self.unjustified
-            )
+            let configuration = Configuration(placed: known, state: self.state, unjustified: self.unjustified)
             let isKnown = self.seen[configuration, default: []].contains { subset in
                 zip(subset, unknown).allSatisfy { $0 & ~$1 == 0 }
             }
@@ -300,8 +283,7 @@ package struct Linearizability {
         for index in candidates where self.operations[index].responded == nil {
             let operation = self.operations[index]
             let isDuplicate = found.contains { other in
-                self.operations[other].action == operation.action
-                    && self.operations[other].place == operation.place
+                self.operations[other].action == operation.action && self.operations[other].place == operation.place
             }
             if !isDuplicate { found.append(index) }
         }
@@ -316,9 +298,8 @@ package struct Linearizability {
     private var explanation: String {
         let last = self.best.order.suffix(6).map { self.text(self.operations[$0]) }
         let next = self.best.next.prefix(8).map { self.text(self.operations[$0]) }
-        return
-            "after \(last.joined(separator: ", ")) the key has tag \(self.current); "
-            + "none of these can be next: " + next.joined(separator: ", ")
+        return "after \(last.joined(separator: ", ")) the key has tag \(self.current); " + "none of these can be next: "
+            + next.joined(separator: ", ")
     }
 
     private var current: String {

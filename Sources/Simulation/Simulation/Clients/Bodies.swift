@@ -35,14 +35,12 @@ final class PiecewiseBody: BodySource {
     }
 
     func next() async throws -> ByteBuffer? {
-        if self.pauseMicroseconds > 0, self.left.withLock({ $0.readableBytes }) <= self.pausingBytes
-        {
+        if self.pauseMicroseconds > 0, self.left.withLock({ $0.readableBytes }) <= self.pausingBytes {
             let pause = self.simulator.draw { $0.number(in: 0...self.pauseMicroseconds) }
             await self.simulator.sleep(nanoseconds: UInt64(pause) * 1_000)
         }
         return self.left.withLock { left in
-            left.readableBytes == 0
-                ? nil : left.readSlice(length: min(64 << 10, left.readableBytes))
+            left.readableBytes == 0 ? nil : left.readSlice(length: min(64 << 10, left.readableBytes))
         }
     }
 }

@@ -5,8 +5,8 @@ import StoreModel
 
 /// Expected bytes of every body: a function of the seed and of the put that wrote it.
 ///
-/// A body repeats one random block; each repetition begins with the number of the put and its own
-/// number. So any slice identifies its put and its offset.
+/// A body repeats one random block; each repetition begins with the number of the put and its own number. So any slice
+/// identifies its put and its offset.
 package struct BodyOracle: Sendable {
     private static let blockBytes = 16 << 10
 

@@ -14,20 +14,17 @@ extension Client {
 
     /// A condition for a write to a key; mostly none.
     func condition(_ key: Int) -> KeyOperation.Condition {
-        guard self.draw({ $0.chance(permille: self.workload.conditionPermille) }) else {
-            return .none
-        }
+        guard self.draw({ $0.chance(permille: self.workload.conditionPermille) }) else { return .none }
         if self.draw({ $0.chance(permille: self.workload.absentPermille) }) { return .absent }
         // Likely to match: a body recently written to or read from the key.
-        let recent = self.history.operations[key].suffix(self.workload.recentBodies)
-            .compactMap { operation -> Int? in
-                if case .write(let tag, _) = operation.action { return tag }
-                if case .read(let tag) = operation.action, tag != 0 { return tag }
-                return nil
-            }
-        guard !recent.isEmpty, let body = self.history.body(of: self.draw { $0.pick(recent) }),
-            body.isPlain
-        else { return .absent }
+        let recent = self.history.operations[key].suffix(self.workload.recentBodies).compactMap { operation -> Int? in
+            if case .write(let tag, _) = operation.action { return tag }
+            if case .read(let tag) = operation.action, tag != 0 { return tag }
+            return nil
+        }
+        guard !recent.isEmpty, let body = self.history.body(of: self.draw { $0.pick(recent) }), body.isPlain else {
+            return .absent
+        }
         return .body(of: body.put)
     }
 
@@ -40,8 +37,7 @@ extension Client {
     }
 
     func storageClass() -> StorageClass {
-        self.draw { $0.chance(permille: self.workload.reducedPermille) }
-            ? .reducedRedundancy : .standard
+        self.draw { $0.chance(permille: self.workload.reducedPermille) } ? .reducedRedundancy : .standard
     }
 
     static func metadata(tag: Int) -> ObjectMetadata {

@@ -44,13 +44,7 @@ extension Client {
     /// Lists all keys in one page, without common prefixes.
     func listAll(at member: Member) async {
         let number = self.history.begin("list all at \(member.name)")
-        let listing = Listing(
-            number: number,
-            member: member,
-            prefix: [],
-            delimiter: nil,
-            limit: 1_000
-        )
+        let listing = Listing(number: number, member: member, prefix: [], delimiter: nil, limit: 1_000)
         await self.list(listing, after: nil)
     }
 
@@ -79,9 +73,7 @@ extension Client {
                     return self.history.end(number, \.succeeded)
                 }
                 if let last = after, !last.lexicographicallyPrecedes(next) {
-                    self.history.report(
-                        Violation(.noProgress, "#\(number) the next page starts at the same key")
-                    )
+                    self.history.report(Violation(.noProgress, "#\(number) the next page starts at the same key"))
                     return self.history.end(number, \.failed)
                 }
                 after = next
@@ -97,8 +89,8 @@ extension Client {
         self.history.end(number, \.failed)
     }
 
-    /// Records a page as reads: each key in its range as found or missing, each common prefix as
-    /// the existence of at least one of its keys.
+    /// Records a page as reads: each key in its range as found or missing, each common prefix as the existence of at
+    /// least one of its keys.
     private func check(_ page: ListPage, _ request: ListRequest, _ call: Call) {
         self.checkShape(page, request, call)
         var groups: [[UInt8]: [Int]] = [:]
@@ -121,9 +113,7 @@ extension Client {
                 continue
             }
             guard let tag = Self.tag(of: summary) else {
-                self.history.report(
-                    Violation(.wrongBytes, "#\(call.number) lists an unknown object")
-                )
+                self.history.report(Violation(.wrongBytes, "#\(call.number) lists an unknown object"))
                 continue
             }
             self.check(summary, tag: tag, call)

@@ -53,15 +53,12 @@ extension Client {
         switch result {
         case .success(let found)?:
             // Before the first byte, a client sees only a 404.
-            if let failure = found.failure, found.bytes.readableBytes == 0,
-                failure.code == .objectNotFound
-            {
+            if let failure = found.failure, found.bytes.readableBytes == 0, failure.code == .objectNotFound {
                 self.record(call, key, .read(0), \.refused)
                 return true
             }
             return self.check(found, key, call)
-        case .failure(let error)?
-        where error.code == .objectNotFound || error.code == .bucketNotFound:
+        case .failure(let error)? where error.code == .objectNotFound || error.code == .bucketNotFound:
             if error.code == .bucketNotFound { self.recordBucketMissing(call) }
             self.record(call, key, .read(0), \.refused)
             return true
@@ -87,8 +84,7 @@ extension Client {
             }
             self.check(summary, tag: tag, call)
             self.record(call, key, .read(tag), \.succeeded)
-        case .failure(let error)?
-        where error.code == .objectNotFound || error.code == .bucketNotFound:
+        case .failure(let error)? where error.code == .objectNotFound || error.code == .bucketNotFound:
             if error.code == .bucketNotFound { self.recordBucketMissing(call) }
             self.record(call, key, .read(0), \.refused)
         case .failure?: self.history.end(number, \.failed)
@@ -97,20 +93,14 @@ extension Client {
     }
 
     private func check(_ found: Found, _ key: Int, _ call: Call) -> Bool {
-        guard let tag = Self.tag(of: found.summary),
-            let body = self.history.body(of: tag, etag: found.summary.etag)
+        guard let tag = Self.tag(of: found.summary), let body = self.history.body(of: tag, etag: found.summary.etag)
         else {
             self.history.report(Violation(.wrongBytes, "#\(call.number) read an unknown object"))
             self.history.end(call.number, \.failed)
             return false
         }
         self.check(found.summary, tag: tag, call)
-        let read = KeyOperation(
-            number: call.number,
-            .read(tag),
-            invoked: call.start,
-            responded: found.opened
-        )
+        let read = KeyOperation(number: call.number, .read(tag), invoked: call.start, responded: found.opened)
         self.history.add(read, key: key)
         let whole = self.oracle.bytes(of: body)
         let count = found.bytes.readableBytes
@@ -124,22 +114,16 @@ extension Client {
         }
         // A version deleted during the read may become unavailable.
         let isGone = found.failure?.code == .versionGone
-        self.history.end(
-            call.number,
-            found.failure == nil ? \.succeeded : isGone ? \.refused : \.failed
-        )
+        self.history.end(call.number, found.failure == nil ? \.succeeded : isGone ? \.refused : \.failed)
         return found.failure == nil || isGone
     }
 
     /// Compares a version's ETag, size and tag with what was written.
     func check(_ summary: ObjectSummary, tag: Int, _ call: Call) {
         let body = self.history.body(of: tag, etag: summary.etag)
-        guard let body, Self.tag(of: summary) == tag, summary.etag == body.etag,
-            summary.size == UInt64(body.bytes)
+        guard let body, Self.tag(of: summary) == tag, summary.etag == body.etag, summary.size == UInt64(body.bytes)
         else {
-            self.history.report(
-                Violation(.wrongBytes, "#\(call.number) \(call.what): \(summary) is not tag \(tag)")
-            )
+            self.history.report(Violation(.wrongBytes, "#\(call.number) \(call.what): \(summary) is not tag \(tag)"))
             return
         }
     }

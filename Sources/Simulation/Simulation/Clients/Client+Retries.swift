@@ -7,8 +7,8 @@ import Synchronization
 
 /// The client tokens of a run.
 ///
-/// Each client is a user of its own and counts from 0, so different users have equal tokens. A
-/// client also sends the first tries of many requests with one id, as forked processes do.
+/// Each client is a user of its own and counts from 0, so different users have equal tokens. A client also sends the
+/// first tries of many requests with one id, as forked processes do.
 final class ClientTokens: Sendable {
     private let countMax: Int
     /// For each key, the client of each token.
@@ -29,8 +29,7 @@ final class ClientTokens: Sendable {
             issued[key] = clients + [client]
             let text =
                 collides
-                ? "forked \(self.collisions.withLock { $0[client, default: 0] })"
-                : "\(clients.count { $0 == client })"
+                ? "forked \(self.collisions.withLock { $0[client, default: 0] })" : "\(clients.count { $0 == client })"
             return ClientToken(text, accessKey: "c\(client)", isFirstTry: collides)
         }
     }
@@ -47,8 +46,8 @@ final class ClientTokens: Sendable {
 extension Client {
     /// Errors after which a client retries.
     private static let transient: [ClusterError.Code] = [
-        .busy, .quorumUnavailable, .cancelled, .outcomeUnknown, .dataUnavailable, .storageFull,
-        .notReady, .internalError, .versionGone,
+        .busy, .quorumUnavailable, .cancelled, .outcomeUnknown, .dataUnavailable, .storageFull, .notReady,
+        .internalError, .versionGone,
     ]
 
     /// A token for a write of a key; nil if it is sent once.
@@ -60,14 +59,12 @@ extension Client {
         return self.tokens.next(for: self.number, key: key, collides: collides)
     }
 
-    /// Executes a write: once without a token, otherwise twice at about the same time and once more
-    /// afterwards.
+    /// Executes a write: once without a token, otherwise twice at about the same time and once more afterwards.
     ///
-    /// A declared first try is executed whenever it arrives, so it is retried only after it has
-    /// taken effect.
+    /// A declared first try is executed whenever it arrives, so it is retried only after it has taken effect.
     ///
-    /// `effect` returns what identifies the change behind a success; nil if there may be none.
-    /// `send` sends one try with its token.
+    /// `effect` returns what identifies the change behind a success; nil if there may be none. `send` sends one try
+    /// with its token.
     ///
     /// - Returns: The result of all tries as one operation; nil if its outcome is unknown.
     func execute<Value: Sendable>(
@@ -76,9 +73,7 @@ extension Client {
         effect: (Value) -> String?,
         _ send: @escaping @Sendable (Coordinator, ClientToken?) async throws(ClusterError) -> Value
     ) async -> Result<Value, ClusterError>? {
-        func body(_ token: ClientToken?)
-            -> @Sendable (Coordinator) async throws(ClusterError) -> Value
-        {
+        func body(_ token: ClientToken?) -> @Sendable (Coordinator) async throws(ClusterError) -> Value {
             { coordinator throws(ClusterError) in try await send(coordinator, token) }
         }
         guard var retried = token else { return await self.execute(call, body(nil)) }
@@ -103,9 +98,7 @@ extension Client {
         func successes(_ results: [Result<Value, ClusterError>?]) -> [Value] {
             results.compactMap { if case .success(let value)? = $0 { value } else { nil } }
         }
-        if case .failure(let error)? = last, !Self.transient.contains(error.code),
-            !successes(earlier).isEmpty
-        {
+        if case .failure(let error)? = last, !Self.transient.contains(error.code), !successes(earlier).isEmpty {
             self.reportRetry(call, "refused after it had succeeded: \(error)")
         }
         let all = earlier + [last]

@@ -6,9 +6,7 @@ extension Client {
     /// Timeout after which the client disconnects from a copy, in nanoseconds; nil for none.
     func copyTimeout() -> UInt64? {
         // The clients that check everything at the end have no timeout.
-        guard self.workload.copyTimeoutPermille > 0, self.number <= self.workload.clients else {
-            return nil
-        }
+        guard self.workload.copyTimeoutPermille > 0, self.number <= self.workload.clients else { return nil }
         return self.draw { random in
             guard random.chance(permille: self.workload.copyTimeoutPermille) else { return nil }
             // From before anything is stored until after the copy should have finished.

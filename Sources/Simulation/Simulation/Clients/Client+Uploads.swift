@@ -24,12 +24,7 @@ extension Client {
 
     private func createUpload(_ key: Int, at member: Member) async {
         let number = self.history.begin("create an upload of k\(key) at \(member.name)")
-        let call = Call(
-            number,
-            "create an upload of k\(key)",
-            member,
-            self.simulator.nanoseconds
-        )
+        let call = Call(number, "create an upload of k\(key)", member, self.simulator.nanoseconds)
         let name = self.cluster.name(key)
         var request = CreateUploadRequest(
             name: name,
@@ -45,18 +40,12 @@ extension Client {
             return try await coordinator.createUpload(request)
         }
         if case .success(let summary)? = result {
-            self.uploads.add(
-                .init(tag: number, key: key, name: UploadName(name, summary.id))
-            )
+            self.uploads.add(.init(tag: number, key: key, name: UploadName(name, summary.id)))
         }
         self.recordStep(call, key, nil, result.map { $0.map { _ in () } })
     }
 
-    private func putPart(
-        _ place: Int,
-        _ upload: KnownUploads.Known,
-        at member: Member
-    ) async {
+    private func putPart(_ place: Int, _ upload: KnownUploads.Known, at member: Member) async {
         let part = self.draw { $0.number(in: Self.parts) }
         let what = "put part \(part) of #\(upload.tag) of k\(upload.key)"
         let number = self.history.begin("\(what) at \(member.name)")
@@ -84,17 +73,11 @@ extension Client {
         self.recordStep(call, upload.key, place, result.map { $0.map { _ in () } })
     }
 
-    private func copyPart(
-        _ place: Int,
-        _ upload: KnownUploads.Known,
-        of source: Int,
-        at member: Member
-    ) async {
+    private func copyPart(_ place: Int, _ upload: KnownUploads.Known, of source: Int, at member: Member) async {
         let part = self.draw { $0.number(in: Self.parts) }
         let range = self.range(part, of: source)
         let what =
-            "copy \(range.map { "\($0) of " } ?? "")k\(source) to part \(part) of "
-            + "#\(upload.tag) of k\(upload.key)"
+            "copy \(range.map { "\($0) of " } ?? "")k\(source) to part \(part) of " + "#\(upload.tag) of k\(upload.key)"
         let number = self.history.begin("\(what) at \(member.name)")
         let call = Call(number, what, member, self.simulator.nanoseconds)
         guard let partNumber = PartNumber(part) else { return }
@@ -106,9 +89,7 @@ extension Client {
             number: partNumber,
             range: range,
             sourceCheck: { summary throws(ClusterError) in
-                guard let tag = Self.tag(of: summary),
-                    let body = history.body(of: tag, etag: summary.etag)
-                else {
+                guard let tag = Self.tag(of: summary), let body = history.body(of: tag, etag: summary.etag) else {
                     history.report(Violation(.wrongBytes, "#\(number) copies an unknown object"))
                     return
                 }
@@ -155,8 +136,7 @@ extension Client {
         }
     }
 
-    /// The range of a source to copy: a third of it, all of it, or a random range, which may
-    /// exceed the source.
+    /// The range of a source to copy: a third of it, all of it, or a random range, which may exceed the source.
     private func range(_ part: Int, of source: Int) -> Range<UInt64>? {
         let bytes = self.history.operations[source].last.flatMap { operation -> Int? in
             switch operation.action {
@@ -177,11 +157,7 @@ extension Client {
         }
     }
 
-    private func complete(
-        _ place: Int,
-        _ upload: KnownUploads.Known,
-        at member: Member
-    ) async {
+    private func complete(_ place: Int, _ upload: KnownUploads.Known, at member: Member) async {
         let parts = self.list(of: upload)
         guard !parts.isEmpty else { return await self.putPart(place, upload, at: member) }
         let condition = self.condition(upload.key)
@@ -252,15 +228,13 @@ extension Client {
     }
 
     /// Parts for a completion: mostly all, mostly the latest of each number.
-    private func list(
-        of upload: KnownUploads.Known
-    ) -> [(claim: PartClaim, part: KnownUploads.Part)] {
+    private func list(of upload: KnownUploads.Known) -> [(claim: PartClaim, part: KnownUploads.Part)] {
         self.draw { random in
             var list: [(claim: PartClaim, part: KnownUploads.Part)] = []
             for number in upload.parts.keys.sorted() where random.chance(permille: 900) {
-                guard let all = upload.parts[number], let last = all.last,
-                    let partNumber = PartNumber(number)
-                else { continue }
+                guard let all = upload.parts[number], let last = all.last, let partNumber = PartNumber(number) else {
+                    continue
+                }
                 let part = random.chance(permille: 900) ? last : random.pick(all)
                 list.append((PartClaim(partNumber, etag: part.etag), part))
             }
@@ -277,11 +251,7 @@ extension Client {
         self.reportMismatch(call, "refused: \(refusal)")
     }
 
-    private func abort(
-        _ place: Int,
-        _ upload: KnownUploads.Known,
-        at member: Member
-    ) async {
+    private func abort(_ place: Int, _ upload: KnownUploads.Known, at member: Member) async {
         let what = "abort #\(upload.tag) of k\(upload.key)"
         let number = self.history.begin("\(what) at \(member.name)")
         let call = Call(number, what, member, self.simulator.nanoseconds)
@@ -326,8 +296,8 @@ extension Client {
 
     // MARK: - After the run
 
-    /// Records the objects that completions created: one for each upload, at some instant after its
-    /// first completion began.
+    /// Records the objects that completions created: one for each upload, at some instant after its first completion
+    /// began.
     func recordCompletions() {
         for upload in self.uploads.all {
             guard let invoked = upload.invoked else { continue }
@@ -350,9 +320,7 @@ extension Client {
         let bucket = self.cluster.bucket
         let result = await self.execute(call) { coordinator throws(ClusterError) in
             while true {
-                let page = try await coordinator.listUploads(
-                    ListUploadsRequest(bucket: bucket, limit: 3)
-                )
+                let page = try await coordinator.listUploads(ListUploadsRequest(bucket: bucket, limit: 3))
                 for case .upload(let key, let upload) in page.entries {
                     let name = UploadName(ObjectName(bucket, key), upload.id)
                     try await coordinator.abortUpload(name)

@@ -3,8 +3,7 @@ import ObjectStore
 import SimulatedRuntime
 import StoreModel
 
-/// Changes of versions that no reader of current versions sees: the history of the keys stays
-/// valid.
+/// Changes of versions that no reader of current versions sees: the history of the keys stays valid.
 extension Client {
     /// Enables or suspends versioning.
     func setVersioning(at member: Member) async {
@@ -21,25 +20,22 @@ extension Client {
 
     /// Deletes a noncurrent version of a key permanently.
     ///
-    /// It cannot become current in the meantime: newer versions are deleted only after a still
-    /// newer one exists. Never the null version: that name may refer to another version by then.
+    /// It cannot become current in the meantime: newer versions are deleted only after a still newer one exists. Never
+    /// the null version: that name may refer to another version by then.
     func deleteVersion(_ key: Int, at member: Member) async {
         let name = self.cluster.name(key)
         let what = "delete an old version of k\(key)"
         let number = self.history.begin("\(what) at \(member.name)")
         let call = Call(number, what, member, self.simulator.nanoseconds)
         let listed = await self.execute(call) { coordinator throws(ClusterError) in
-            try await coordinator.listVersions(
-                ListVersionsRequest(bucket: name.bucket, prefix: name.key.bytes)
-            )
+            try await coordinator.listVersions(ListVersionsRequest(bucket: name.bucket, prefix: name.key.bytes))
         }
         guard case .success(let page)? = listed else {
             self.history.end(number, \.failed)
             return
         }
         let old = page.entries.compactMap { entry -> VersionName? in
-            guard case .version(let version) = entry, version.key == name.key,
-                !version.isLatest, version.name != .null
+            guard case .version(let version) = entry, version.key == name.key, !version.isLatest, version.name != .null
             else { return nil }
             return version.name
         }

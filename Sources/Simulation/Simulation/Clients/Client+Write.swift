@@ -36,8 +36,7 @@ extension Client {
         let size =
             bytes
             ?? self.draw { random in
-                self.large.take(&random)
-                    ? self.workload.largeSize(&random) : self.workload.size(&random)
+                self.large.take(&random) ? self.workload.largeSize(&random) : self.workload.size(&random)
             }
         let storageClass = self.storageClass()
         let body = self.oracle.body(of: number, bytes: size)
@@ -74,10 +73,7 @@ extension Client {
         let condition = drawn == .absent ? .none : drawn
         let number = self.history.begin("delete k\(key) at \(member.name)")
         let call = Call(number, "delete k\(key) (\(condition))", member, self.simulator.nanoseconds)
-        var request = DeleteRequest(
-            name: self.cluster.name(key),
-            condition: self.condition(condition)
-        )
+        var request = DeleteRequest(name: self.cluster.name(key), condition: self.condition(condition))
         request.token = self.token(for: key, at: member)
         // Without a condition the deletion of an absent object succeeds, and is not recorded.
         let effect = { (deleted: DeleteResult) in
@@ -158,12 +154,8 @@ extension Client {
             condition: self.condition(condition),
             sourceCheck: { summary throws(ClusterError) in
                 // Each check reads the source; the copy has the content that the last one saw.
-                guard let tag = Self.tag(of: summary),
-                    let body = history.body(of: tag, etag: summary.etag)
-                else {
-                    history.report(
-                        Violation(.wrongBytes, "#\(number) copies an unknown object: \(summary)")
-                    )
+                guard let tag = Self.tag(of: summary), let body = history.body(of: tag, etag: summary.etag) else {
+                    history.report(Violation(.wrongBytes, "#\(number) copies an unknown object: \(summary)"))
                     return
                 }
                 // All tries copy the same content, as with a condition on the source.
@@ -172,12 +164,7 @@ extension Client {
                     throw ClusterError(.preconditionFailed, "copy the body of #\(first.put)")
                 }
                 history.setBody(body, of: number)
-                let read = KeyOperation(
-                    number: number,
-                    .read(tag),
-                    invoked: start,
-                    responded: simulator.nanoseconds
-                )
+                let read = KeyOperation(number: number, .read(tag), invoked: start, responded: simulator.nanoseconds)
                 history.add(read, key: source)
                 guard let wanted, wanted.put != body.put, wanted.etag != body.etag else { return }
                 isMismatch.raise()
@@ -193,8 +180,7 @@ extension Client {
             [request] coordinator, token throws(ClusterError) in
             var request = request
             request.token = token
-            return try await Self.run(within: timeout, simulator) {
-                [request] () throws(ClusterError) in
+            return try await Self.run(within: timeout, simulator) { [request] () throws(ClusterError) in
                 try await coordinator.copy(request)
             }
         }

@@ -3,8 +3,7 @@ import ObjectStore
 import SimulatedRuntime
 import StoreModel
 
-/// A simulated client: runs one operation after another through any node and records what it
-/// observes.
+/// A simulated client: runs one operation after another through any node and records what it observes.
 struct Client: Sendable {
     let number: Int
     let cluster: Cluster
@@ -131,12 +130,8 @@ extension Client {
     }
 
     /// Records the result of an operation on one key; `count` is nil if the outcome is unknown.
-    func record(
-        _ call: Call,
-        _ key: Int,
-        _ action: KeyOperation.Action,
-        _ count: WritableKeyPath<History.Counts, Int>?
-    ) {
+    func record(_ call: Call, _ key: Int, _ action: KeyOperation.Action, _ count: WritableKeyPath<History.Counts, Int>?)
+    {
         let operation = KeyOperation(
             number: call.number,
             action,

@@ -13,8 +13,7 @@ struct CodeOperator: Sendable {
     /// - Returns: false if the code cannot be enabled.
     func enable() async -> Bool {
         for _ in 0..<60 {
-            let outcome = await self.cluster.execute("enable the code") {
-                coordinator throws(ClusterError) in
+            let outcome = await self.cluster.execute("enable the code") { coordinator throws(ClusterError) in
                 try await coordinator.membership.changeLayout(.enable(.standard, isDefault: true))
             }
             if case .success? = outcome { return true }
@@ -29,14 +28,11 @@ struct CodeOperator: Sendable {
         let simulator = self.cluster.simulator
         let bucket = self.cluster.bucket
         while simulator.nanoseconds < end {
-            await simulator.sleep(
-                nanoseconds: UInt64(simulator.draw { $0.number(in: 200...2_000) }) * 1_000_000
-            )
+            await simulator.sleep(nanoseconds: UInt64(simulator.draw { $0.number(in: 200...2_000) }) * 1_000_000)
             let code: BucketCode? = simulator.draw { $0.pick([nil, .coded(.standard), .replicas]) }
             // Either form is correct, so the outcome does not matter.
-            _ = await self.cluster.execute(
-                "set the code \(code.map { "\($0)" } ?? "of the cluster")"
-            ) { coordinator throws(ClusterError) in
+            _ = await self.cluster.execute("set the code \(code.map { "\($0)" } ?? "of the cluster")") {
+                coordinator throws(ClusterError) in
                 try await coordinator.set(.document(.code, code?.encoded), of: bucket)
             }
         }

@@ -8,8 +8,8 @@ import Synchronization
 
 /// Writes to a bucket whose lifecycle rule expires long objects after a day, and checks the result.
 ///
-/// Each key first gets a long object. Most keys then get a short one, at about the time at which
-/// the nodes expire the long one. In the end each short object must exist, and no long one.
+/// Each key first gets a long object. Most keys then get a short one, at about the time at which the nodes expire the
+/// long one. In the end each short object must exist, and no long one.
 final class ExpiryClient: Sendable {
     /// The length of a day for the rule.
     static let day = Duration.seconds(1)
@@ -48,14 +48,10 @@ final class ExpiryClient: Sendable {
             filter: LifecycleFilter(sizeAbove: UInt64(Self.shortBytes)),
             expiration: .days(1)
         )
-        let result = await self.cluster.execute("create the expiring bucket") {
-            coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("create the expiring bucket") { coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.set(.document(.lifecycle, LifecycleRules([rule]).encoded))
-            try await coordinator.createBucket(
-                Self.name("-").bucket.name,
-                settings: self.cluster.subscribing(settings)
-            )
+            try await coordinator.createBucket(Self.name("-").bucket.name, settings: self.cluster.subscribing(settings))
         }
         if case .failure(let error)? = result { return error.code == .bucketAlreadyOwned }
         return result != nil
@@ -99,15 +95,11 @@ final class ExpiryClient: Sendable {
             switch exists {
             case nil: self.history.report(Violation(.noProgress, "\(name) cannot be read"))
             case false? where isShort:
-                self.history.report(
-                    Violation(.wronglyExpired, "\(name) is gone, and no rule matches it")
-                )
+                self.history.report(Violation(.wronglyExpired, "\(name) is gone, and no rule matches it"))
             case true? where !isShort:
                 let bucket = await inspection.bucket(name.bucket.name)
                 let ballots = bucket.map { inspection.ballots(of: .object($0, name.key)) } ?? ""
-                self.history.report(
-                    Violation(.leak, "\(name) is due, and has not expired: \(ballots)")
-                )
+                self.history.report(Violation(.leak, "\(name) is due, and has not expired: \(ballots)"))
             default: break
             }
         }
@@ -115,11 +107,7 @@ final class ExpiryClient: Sendable {
 
     /// - Returns: whether the write was acknowledged.
     private func put(_ name: ObjectName, bytes: Int) async -> Bool {
-        let body = PiecewiseBody(
-            ByteBuffer(repeating: 7, count: bytes),
-            self.simulator,
-            pauseMicroseconds: 0
-        )
+        let body = PiecewiseBody(ByteBuffer(repeating: 7, count: bytes), self.simulator, pauseMicroseconds: 0)
         let request = PutRequest(
             name: name,
             metadata: ObjectMetadata(),
@@ -127,8 +115,7 @@ final class ExpiryClient: Sendable {
             condition: .none,
             announcedBytes: UInt64(bytes)
         )
-        let result = await self.cluster.execute("put \(bytes) bytes to \(name)") {
-            coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("put \(bytes) bytes to \(name)") { coordinator throws(ClusterError) in
             _ = try await coordinator.put(request, body: body)
         }
         if case .success? = result { return true }
@@ -137,8 +124,7 @@ final class ExpiryClient: Sendable {
 
     /// - Returns: nil if the read has failed.
     private func exists(_ name: ObjectName) async -> Bool? {
-        let result = await self.cluster.execute("head \(name)") {
-            coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("head \(name)") { coordinator throws(ClusterError) in
             _ = try await coordinator.open(name)
         }
         return switch result {

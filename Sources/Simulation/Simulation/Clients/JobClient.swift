@@ -8,8 +8,8 @@ import Synchronization
 
 /// Runs jobs on folders while clients write to their sources and targets, and checks each key.
 ///
-/// A round fills a folder, starts a job, and lets one client interfere with each key in one of
-/// several ways. All rounds are judged when the faults are over and the jobs have ended.
+/// A round fills a folder, starts a job, and lets one client interfere with each key in one of several ways. All rounds
+/// are judged when the faults are over and the jobs have ended.
 final class JobClient: Sendable {
     /// What a client does to one key of a job.
     enum Interference: CaseIterable, Sendable {
@@ -47,9 +47,7 @@ final class JobClient: Sendable {
         let keys: [Key]
     }
 
-    static let buckets = ["job-plain", "job-versions", "job-versions-too"].compactMap(
-        BucketName.init
-    )
+    static let buckets = ["job-plain", "job-versions", "job-versions-too"].compactMap(BucketName.init)
     private static let keysPerRound = 8
 
     let cluster: Cluster
@@ -75,12 +73,8 @@ final class JobClient: Sendable {
                 versioning: bucket == Self.buckets[0] ? .never : .enabled,
                 access: AccessList()
             )
-            let result = await self.cluster.execute("create \(bucket)") {
-                coordinator throws(ClusterError) in
-                try await coordinator.createBucket(
-                    bucket,
-                    settings: self.cluster.subscribing(settings)
-                )
+            let result = await self.cluster.execute("create \(bucket)") { coordinator throws(ClusterError) in
+                try await coordinator.createBucket(bucket, settings: self.cluster.subscribing(settings))
             }
             if case .failure(let error)? = result, error.code != .bucketAlreadyOwned {
                 return false
@@ -167,9 +161,7 @@ final class JobClient: Sendable {
         return try? result?.get().get().id
     }
 
-    private func interfere(with key: Key, in definition: JobDefinition, until end: UInt64) async
-        -> Key
-    {
+    private func interfere(with key: Key, in definition: JobDefinition, until end: UInt64) async -> Key {
         var key = key
         let (kind, delay) = self.simulator.draw {
             ($0.pick(Interference.allCases), $0.number(in: 0...$0.pick([10_000, 100_000])))
@@ -188,9 +180,7 @@ final class JobClient: Sendable {
             key.written = key.originals.last.map { Content(etag: $0.etag, tags: tags) }
             key.isAcknowledged = (try? result?.get()) != nil
         case .overwritesCopy, .deletesCopy:
-            guard definition.target != nil, await self.waitForCopy(of: key, until: end) else {
-                return key
-            }
+            guard definition.target != nil, await self.waitForCopy(of: key, until: end) else { return key }
             if kind == .overwritesCopy {
                 (key.written, key.isAcknowledged) = await self.put(key.target)
             } else {
@@ -208,8 +198,7 @@ final class JobClient: Sendable {
     /// - Returns: whether the target has had the job's copy within about a second.
     private func waitForCopy(of key: Key, until end: UInt64) async -> Bool {
         for attempt in 1...15 where self.simulator.nanoseconds < end {
-            let result = await self.cluster.execute("head \(key.target)") {
-                coordinator throws(ClusterError) in
+            let result = await self.cluster.execute("head \(key.target)") { coordinator throws(ClusterError) in
                 try await coordinator.open(key.target).summary.etag
             }
             if (try? result?.get()) == key.originals.last?.etag { return true }
@@ -228,16 +217,9 @@ final class JobClient: Sendable {
             of: number,
             bytes: number % 3 == 0 ? Limit.inlineBytes + 1 : number % 3 == 1 ? 100 : 3_000
         )
-        let request = PutRequest(
-            name: name,
-            metadata: ObjectMetadata(),
-            announcedBytes: UInt64(body.readableBytes)
-        )
+        let request = PutRequest(name: name, metadata: ObjectMetadata(), announcedBytes: UInt64(body.readableBytes))
         let result = await self.cluster.execute("put \(name)") { coordinator throws(ClusterError) in
-            try await coordinator.put(
-                request,
-                body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0)
-            )
+            try await coordinator.put(request, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0))
         }
         let isAcknowledged = (try? result?.get()) != nil
         if !isAcknowledged { self.unsettled.withLock { $0.append(name) } }
@@ -248,8 +230,9 @@ final class JobClient: Sendable {
         _ items: [Item],
         _ work: @escaping @Sendable (Item) async -> Key?
     ) async -> [Key] {
-        await self.simulator.environment().background.map(items, width: Self.keysPerRound, work)
-            .compactMap { $0 ?? nil }
+        await self.simulator.environment().background.map(items, width: Self.keysPerRound, work).compactMap {
+            $0 ?? nil
+        }
     }
 }
 
@@ -262,12 +245,7 @@ extension Scenario {
         self.hasJobs = true
         self.nodes = 3
         self.faults.kinds = bug == .jobReplacesLaterWrite ? [.lateness, .crashes] : [.lateness]
-        self.delay(
-            at: .job,
-            300,
-            1_000...300_000,
-            crashPermille: bug == .jobReplacesLaterWrite ? 60 : 0
-        )
+        self.delay(at: .job, 300, 1_000...300_000, crashPermille: bug == .jobReplacesLaterWrite ? 60 : 0)
         return true
     }
     #endif

@@ -6,8 +6,8 @@ import Runtime
 import SimulatedRuntime
 import StoreModel
 
-/// The operator of the cluster keys: adds a version under load, and deletes the old one as soon as
-/// the cluster has retired it.
+/// The operator of the cluster keys: adds a version under load, and deletes the old one as soon as the cluster has
+/// retired it.
 ///
 /// The other clients then show that nothing needs it (docs/protocol/encryption.md).
 struct KeyOperator: Sendable {
@@ -51,14 +51,11 @@ struct KeyOperator: Sendable {
         let old = Self.keys(number...number).versions[0].id
         // The row with the highest ballot may still be chosen.
         for (register, rows) in inspection.storedRows().sorted(by: { $0.key < $1.key }) {
-            guard case .object = register,
-                let newest = rows.map(\.row).max(by: { $0.accepted < $1.accepted }),
+            guard case .object = register, let newest = rows.map(\.row).max(by: { $0.accepted < $1.accepted }),
                 let record = try? ObjectRecord(newest.value),
                 record.holders.contains(where: { $0.encryption?.key.keyID == old })
             else { continue }
-            self.history.report(
-                Violation(.keyRetiredEarly, "\(register) has \(inspection.ballots(of: register))")
-            )
+            self.history.report(Violation(.keyRetiredEarly, "\(register) has \(inspection.ballots(of: register))"))
         }
         for (_, register, version) in await inspection.liveVersions(keys: keys, isChosen: true)
         where version.encryption?.key.keyID == old {

@@ -8,8 +8,8 @@ import Synchronization
 
 /// Writes versions with locks, tries to destroy them by every path, and checks that they survive.
 ///
-/// A lifecycle rule expires every noncurrent version after a simulated day of one second. Each
-/// writer has a key of its own, so that it knows which locks are in force.
+/// A lifecycle rule expires every noncurrent version after a simulated day of one second. Each writer has a key of its
+/// own, so that it knows which locks are in force.
 final class LockClient: Sendable {
     /// An acknowledged version, with the protection that it has at least.
     private struct Protected {
@@ -53,16 +53,12 @@ final class LockClient: Sendable {
 
     /// - Returns: whether the bucket exists afterwards.
     func createBucket() async -> Bool {
-        let result = await self.cluster.execute("create the locked bucket") {
-            coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("create the locked bucket") { coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.enableObjectLock()
             let rule = LifecycleRule(id: "old", noncurrent: .init(days: 1))
             settings[.lifecycle] = LifecycleRules([rule]).encoded
-            try await coordinator.createBucket(
-                Self.bucket,
-                settings: self.cluster.subscribing(settings)
-            )
+            try await coordinator.createBucket(Self.bucket, settings: self.cluster.subscribing(settings))
         }
         if case .failure(let error)? = result { return error.code == .bucketAlreadyOwned }
         return result != nil
@@ -104,8 +100,8 @@ final class LockClient: Sendable {
     private func put(_ key: ObjectName) async -> Protected? {
         let (mode, seconds, isHeld, isChunked) = self.simulator.draw {
             (
-                $0.pick(Retention.Mode.allCases), $0.pick([0, 1, 2, 3, 1_000]),
-                $0.chance(permille: 150), $0.chance(permille: 200)
+                $0.pick(Retention.Mode.allCases), $0.pick([0, 1, 2, 3, 1_000]), $0.chance(permille: 150),
+                $0.chance(permille: 200)
             )
         }
         let start = self.trueTime.wallMicroseconds
@@ -118,8 +114,8 @@ final class LockClient: Sendable {
             attributes: ObjectAttributes(metadata: ObjectMetadata(), lock: lock),
             announcedBytes: nil
         )
-        let result = await self.cluster.execute("put \(key) with \(lock)") {
-            coordinator throws(ClusterError) in try await coordinator.put(request, body: body)
+        let result = await self.cluster.execute("put \(key) with \(lock)") { coordinator throws(ClusterError) in
+            try await coordinator.put(request, body: body)
         }
         guard case .success(let stored)? = result, let name = stored.name else { return nil }
         if retention == nil, let until = stored.lock.retention?.until,
@@ -128,13 +124,7 @@ final class LockClient: Sendable {
             self.report("the default retention of \(key) \(name) has begun before its put")
         }
         let kept = retention ?? stored.lock.retention
-        return Protected(
-            key: key,
-            name: name,
-            mode: kept?.mode ?? mode,
-            until: kept?.until ?? 0,
-            isHeld: isHeld
-        )
+        return Protected(key: key, name: name, mode: kept?.mode ?? mode, until: kept?.until ?? 0, isHeld: isHeld)
     }
 
     private func delete(_ versions: inout ArraySlice<Protected>) async {
@@ -186,8 +176,7 @@ final class LockClient: Sendable {
         else { return }
         var definition = JobDefinition(.delete, prefix, to: nil)
         definition.includesVersions = true
-        _ = await self.cluster.execute("delete \(prefix) by a job") {
-            [definition] coordinator throws(ClusterError) in
+        _ = await self.cluster.execute("delete \(prefix) by a job") { [definition] coordinator throws(ClusterError) in
             try await coordinator.jobs.start(definition, in: definition.source.bucket, for: sender)
         }
     }
@@ -201,8 +190,7 @@ final class LockClient: Sendable {
             .document(.objectLock, LockConfiguration().encoded),
         ]
         let index = self.simulator.draw { $0.number(in: 0...settings.count - 1) }
-        let result = await self.cluster.execute("set \(settings[index])") {
-            coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("set \(settings[index])") { coordinator throws(ClusterError) in
             try await coordinator.set(settings[index], of: Self.bucket)
         }
         if index < 2, case .success? = result { self.report("\(settings[index]) was accepted") }
@@ -223,8 +211,7 @@ final class LockClient: Sendable {
     }
 
     private func isRetained(_ version: Protected) -> Bool {
-        !version.isBypassed
-            && self.trueTime.wallMicroseconds + self.tolerance < version.until * 1_000_000
+        !version.isBypassed && self.trueTime.wallMicroseconds + self.tolerance < version.until * 1_000_000
     }
 
     private func report(_ problem: String) { self.history.report(Violation(.lockBroken, problem)) }
@@ -239,16 +226,15 @@ extension Scenario {
 
     /// Whether the wall clocks of a majority of the members show the true time.
     fileprivate var hasRightMajority: Bool {
-        !self.faults.has(.skew) && !self.skewsFromStart
-            && (self.nodes > 1 || !self.faults.hasFastClock)
+        !self.faults.has(.skew) && !self.skewsFromStart && (self.nodes > 1 || !self.faults.hasFastClock)
     }
 
     #if INJECTED_BUGS
     /// Attacks locks while one clock of three is ahead.
     mutating func exposeLockBug(_ bug: InjectedBug) -> Bool {
         let bugs: [InjectedBug] = [
-            .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention,
-            .jobBypassesGovernance, .editIgnoresRetention, .lockTrustsOwnClock,
+            .deletionIgnoresRetention, .batchIgnoresRetention, .expiryIgnoresRetention, .jobBypassesGovernance,
+            .editIgnoresRetention, .lockTrustsOwnClock,
         ]
         guard bugs.contains(bug) else { return false }
         self.hasLocks = true

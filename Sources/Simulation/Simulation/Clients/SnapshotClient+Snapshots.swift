@@ -17,9 +17,7 @@ extension SnapshotClient {
         }
         guard case .success(let snapshot)? = result else { return }
         let index = self.state.withLock { state in
-            state.taken.append(
-                Taken(snapshot: snapshot, window: start...self.simulator.nanoseconds)
-            )
+            state.taken.append(Taken(snapshot: snapshot, window: start...self.simulator.nanoseconds))
             return state.taken.count - 1
         }
         await self.verify(index, keys: [])
@@ -39,11 +37,7 @@ extension SnapshotClient {
     private func delete(_ snapshot: Snapshot) async -> Bool {
         let result = await self.cluster.execute("delete the snapshot \(snapshot.generation)") {
             coordinator throws(ClusterError) in
-            try await coordinator.snapshots.delete(
-                snapshot.version,
-                of: self.bucket,
-                asAdministrator: true
-            )
+            try await coordinator.snapshots.delete(snapshot.version, of: self.bucket, asAdministrator: true)
         }
         return (try? result?.get()) != nil
     }
@@ -64,9 +58,7 @@ extension SnapshotClient {
             ($0.taken[index].snapshot.generation, $0.taken[index].window)
         }
         let listed = await self.list(self.bucket, at: generation)
-        if case .failure(let error)? = listed, error.code == .snapshotNotFound,
-            self.kept.contains(index)
-        {
+        if case .failure(let error)? = listed, error.code == .snapshotNotFound, self.kept.contains(index) {
             self.report("snapshot \(generation) is gone")
         }
         guard case .success(let view)? = listed else { return false }
@@ -85,11 +77,9 @@ extension SnapshotClient {
             self.report("snapshot \(generation) has the renamed object twice, or not at all")
         }
         for key in keys {
-            guard
-                case .success(let object)? = await self.get(
-                    ObjectName(self.bucket, key, snapshot: generation)
-                )
-            else { return false }
+            guard case .success(let object)? = await self.get(ObjectName(self.bucket, key, snapshot: generation)) else {
+                return false
+            }
             let tags = self.state.withLock { state in
                 state.taken[index].tags[key] = state.taken[index].tags[key] ?? object?.tags ?? []
                 return state.taken[index].tags[key]
@@ -123,10 +113,7 @@ extension SnapshotClient {
         let start = self.simulator.nanoseconds
         let indices = self.state.withLock { state in
             Self.restoredKeys.map {
-                state.writes.begin(
-                    .init(value: taken.view?[$0], start: start, isRollback: true),
-                    of: $0
-                )
+                state.writes.begin(.init(value: taken.view?[$0], start: start, isRollback: true), of: $0)
             }
         }
         func update(_ change: (inout WriteHistory.Write) -> Void) {
@@ -136,14 +123,9 @@ extension SnapshotClient {
                 }
             }
         }
-        let result = await self.cluster.execute(
-            "roll back to \(taken.snapshot.generation), undo: \(keepsUndo)"
-        ) { coordinator throws(ClusterError) in
-            try await coordinator.snapshots.rollBack(
-                prefix,
-                to: taken.snapshot.version,
-                keepsUndo: keepsUndo
-            )
+        let result = await self.cluster.execute("roll back to \(taken.snapshot.generation), undo: \(keepsUndo)") {
+            coordinator throws(ClusterError) in
+            try await coordinator.snapshots.rollBack(prefix, to: taken.snapshot.version, keepsUndo: keepsUndo)
         }
         if case .failure(let error)? = result, error.code != .outcomeUnknown {
 
@@ -161,9 +143,7 @@ extension SnapshotClient {
 
     /// Cancels a rollback and writes its keys at once, while its runner may still be at work.
     private func cancel(_ job: JobRecord) async {
-        await self.simulator.sleep(
-            nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...100) }) * 1_000_000
-        )
+        await self.simulator.sleep(nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...100) }) * 1_000_000)
         _ = await self.cluster.execute("cancel the rollback") { coordinator throws(ClusterError) in
             _ = try await coordinator.jobs.cancel(job.id)
             try await coordinator.snapshots.thawIfOver(self.bucket)
@@ -174,20 +154,14 @@ extension SnapshotClient {
     private func fork(_ taken: Taken, as name: BucketName, until end: UInt64) async {
         let result = await self.cluster.execute("fork \(taken.snapshot.generation)") {
             coordinator throws(ClusterError) in
-            try await coordinator.snapshots.fork(
-                self.bucket,
-                at: taken.snapshot.version,
-                as: name,
-                for: .administrator
-            )
+            try await coordinator.snapshots.fork(self.bucket, at: taken.snapshot.version, as: name, for: .administrator)
         }
-        guard case .success(let job)? = result, await self.succeeds(job, until: end),
-            var view = taken.view
-        else { return }
+        guard case .success(let job)? = result, await self.succeeds(job, until: end), var view = taken.view else {
+            return
+        }
         // No late step of the job may bring this key back.
         while self.simulator.nanoseconds < end {
-            let deleted = await self.cluster.execute("delete from \(name)") {
-                coordinator throws(ClusterError) in
+            let deleted = await self.cluster.execute("delete from \(name)") { coordinator throws(ClusterError) in
                 try await coordinator.delete(DeleteRequest(name: ObjectName(name, Self.keys[0])))
             }
             guard case .success? = deleted else {
@@ -235,15 +209,13 @@ extension SnapshotClient {
     /// Waits for the jobs, and reads the bucket, all snapshots and all forks: nothing may fail.
     func check() async {
         await self.expect("the jobs do not end") {
-            await self.jobs()?.contains { $0.state.isActive && $0.definition.snapshot != nil }
-                == false
+            await self.jobs()?.contains { $0.state.isActive && $0.definition.snapshot != nil } == false
         }
         for key in Self.restoredKeys + Self.editedKeys {
             await self.expect("\(key) cannot be read") { await self.read(key) }
         }
         await self.expect("a freeze has outlived its rollback") {
-            let result = await self.cluster.execute("read the freeze") {
-                coordinator throws(ClusterError) in
+            let result = await self.cluster.execute("read the freeze") { coordinator throws(ClusterError) in
                 try await coordinator.metadata.bucketRecord(self.bucket).freeze == nil
             }
             return (try? result?.get()) == true
@@ -258,9 +230,7 @@ extension SnapshotClient {
                 guard case .success(let found)? = await self.list(name) else { return false }
                 if found != view { self.report("\(name) has \(found.text), and not \(view.text)") }
                 for key in Self.keys {
-                    guard case .success? = await self.get(ObjectName(name, key)) else {
-                        return false
-                    }
+                    guard case .success? = await self.get(ObjectName(name, key)) else { return false }
                 }
                 return true
             }
@@ -270,8 +240,7 @@ extension SnapshotClient {
     /// Deletes all snapshots, also those whose creation was not acknowledged.
     func deleteAll() async {
         await self.expect("snapshots cannot be deleted") {
-            let result = await self.cluster.execute("list snapshots") {
-                coordinator throws(ClusterError) in
+            let result = await self.cluster.execute("list snapshots") { coordinator throws(ClusterError) in
                 try await coordinator.bucket(self.bucket).snapshots
             }
             guard case .success(let snapshots)? = result else { return false }

@@ -8,8 +8,8 @@ import Synchronization
 
 /// Writes to a bucket while it gets snapshots, rollbacks and forks, and checks all that it reads.
 ///
-/// Each snapshot must be a consistent cut of the writes, and never change. In half of the runs the
-/// bucket keeps versions; in the others an object is renamed back and forth.
+/// Each snapshot must be a consistent cut of the writes, and never change. In half of the runs the bucket keeps
+/// versions; in the others an object is renamed back and forth.
 final class SnapshotClient: Sendable {
     /// The ETags of all objects of a bucket or a snapshot.
     typealias View = [ObjectKey: String]
@@ -65,12 +65,8 @@ final class SnapshotClient: Sendable {
     /// - Returns: whether the bucket, and the object that is renamed, exist afterwards.
     func createBucket() async -> Bool {
         let settings = BucketSettings(versioning: self.renames ? .never : .enabled)
-        let result = await self.cluster.execute("create \(self.bucket)") {
-            coordinator throws(ClusterError) in
-            try await coordinator.createBucket(
-                self.bucket,
-                settings: self.cluster.subscribing(settings)
-            )
+        let result = await self.cluster.execute("create \(self.bucket)") { coordinator throws(ClusterError) in
+            try await coordinator.createBucket(self.bucket, settings: self.cluster.subscribing(settings))
         }
         if case .failure(let error)? = result, error.code != .bucketAlreadyOwned { return false }
         guard result != nil else { return false }
@@ -141,10 +137,7 @@ final class SnapshotClient: Sendable {
             ? self.scenario.slowBodyMicroseconds : 0
         return await self.record(BodyOracle.etag(of: body), at: key, "put \(request.name)") {
             coordinator throws(ClusterError) in
-            _ = try await coordinator.put(
-                request,
-                body: PiecewiseBody(body, self.simulator, pauseMicroseconds: pause)
-            )
+            _ = try await coordinator.put(request, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: pause))
         }
     }
 
@@ -187,11 +180,8 @@ final class SnapshotClient: Sendable {
     /// Deletes a version that is not the newest one of its key, and so never becomes that.
     private func deleteOldVersion() async {
         let draw = self.simulator.draw { $0.number(in: 0...1_000) }
-        _ = await self.cluster.execute("delete an old version") {
-            coordinator throws(ClusterError) in
-            let page = try await coordinator.listVersions(
-                ListVersionsRequest(bucket: self.bucket, limit: 100)
-            )
+        _ = await self.cluster.execute("delete an old version") { coordinator throws(ClusterError) in
+            let page = try await coordinator.listVersions(ListVersionsRequest(bucket: self.bucket, limit: 100))
             var old: [ListedVersion] = []
             for case .version(let version) in page.entries where !version.isLatest {
                 old.append(version)
@@ -205,13 +195,9 @@ final class SnapshotClient: Sendable {
     }
 
     private func rename() async {
-        let keys =
-            self.simulator.draw { $0.chance(permille: 500) }
-            ? Self.renamedKeys : Self.renamedKeys.reversed()
+        let keys = self.simulator.draw { $0.chance(permille: 500) } ? Self.renamedKeys : Self.renamedKeys.reversed()
         _ = await self.cluster.execute("rename \(keys[0])") { coordinator throws(ClusterError) in
-            try await coordinator.rename(
-                RenameRequest(keys[0], to: keys[1], in: self.bucket)
-            )
+            try await coordinator.rename(RenameRequest(keys[0], to: keys[1], in: self.bucket))
         }
     }
 
@@ -221,9 +207,7 @@ final class SnapshotClient: Sendable {
     @discardableResult
     func read(_ key: ObjectKey) async -> Bool {
         let start = self.simulator.nanoseconds
-        guard case .success(let found)? = await self.get(ObjectName(self.bucket, key)) else {
-            return false
-        }
+        guard case .success(let found)? = await self.get(ObjectName(self.bucket, key)) else { return false }
         if !self.state.withLock({
             $0.writes.allows([(key, found?.etag)], during: start...self.simulator.nanoseconds)
         }) {
@@ -234,8 +218,7 @@ final class SnapshotClient: Sendable {
 
     /// Reads an object and checks its bytes; the value is nil if there is none.
     func get(_ name: ObjectName) async -> Result<ObjectSummary?, ClusterError>? {
-        await self.cluster.execute("get \(name) at \(name.snapshot ?? 0)") {
-            coordinator throws(ClusterError) in
+        await self.cluster.execute("get \(name) at \(name.snapshot ?? 0)") { coordinator throws(ClusterError) in
             let object: any ObjectHandle
             do throws(ClusterError) { object = try await coordinator.open(name) } catch {
                 guard error.code == .objectNotFound else { throw error }
@@ -251,10 +234,8 @@ final class SnapshotClient: Sendable {
         }
     }
 
-    func list(_ bucket: BucketName, at snapshot: UInt64? = nil) async -> Result<View, ClusterError>?
-    {
-        await self.cluster.execute("list \(bucket) at \(snapshot ?? 0)") {
-            coordinator throws(ClusterError) in
+    func list(_ bucket: BucketName, at snapshot: UInt64? = nil) async -> Result<View, ClusterError>? {
+        await self.cluster.execute("list \(bucket) at \(snapshot ?? 0)") { coordinator throws(ClusterError) in
             var request = ListRequest(bucket: bucket, limit: 5)
             var view = View()
             request.snapshot = snapshot

@@ -16,8 +16,7 @@ struct VersionClient: Sendable {
     ///
     /// - Returns: False if that fails.
     func createBucket() async -> Bool {
-        let result = await self.execute("create the versioned bucket") {
-            coordinator throws(ClusterError) in
+        let result = await self.execute("create the versioned bucket") { coordinator throws(ClusterError) in
             var settings = BucketSettings()
             settings.set(.versioning(.enabled))
             try await coordinator.createBucket(
@@ -81,18 +80,8 @@ struct VersionClient: Sendable {
         let what = "put a version of \(key)"
         let number = self.client.history.begin(what)
         let isChunked = self.client.draw { $0.chance(permille: self.workload.chunkedPermille) }
-        let body = self.client.oracle.body(
-            of: number,
-            bytes: isChunked ? Limit.versionedInlineBytes + 1 : 16
-        )
-        self.model.add(
-            .init(
-                number: number,
-                key: key,
-                etag: BodyOracle.etag(of: body),
-                put: .init(begin: self.now)
-            )
-        )
+        let body = self.client.oracle.body(of: number, bytes: isChunked ? Limit.versionedInlineBytes + 1 : 16)
+        self.model.add(.init(number: number, key: key, etag: BodyOracle.etag(of: body), put: .init(begin: self.now)))
         let start = self.now
         let result = await self.execute(what, number) { coordinator throws(ClusterError) in
             try await coordinator.put(
@@ -101,9 +90,7 @@ struct VersionClient: Sendable {
             )
         }
         guard case .success(let stored)? = result else { return }
-        self.check([.init(name: stored.name ?? .null, etag: stored.etag)], of: key, since: start) {
-            _ in false
-        }
+        self.check([.init(name: stored.name ?? .null, etag: stored.etag)], of: key, since: start) { _ in false }
     }
 
     private func edit(_ version: VersionModel.Known) async {
@@ -153,8 +140,7 @@ struct VersionClient: Sendable {
     }
 
     private func set(_ versioning: Versioning) async {
-        _ = await self.execute("set the versioned bucket to \(versioning)") {
-            coordinator throws(ClusterError) in
+        _ = await self.execute("set the versioned bucket to \(versioning)") { coordinator throws(ClusterError) in
             try await coordinator.set(.versioning(versioning), of: VersionWorkload.copies.bucket)
         }
     }
@@ -165,15 +151,12 @@ struct VersionClient: Sendable {
     @discardableResult
     private func get(_ key: ObjectName, _ version: VersionModel.Known?) async -> Bool {
         let start = self.now
-        let result = await self.execute(
-            "get \(version.map { "version #\($0.number)" } ?? "\(key)")"
-        ) { coordinator throws(ClusterError) in
+        let result = await self.execute("get \(version.map { "version #\($0.number)" } ?? "\(key)")") {
+            coordinator throws(ClusterError) in
             let object = try await coordinator.open(key, version: version?.name)
             let body = try await object.read(0..<object.summary.size).next() ?? ByteBuffer()
             if BodyOracle.etag(of: body) != object.summary.etag {
-                self.client.history.report(
-                    Violation(.wrongBytes, "a version of \(key) has wrong content")
-                )
+                self.client.history.report(Violation(.wrongBytes, "a version of \(key) has wrong content"))
             }
             return object.summary
         }
@@ -185,11 +168,7 @@ struct VersionClient: Sendable {
         let start = self.now
         let result = await self.execute("list the versions of \(key), \(limit) a page") {
             coordinator throws(ClusterError) in
-            var request = ListVersionsRequest(
-                bucket: key.bucket,
-                prefix: key.key.bytes,
-                limit: limit
-            )
+            var request = ListVersionsRequest(bucket: key.bucket, prefix: key.key.bytes, limit: limit)
             var pages: [[VersionModel.Seen]] = []
             repeat {
                 let page = try await coordinator.listVersions(request)
@@ -257,12 +236,7 @@ struct VersionClient: Sendable {
         since start: UInt64,
         covering: (VersionModel.Known) -> Bool
     ) {
-        for problem in self.model.check(
-            seen,
-            of: key,
-            during: .init(begin: start, end: self.now),
-            covering: covering
-        ) {
+        for problem in self.model.check(seen, of: key, during: .init(begin: start, end: self.now), covering: covering) {
             self.client.log.record("c\(self.client.number): \(problem)")
             self.client.history.report(Violation(.wrongVersions, "\(key): \(problem)"))
         }

@@ -4,8 +4,8 @@ import Synchronization
 
 /// Reference model of versioned keys, without pages: checks reads against the times of writes.
 ///
-/// Each version is added once and deleted at most once, so no search for a linearization is needed.
-/// Times are virtual nanoseconds; `.max` stands for "not yet".
+/// Each version is added once and deleted at most once, so no search for a linearization is needed. Times are virtual
+/// nanoseconds; `.max` stands for "not yet".
 final class VersionModel: Sendable {
     /// The time within which an operation has taken effect, if it has.
     struct Interval {
@@ -91,12 +91,7 @@ final class VersionModel: Sendable {
         return problems
     }
 
-    private static func problem(
-        _ seen: Seen,
-        _ version: Known,
-        after newer: [Known],
-        _ read: Interval
-    ) -> String? {
+    private static func problem(_ seen: Seen, _ version: Known, after newer: [Known], _ read: Interval) -> String? {
         if version.deletion.precedes(read) { return "was deleted" }
         if version.name ?? seen.name != seen.name { return "had another id" }
         if newer.contains(where: { $0.number == version.number }) { return "is listed twice" }
@@ -105,7 +100,6 @@ final class VersionModel: Sendable {
         guard let edit = number == 0 ? Interval(begin: 0, end: 0) : version.edits[number] else {
             return "has an unknown edit"
         }
-        return version.edits.values.contains { edit.precedes($0) && $0.precedes(read) }
-            ? "has lost an edit" : nil
+        return version.edits.values.contains { edit.precedes($0) && $0.precedes(read) } ? "has lost an edit" : nil
     }
 }

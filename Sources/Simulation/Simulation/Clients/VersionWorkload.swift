@@ -19,8 +19,8 @@ package struct VersionWorkload: Hashable, Sendable {
     var chunkedPermille = 300
     /// Relative frequency of each kind of operation.
     var weights: [Kind: Int] = [
-        .put: 50, .getNewest: 6, .get: 10, .list: 6, .edit: 10, .copy: 2, .delete: 10,
-        .deleteNewest: 4, .deleteAll: 1, .setVersioning: 2,
+        .put: 50, .getNewest: 6, .get: 10, .list: 6, .edit: 10, .copy: 2, .delete: 10, .deleteNewest: 4, .deleteAll: 1,
+        .setVersioning: 2,
     ]
 
     func kind(_ random: inout SplitMix64) -> Kind {

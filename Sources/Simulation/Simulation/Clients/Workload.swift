@@ -22,8 +22,7 @@ package struct Workload: Sendable {
     package var pauseMicroseconds = 300_000
     /// Relative frequency of each kind of operation, in drawing order.
     package var weights: [(kind: Kind, weight: Int)] = [
-        (.put, 35), (.get, 20), (.head, 5), (.delete, 10), (.copy, 22), (.list, 8),
-        (.deleteBucket, 0),
+        (.put, 35), (.get, 20), (.head, 5), (.delete, 10), (.copy, 22), (.list, 8), (.deleteBucket, 0),
     ]
     /// Conditional writes per 1,000.
     package var conditionPermille = 200
@@ -79,8 +78,8 @@ package struct Workload: Sendable {
 
     /// The other key of a pair within which objects are renamed; nil in runs without renames.
     func partner(of key: Int) -> Int? {
-        guard self.weights.contains(where: { $0.kind == .rename && $0.weight > 0 }),
-            key < self.keys, key ^ 1 < self.keys
+        guard self.weights.contains(where: { $0.kind == .rename && $0.weight > 0 }), key < self.keys,
+            key ^ 1 < self.keys
         else { return nil }
         return key ^ 1
     }
@@ -107,9 +106,7 @@ package struct Workload: Sendable {
         if self.hasStripes, random.chance(permille: 300) {
             return random.pick([300_000, 420_000, 600_000, 1_100_000])
         }
-        return random.pick([
-            Limit.inlineBytes + 1, 40_000, Limit.blockBytes, Limit.blockBytes + 1, 300_000,
-        ])
+        return random.pick([Limit.inlineBytes + 1, 40_000, Limit.blockBytes, Limit.blockBytes + 1, 300_000])
     }
 
     /// Draws the size of a body with two chunks.

@@ -28,8 +28,8 @@ extension Drill {
 
     /// Restarts all machines with slow disks, and cuts the power of some during their scans.
     ///
-    /// No node may ever report content as lost that is on the disks. A write that a crash has ended
-    /// may leave a manifest without its chunk, which counts as lost until the orphan search.
+    /// No node may ever report content as lost that is on the disks. A write that a crash has ended may leave a
+    /// manifest without its chunk, which counts as lost until the orphan search.
     func watchScans(afterCrash: (Member) -> Void) async {
         let usual = SimulatedDisk.Settings().readMicroseconds
         for member in self.members {
@@ -53,12 +53,11 @@ extension Drill {
             await self.sleep(milliseconds: 50)
         }
         for member in self.members { member.faultyDisk.adjust { $0.readMicroseconds = usual } }
-        let found = self.members.flatMap { $0.machine.engine.keys(of: .chunks) }
-            .compactMap { try? ChunkName(decoding: $0).manifest }
+        let found = self.members.flatMap { $0.machine.engine.keys(of: .chunks) }.compactMap {
+            try? ChunkName(decoding: $0).manifest
+        }
         guard let manifest = found.first(where: reported.contains) else { return }
-        self.history.report(
-            Violation(.wrongStatus, "\(manifest) is on a disk, and was reported lost")
-        )
+        self.history.report(Violation(.wrongStatus, "\(manifest) is on a disk, and was reported lost"))
     }
 
     private func lostManifests(reportedBy member: Member) async -> Set<ManifestID> {
@@ -66,9 +65,9 @@ extension Drill {
         let redundancy = await member.machine.perform {
             await maintenance.redundancy.check(isUrgent: true)
         }
-        guard case let redundancy?? = redundancy, redundancy.up.count == self.members.count,
-            redundancy.isKnown
-        else { return [] }
+        guard case let redundancy?? = redundancy, redundancy.up.count == self.members.count, redundancy.isKnown else {
+            return []
+        }
         return redundancy.deficit.lostManifests
     }
 }

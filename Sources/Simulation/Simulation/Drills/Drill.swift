@@ -12,8 +12,8 @@ import Synchronization
 ///
 ///     write ─► one fault ─► fail what the cluster allows ─► read everything ─► undo the fault
 ///
-/// The nodes fail at the first moment at which any node allows it, so an answer that is wrong only
-/// for a while is found, too. Source: docs/protocol/redundancy.md.
+/// The nodes fail at the first moment at which any node allows it, so an answer that is wrong only for a while is
+/// found, too. Source: docs/protocol/redundancy.md.
 final class Drill: Sendable {
     /// The longest wait for a permission that a fault may withhold, in steps of 50 ms.
     private static let pollsDuringFault = 100
@@ -110,9 +110,7 @@ final class Drill: Sendable {
             let asked = self.cluster.simulator.draw { $0.pick(self.members) }
             if let coordinator = asked.coordinator {
                 let verdict = await asked.machine.perform {
-                    await coordinator.maintenance.redundancy.check(isUrgent: true)?.verdict(
-                        without: nodes
-                    )
+                    await coordinator.maintenance.redundancy.check(isUrgent: true)?.verdict(without: nodes)
                 }
                 if verdict == .safe { return true }
                 if forReads, case .losesWrites?? = verdict { return true }
@@ -131,8 +129,7 @@ final class Drill: Sendable {
         let failing = isZone ? self.members.filter { $0.zone == first.zone } : [first]
         // Until its last writes have ended, a chunk is only promised to survive a single node.
         if failing.count > 1 { await self.sleep(milliseconds: 1_500) }
-        guard await self.waitUntilAllowed(failing, polls: Self.pollsDuringFault, forReads: true)
-        else { return }
+        guard await self.waitUntilAllowed(failing, polls: Self.pollsDuringFault, forReads: true) else { return }
 
         let names = failing.map(\.name).joined(separator: " and ")
         self.cluster.log.record("drill: \(names) may fail, and fails")

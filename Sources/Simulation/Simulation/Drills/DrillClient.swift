@@ -88,8 +88,7 @@ final class DrillClient: Sendable {
 
     /// - Returns: whether the bucket exists afterwards.
     func createBucket() async -> Bool {
-        let result = await self.execute(finalErrors: [.bucketAlreadyOwned]) {
-            coordinator throws(ClusterError) in
+        let result = await self.execute(finalErrors: [.bucketAlreadyOwned]) { coordinator throws(ClusterError) in
             try await coordinator.createBucket(Self.bucket, settings: self.cluster.subscribing())
         }
         guard case .failure(let error) = result else { return true }
@@ -97,11 +96,7 @@ final class DrillClient: Sendable {
     }
 
     private static func request(_ name: ObjectName, _ content: ByteBuffer) -> PutRequest {
-        PutRequest(
-            name: name,
-            metadata: ObjectMetadata(),
-            announcedBytes: UInt64(content.readableBytes)
-        )
+        PutRequest(name: name, metadata: ObjectMetadata(), announcedBytes: UInt64(content.readableBytes))
     }
 
     /// - Returns: whether the write was acknowledged.
@@ -132,8 +127,7 @@ final class DrillClient: Sendable {
             let body = HaltingBody(content, bytesAfterHalt: 1_000) {
                 await mayEnd.value
             }
-            let result = await self.cluster.execute("put \(name) slowly") {
-                coordinator throws(ClusterError) in
+            let result = await self.cluster.execute("put \(name) slowly") { coordinator throws(ClusterError) in
                 _ = try await coordinator.put(Self.request(name, content), body: body)
             }
             guard case .success? = result else {
@@ -153,9 +147,7 @@ final class DrillClient: Sendable {
     private func openUpload() async {
         let (name, content) = self.newObject()
         let created = await self.execute { coordinator throws(ClusterError) in
-            try await coordinator.createUpload(
-                CreateUploadRequest(name: name, metadata: ObjectMetadata())
-            )
+            try await coordinator.createUpload(CreateUploadRequest(name: name, metadata: ObjectMetadata()))
         }
         guard case .success(let upload) = created, let number = PartNumber(1) else { return }
         let request = PutPartRequest(upload: UploadName(name, upload.id), number: number)
@@ -182,9 +174,7 @@ final class DrillClient: Sendable {
         var completed: [Stored] = []
         for (name, parts, content) in uploads {
             let result = await self.execute(through: members) { coordinator throws(ClusterError) in
-                try await coordinator.completeUpload(
-                    CompleteUploadRequest(upload: name, parts: parts)
-                )
+                try await coordinator.completeUpload(CompleteUploadRequest(upload: name, parts: parts))
             }
             guard case .success(.completed) = result else {
                 self.history.report(Violation(.wrongStatus, "\(name) is not completed: \(result)"))
@@ -222,11 +212,8 @@ final class DrillClient: Sendable {
             try await coordinator.listUploads(ListUploadsRequest(bucket: Self.bucket))
         }
         for case .upload(let key, let upload) in (try? uploads.get().entries) ?? [] {
-            _ = await self.execute(finalErrors: [.uploadNotFound]) {
-                coordinator throws(ClusterError) in
-                try await coordinator.abortUpload(
-                    UploadName(ObjectName(Self.bucket, key), upload.id)
-                )
+            _ = await self.execute(finalErrors: [.uploadNotFound]) { coordinator throws(ClusterError) in
+                try await coordinator.abortUpload(UploadName(ObjectName(Self.bucket, key), upload.id))
             }
         }
         for stored in await self.versions(in: Self.bucket, limit: Limit.listEntries) {
@@ -243,8 +230,9 @@ final class DrillClient: Sendable {
         let buckets = await self.execute { coordinator throws(ClusterError) in
             try await coordinator.buckets()
         }
-        var versions = self.state.withLock { $0.contents.keys }.sorted { $0.key < $1.key }
-            .map { Stored(name: $0, version: nil) }
+        var versions = self.state.withLock { $0.contents.keys }.sorted { $0.key < $1.key }.map {
+            Stored(name: $0, version: nil)
+        }
         for bucket in (try? buckets.get()) ?? [] where bucket.name != Self.bucket {
             versions += await self.versions(in: bucket.name, limit: Self.versionsMax)
         }
@@ -281,9 +269,7 @@ final class DrillClient: Sendable {
             case .success(let content) where content != expected ?? content:
                 self.history.report(Violation(.wrongBytes, "\(stored.name)\(after)"))
             case .failure(let error) where expected != nil || !deleted.contains(error.code):
-                return self.history.report(
-                    Violation(.wrongStatus, "\(stored.name) is unreadable\(after): \(error)")
-                )
+                return self.history.report(Violation(.wrongStatus, "\(stored.name) is unreadable\(after): \(error)"))
             case .success, .failure: break
             }
         }
@@ -297,17 +283,15 @@ final class DrillClient: Sendable {
             }
         }
         for name in names {
-            // Each hedge waits for two round trips as the node has measured them. Its only probe
-            // since a restart may have met a clogged link.
+            // Each hedge waits for two round trips as the node has measured them. Its only probe since a restart may
+            // have met a clogged link.
             let nodes = self.cluster.members.compactMap { $0.node?.id }
             let roundTrip = member.node?.roundTrips.longest(to: nodes) ?? .zero
             let start = self.simulator.nanoseconds
             await self.read([Stored(name: name, version: nil)], through: [member], after: "")
             let duration = Duration.nanoseconds(self.simulator.nanoseconds - start)
             guard duration > limit + roundTrip * 4 else { continue }
-            return self.history.report(
-                Violation(.noProgress, "\(member.name) takes \(duration) to read \(name)")
-            )
+            return self.history.report(Violation(.noProgress, "\(member.name) takes \(duration) to read \(name)"))
         }
     }
 
@@ -315,8 +299,7 @@ final class DrillClient: Sendable {
     func downloadSlowly() async {
         let (name, content) = self.newObject(bytes: 4 * Self.bodyBytes)
         guard await self.put(name, content) else { return }
-        let result = await self.cluster.execute("download \(name) slowly") {
-            coordinator throws(ClusterError) in
+        let result = await self.cluster.execute("download \(name) slowly") { coordinator throws(ClusterError) in
             let reader = try await coordinator.open(name).read(0..<UInt64(content.readableBytes))
             var received = try await reader.next() ?? ByteBuffer()
             await self.put(name, ByteBuffer(repeating: 1, count: 10))
@@ -348,8 +331,8 @@ final class DrillClient: Sendable {
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
             var existing: [ObjectName] = []
             for name in left {
-                let result = await self.execute(finalErrors: [.objectNotFound]) {
-                    coordinator throws(ClusterError) in _ = try await coordinator.open(name)
+                let result = await self.execute(finalErrors: [.objectNotFound]) { coordinator throws(ClusterError) in
+                    _ = try await coordinator.open(name)
                 }
                 if case .success = result { existing.append(name) }
             }

@@ -11,8 +11,8 @@ import Synchronization
 ///
 ///     start ─► freeze ─► cancel or finish ─► a client deletes ─► continue ─► another node fails
 ///
-/// The last step makes reads depend on the rows of the former runner. No deleted object may be back
-/// then, and no source may be gone that a cancelled job has left. Source: docs/protocol/jobs.md.
+/// The last step makes reads depend on the rows of the former runner. No deleted object may be back then, and no source
+/// may be gone that a cancelled job has left. Source: docs/protocol/jobs.md.
 struct FrozenRunner: Sendable {
     /// Longer than all deadlines of a run, and than the takeover of a job.
     private static let frozenSeconds: UInt64 = 15
@@ -40,8 +40,7 @@ struct FrozenRunner: Sendable {
         self.remote = remote
         self.runner = drill.cluster.simulator.draw { $0.pick(drill.members) }
         self.source = keys(in: "frozen")
-        self.target =
-            [.copy, .move, .fork].contains(operation) ? keys(in: "frozen-target") : self.source
+        self.target = [.copy, .move, .fork].contains(operation) ? keys(in: "frozen-target") : self.source
     }
 
     private var simulator: Simulator { self.drill.cluster.simulator }
@@ -50,8 +49,8 @@ struct FrozenRunner: Sendable {
 
     /// Whether the job may outlast the freeze of its former runner, without waiting for that node.
     ///
-    /// The search of a finish for lost content waits one timeout for the frozen node. Rival runners
-    /// take the job from each other faster than that, so each of them begins the search again.
+    /// The search of a finish for lost content waits one timeout for the frozen node. Rival runners take the job from
+    /// each other faster than that, so each of them begins the search again.
     private var mayOutlastFreeze: Bool {
         self.operation == .import && self.drill.scenario.hasRivalRunners
     }
@@ -63,17 +62,13 @@ struct FrozenRunner: Sendable {
             try await self.prepare()
             let (thaw, hasFrozen) = try await self.startAndFreeze()
             try await self.endJob()
-            let kept =
-                [.move, .delete].contains(self.operation)
-                ? try await self.objects(in: self.source) : nil
+            let kept = [.move, .delete].contains(self.operation) ? try await self.objects(in: self.source) : nil
             if self.operation != .delete { try await self.deleteObjects(in: self.target) }
             guard self.simulator.nanoseconds < thaw || !hasFrozen || self.mayOutlastFreeze else {
                 throw Violation(.noProgress, "clients wait for the runner of a \(self.operation)")
             }
             if hasFrozen {
-                await self.simulator.sleep(
-                    nanoseconds: thaw.elapsed(since: self.simulator.nanoseconds)
-                )
+                await self.simulator.sleep(nanoseconds: thaw.elapsed(since: self.simulator.nanoseconds))
             }
             try await self.check(keeping: kept)
             try await self.cleanUp()
@@ -94,17 +89,12 @@ struct FrozenRunner: Sendable {
                 announcedBytes: UInt64(Self.content.readableBytes)
             )
             try await self.perform("put \(key)") {
-                _ = try await $0.put(
-                    request,
-                    body: PiecewiseBody(Self.content, self.simulator, pauseMicroseconds: 0)
-                )
+                _ = try await $0.put(request, body: PiecewiseBody(Self.content, self.simulator, pauseMicroseconds: 0))
             }
         }
         guard self.operation == .fork || self.operation == .rollback else { return }
         try await self.perform("create a snapshot", accepting: .snapshotConflict) {
-            _ = try await $0.snapshots.create(
-                SnapshotRequest(of: self.source.bucket, name: SnapshotName("old"))
-            )
+            _ = try await $0.snapshots.create(SnapshotRequest(of: self.source.bucket, name: SnapshotName("old")))
         }
         try await self.deleteObjects(in: self.source)
     }
@@ -114,9 +104,7 @@ struct FrozenRunner: Sendable {
         for key in Self.keys { self.remote.write(Self.content, to: key) }
         try await self.perform("begin a move") { coordinator in
             var settings = BucketSettings()
-            settings[.upstream] =
-                Upstream(remote: "old", bucket: "old", includesVersions: false, isLive: false)
-                .encoded
+            settings[.upstream] = Upstream(remote: "old", bucket: "old", includesVersions: false, isLive: false).encoded
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }
             try await coordinator.imports.begin(self.source.bucket, settings: settings)
@@ -127,10 +115,7 @@ struct FrozenRunner: Sendable {
     private func startAndFreeze() async throws(Violation) -> (thaw: UInt64, hasFrozen: Bool) {
         try await self.perform("start", through: [self.runner]) { try await self.start(at: $0) }
         let (place, count) = self.simulator.draw {
-            (
-                $0.pick([Failpoint.job, .accept]),
-                $0.number(in: 1...(self.operation == .move ? 8 : 3))
-            )
+            ($0.pick([Failpoint.job, .accept]), $0.number(in: 1...(self.operation == .move ? 8 : 3)))
         }
         let state = Mutex((left: count, thaw: UInt64(0)))
         let machine = self.runner.machine
@@ -170,12 +155,7 @@ struct FrozenRunner: Sendable {
         case .rollback:
             _ = try await coordinator.snapshots.rollBack(self.source, to: "old", keepsUndo: false)
         case .fork:
-            _ = try await coordinator.snapshots.fork(
-                bucket,
-                at: "old",
-                as: self.target.bucket,
-                for: .administrator
-            )
+            _ = try await coordinator.snapshots.fork(bucket, at: "old", as: self.target.bucket, for: .administrator)
         case .copy, .move, .delete:
             let definition = JobDefinition(
                 self.operation,
@@ -201,8 +181,7 @@ struct FrozenRunner: Sendable {
         try await self.deleteObjects(in: self.target)
         let mode = self.simulator.draw { $0.pick([ImportRun.Mode.finish, .abandon]) }
         try await self.perform("\(mode)") { coordinator in
-            guard try await coordinator.bucket(self.source.bucket).settings.moveState == .open
-            else { return }
+            guard try await coordinator.bucket(self.source.bucket).settings.moveState == .open else { return }
             _ = try await coordinator.imports.start(ImportRun(mode), into: self.source.bucket)
             throw ClusterError(.busy)
         }
@@ -234,8 +213,7 @@ struct FrozenRunner: Sendable {
     private func cleanUp() async throws(Violation) {
         try await self.perform("clean up") { coordinator in
             guard try await self.activeJobs(at: coordinator).isEmpty,
-                try await coordinator.metadata.bucketRecord(self.target.bucket).undecidedBelow
-                    == nil
+                try await coordinator.metadata.bucketRecord(self.target.bucket).undecidedBelow == nil
             else { throw ClusterError(.busy) }
         }
         try await self.perform("delete the snapshot", accepting: .snapshotNotFound) {

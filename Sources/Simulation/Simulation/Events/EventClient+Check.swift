@@ -30,8 +30,7 @@ extension EventClient {
             return [
                 Self.disorder(in: messages, apartFrom: self.resent.withLock { $0 }),
                 self.mismatch(in: messages, since: since),
-            ]
-            .compactMap { $0.map { "at \(webhook), \($0)" } }
+            ].compactMap { $0.map { "at \(webhook), \($0)" } }
         }
         for text in faults + [fault].compactMap(\.self) {
             self.history.report(Violation(.wrongEvents, text))
@@ -40,8 +39,7 @@ extension EventClient {
 
     /// - Returns: how a bucket differs from its events, or why that is not known; nil if none does.
     private func resendAndReplay() async -> String? {
-        let result = await self.cluster.execute("resend dead letters") {
-            coordinator throws(ClusterError) -> String? in
+        let result = await self.cluster.execute("resend dead letters") { coordinator throws(ClusterError) -> String? in
             let buckets = try await coordinator.metadata.listing().buckets(keeping: [.notification])
             var fault: String?
             for subscription in try decoding({ try buckets.flatMap(Subscription.all) }) {
@@ -53,9 +51,7 @@ extension EventClient {
                 let ids = page.letters.map { $0.id(for: subscription.id) }
                 self.resent.withLock { $0.formUnion(ids) }
                 _ = try await coordinator.feed.deadLetters.resend(page.letters, to: subscription)
-                guard fault == nil, !SimulatedReceivers.late.contains(subscription.webhook) else {
-                    continue
-                }
+                guard fault == nil, !SimulatedReceivers.late.contains(subscription.webhook) else { continue }
                 fault = try await self.replay(subscription, through: coordinator)
             }
             return fault
@@ -65,9 +61,10 @@ extension EventClient {
     }
 
     /// Applies the events of a bucket to an empty one, whichever feature has caused them.
-    private func replay(_ subscription: Subscription, through coordinator: Coordinator)
-        async throws(ClusterError) -> String?
-    {
+    private func replay(
+        _ subscription: Subscription,
+        through coordinator: Coordinator
+    ) async throws(ClusterError) -> String? {
         let messages = self.receivers.messages(at: subscription.webhook).filter {
             $0.id.subscription == subscription.id
         }
@@ -92,11 +89,8 @@ extension EventClient {
         repeat {
             let page = try await coordinator.listVersions(request)
             for case .version(let version) in page.entries
-            where etags.removeValue(forKey: VersionKey(key: version.key, version: version.name))
-                != version.etag
-            {
-                return
-                    "\(subscription.bucket)/\(version.key), version \(version.name), has no event"
+            where etags.removeValue(forKey: VersionKey(key: version.key, version: version.name)) != version.etag {
+                return "\(subscription.bucket)/\(version.key), version \(version.name), has no event"
             }
             request.after = page.next
         } while request.after != nil
@@ -129,15 +123,11 @@ extension EventClient {
     }
 
     /// A first delivery that has come after a later event of its key; dead letters may.
-    private static func disorder(in messages: [EventMessage], apartFrom resent: Set<EventID>)
-        -> String?
-    {
+    private static func disorder(in messages: [EventMessage], apartFrom resent: Set<EventID>) -> String? {
         var last: [RegisterKey: Sequencer] = [:]
         for message in Self.firstDeliveries(messages) where !resent.contains(message.id) {
             let key = RegisterKey.object(message.id.subscription.bucket, message.key)
-            if let before = last.updateValue(message.event.sequencer, forKey: key),
-                before > message.event.sequencer
-            {
+            if let before = last.updateValue(message.event.sequencer, forKey: key), before > message.event.sequencer {
                 return "\(message.event.effect) of \(message.key) is out of order"
             }
         }
@@ -157,9 +147,7 @@ extension EventClient {
             }
             let hasHappened = write.hasHappened ?? !found.isEmpty
             let expected = hasHappened ? write.effects.count : 0
-            guard matching == found.count,
-                matching == expected || matching < expected && write.began < since
-            else {
+            guard matching == found.count, matching == expected || matching < expected && write.began < since else {
                 return "write \(number) has \(found.count) events, expected \(expected)"
             }
         }

@@ -6,8 +6,8 @@ import SimulatedRuntime
 import StoreModel
 import Synchronization
 
-/// Writes a few keys while their bucket gains and loses subscriptions; each write has a number,
-/// which its events carry as their request id.
+/// Writes a few keys while their bucket gains and loses subscriptions; each write has a number, which its events carry
+/// as their request id.
 final class EventClient: Sendable {
     struct Write {
         let effects: [(key: ObjectKey, type: EventType)]
@@ -83,15 +83,10 @@ final class EventClient: Sendable {
 
     private func subscribe(until end: UInt64) async {
         var webhooks = Self.first
-        for (index, webhook) in SimulatedReceivers.late.enumerated()
-        where self.simulator.nanoseconds < end {
+        for (index, webhook) in SimulatedReceivers.late.enumerated() where self.simulator.nanoseconds < end {
             await self.simulator.sleep(nanoseconds: 1_500_000_000)
             webhooks.append(webhook)
-            guard
-                await self.set(
-                    webhooks + (index.isMultiple(of: 2) ? [SimulatedReceivers.dead] : [])
-                )
-            else { return }
+            guard await self.set(webhooks + (index.isMultiple(of: 2) ? [SimulatedReceivers.dead] : [])) else { return }
             self.subscribed.withLock { $0.append((webhook, self.simulator.nanoseconds)) }
             await self.put(Self.names[0], if: .none)
         }
@@ -99,12 +94,8 @@ final class EventClient: Sendable {
 
     /// - Returns: whether the change was acknowledged.
     func set(_ webhooks: [String]) async -> Bool {
-        let result = await self.cluster.execute("subscribe to \(webhooks)") {
-            coordinator throws(ClusterError) in
-            try await coordinator.set(
-                .document(.notification, SimulatedReceivers.rules(webhooks)),
-                of: Self.bucket
-            )
+        let result = await self.cluster.execute("subscribe to \(webhooks)") { coordinator throws(ClusterError) in
+            try await coordinator.set(.document(.notification, SimulatedReceivers.rules(webhooks)), of: Self.bucket)
         }
         return (try? result?.get()) != nil
     }
@@ -123,16 +114,11 @@ final class EventClient: Sendable {
             }
         case 2:
             await self.execute([(name.key, .copy)]) { coordinator throws(ClusterError) in
-                _ = try await coordinator.copy(
-                    CopyRequest(source: other, target: name, condition: .none) { _ in }
-                )
+                _ = try await coordinator.copy(CopyRequest(source: other, target: name, condition: .none) { _ in })
             }
         case 3...4 where name != other:
-            await self.execute([(name.key, .copy), (other.key, .deletion)]) {
-                coordinator throws(ClusterError) in
-                _ = try await coordinator.rename(
-                    RenameRequest(other.key, to: name.key, in: Self.bucket)
-                )
+            await self.execute([(name.key, .copy), (other.key, .deletion)]) { coordinator throws(ClusterError) in
+                _ = try await coordinator.rename(RenameRequest(other.key, to: name.key, in: Self.bucket))
             }
         case 5:
             await self.execute([(name.key, .tagging)]) { coordinator throws(ClusterError) in
@@ -146,12 +132,7 @@ final class EventClient: Sendable {
     private func put(_ name: ObjectName, if condition: WriteCondition) async {
         await self.execute([(name.key, .put)]) { coordinator throws(ClusterError) in
             _ = try await coordinator.put(
-                PutRequest(
-                    name: name,
-                    metadata: ObjectMetadata(),
-                    condition: condition,
-                    announcedBytes: 8
-                ),
+                PutRequest(name: name, metadata: ObjectMetadata(), condition: condition, announcedBytes: 8),
                 body: PiecewiseBody(
                     ByteBuffer(integer: EventSender.current.request),
                     self.simulator,
@@ -171,8 +152,8 @@ final class EventClient: Sendable {
         }
         let result = await self.cluster.execute("events: write \(number) of \(effects[0].key)") {
             coordinator throws(ClusterError) in
-            try await EventSender(principal: "", request: UInt64(number)).acting {
-                () throws(ClusterError) in try await work(coordinator)
+            try await EventSender(principal: "", request: UInt64(number)).acting { () throws(ClusterError) in
+                try await work(coordinator)
             }
         }
         self.writes.withLock { writes in
@@ -192,8 +173,7 @@ final class EventClient: Sendable {
 extension Scenario {
     mutating func exposeEventBug(_ bug: InjectedBug) -> Bool {
         switch bug {
-        case .renameArrivesWithoutEvent, .newestEventFirst, .failedEventAcknowledged,
-            .subscriptionWithoutFence,
+        case .renameArrivesWithoutEvent, .newestEventFirst, .failedEventAcknowledged, .subscriptionWithoutFence,
             .eventsDroppedAtTheBound, .sequencerWithoutPosition:
             self.faults.kinds = [.lateness]
         case .forwardedChangeHasNoEvent, .staleBucketDiscardsEvents:

@@ -63,14 +63,10 @@ final class SimulatedReceivers: Sendable {
     }
 
     private func receive(_ message: EventMessage, at name: String) async throws(DeliveryFailure) {
-        let fate =
-            self.hasFaults.load(ordering: .relaxed)
-            ? self.simulator.draw { $0.number(in: 0...49) } : nil
+        let fate = self.hasFaults.load(ordering: .relaxed) ? self.simulator.draw { $0.number(in: 0...49) } : nil
         await self.simulator.sleep(nanoseconds: fate == 0 ? 300_000_000 : 500_000)
         let isDown =
-            name == Self.dead
-            || name == Self.flaky && fate != nil
-                && self.simulator.nanoseconds / 1_000_000_000 % 6 > 0
+            name == Self.dead || name == Self.flaky && fate != nil && self.simulator.nanoseconds / 1_000_000_000 % 6 > 0
         guard !isDown, fate != 1 else { throw DeliveryFailure("refused", isRefusal: true) }
         self.received.withLock { $0[name, default: []].append(message) }
         guard fate != 2 else { throw DeliveryFailure("the answer is lost") }

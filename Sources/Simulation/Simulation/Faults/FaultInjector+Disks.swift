@@ -29,8 +29,7 @@ extension FaultInjector {
         self.log.record("only \(self.victim.name) can reach the other machines")
     }
 
-    /// Flips a bit of a chunk that has another replica, or of a row that a majority of the others
-    /// has.
+    /// Flips a bit of a chunk that has another replica, or of a row that a majority of the others has.
     func flipBit(of victim: Member) {
         guard self.members.count > 1 else { return }
         if self.members.count > 2, self.draw({ $0.chance(permille: 500) }) {
@@ -78,8 +77,7 @@ extension FaultInjector {
     /// Cancels the drains of a machine, and begins that of a random disk at once.
     func drainNextDisk(of member: Member) {
         let paths = member.machine.furtherDisks.indices.map { "/disk\($0 + 1)" }
-        guard member.coordinator != nil, let disks = member.node?.disks.store, !paths.isEmpty
-        else { return }
+        guard member.coordinator != nil, let disks = member.node?.disks.store, !paths.isEmpty else { return }
         let path = self.draw { $0.pick(paths) }
         self.log.record("\(path) of \(member.name) is drained")
         member.machine.environment.background.run {
@@ -124,12 +122,8 @@ extension FaultInjector {
         guard let node = member.node else { return }
         let failed = node.disks.store.status.filter(\.isOutOfService).compactMap(\.number)
         for name in (try? await node.chunkNames(after: nil)) ?? [] {
-            guard let disk = try? await node.disks.store.disk(of: name), failed.contains(disk)
-            else { continue }
-            let violation = Violation(
-                .contentAtRisk,
-                "\(member.name) counts \(name) on a failed disk"
-            )
+            guard let disk = try? await node.disks.store.disk(of: name), failed.contains(disk) else { continue }
+            let violation = Violation(.contentAtRisk, "\(member.name) counts \(name) on a failed disk")
             return self.state.withLock { $0.violations.append(violation) }
         }
     }
@@ -140,9 +134,7 @@ extension FaultInjector {
             let member = self.draw { $0.pick(self.members) }
             self.isolate(member)
             self.log.record("\(member.name) is isolated")
-            await self.sleep(
-                microseconds: self.draw { $0.number(in: self.plan.isolationMicroseconds) }
-            )
+            await self.sleep(microseconds: self.draw { $0.number(in: self.plan.isolationMicroseconds) })
             self.network.restoreLinks()
             self.log.record("\(member.name) is reachable again")
             await self.sleep(microseconds: self.draw { $0.number(in: 1_000...100_000) })
@@ -158,9 +150,9 @@ extension FaultInjector {
 
     /// Rolls a disk back to a snapshot, or empties it.
     ///
-    /// The snapshot is that of the running node. Only the others can detect the old disk, so all of
-    /// them must have seen something later: a restart, or a heartbeat (docs/protocol/registers.md).
-    /// Only with three machines or more: the others must be a majority of any three replicas.
+    /// The snapshot is that of the running node. Only the others can detect the old disk, so all of them must have seen
+    /// something later: a restart, or a heartbeat (docs/protocol/registers.md). Only with three machines or more: the
+    /// others must be a majority of any three replicas.
     func rollBackDisk(until end: UInt64) async {
         guard self.members.count > 2 else { return }
         let victim = self.victim
@@ -201,8 +193,8 @@ extension FaultInjector {
         }
     }
 
-    /// Fills a disk until `end`, in virtual nanoseconds, and records the versions that its node
-    /// still accepts once it has had the time to notice.
+    /// Fills a disk until `end`, in virtual nanoseconds, and records the versions that its node still accepts once it
+    /// has had the time to notice.
     func fillDisk(of member: Member, until end: UInt64) async {
         member.machine.disk.adjust { $0.sizeBytes = 0 }
         member.faultyDisk.adjust { $0.sizeBytes = 0 }
@@ -218,12 +210,7 @@ extension FaultInjector {
         }
         guard added > 0 else { return }
         self.state.withLock {
-            $0.violations.append(
-                Violation(
-                    .reserveUsed,
-                    "\(member.name) has stored \(added) versions on a full disk"
-                )
-            )
+            $0.violations.append(Violation(.reserveUsed, "\(member.name) has stored \(added) versions on a full disk"))
         }
     }
 }
@@ -233,8 +220,7 @@ extension Member {
     fileprivate var storedRecords: [[UInt8]: ObjectRecord] {
         var records: [[UInt8]: ObjectRecord] = [:]
         for (key, value) in self.machine.engine.rows(of: .rows) {
-            guard case .object? = try? RegisterKey(row: key),
-                let row = try? AcceptorRow(sealed: value, under: key)
+            guard case .object? = try? RegisterKey(row: key), let row = try? AcceptorRow(sealed: value, under: key)
             else { continue }
             records[key] = try? ObjectRecord(row.value)
         }
@@ -245,14 +231,12 @@ extension Member {
 extension ObjectRecord {
     /// Counts the objects that an earlier record lacks, except those from archive pages.
     ///
-    /// The deletion that brings a version back may also remove the last page, so the archives of
-    /// both records count.
+    /// The deletion that brings a version back may also remove the last page, so the archives of both records count.
     fileprivate func countOfNewVersions(since earlier: ObjectRecord?) -> Int {
         let known = Set(earlier?.liveHolders.map(\.id) ?? [])
         let archived = [earlier, self].compactMap { $0?.archive?.highestArchived }.max()
         return self.liveHolders.count { version in
-            !version.isMarker && !known.contains(version.id)
-                && archived.map { version.sequence > $0 } ?? true
+            !version.isMarker && !known.contains(version.id) && archived.map { version.sequence > $0 } ?? true
         }
     }
 }

@@ -99,8 +99,8 @@ final class FaultInjector: Sendable {
             self.simulator.environment().background.run { await self.rollBackDisk(until: end) }
         }
         let sudden: [FaultPlan.Kind] = [
-            .cuts, .isolation, .clogs, .crashes, .blackouts, .failedSyncs, .bitFlips, .pauses,
-            .failedDisks, .stalledDisks, .damagedIndexes, .drains, .cleanStops,
+            .cuts, .isolation, .clogs, .crashes, .blackouts, .failedSyncs, .bitFlips, .pauses, .failedDisks,
+            .stalledDisks, .damagedIndexes, .drains, .cleanStops,
         ]
         let kinds = sudden.filter { self.plan.has($0) }
         while self.simulator.nanoseconds < end {
@@ -125,14 +125,8 @@ final class FaultInjector: Sendable {
         case .clogs:
             let other = self.draw { $0.pick(self.members) }
             let duration = self.draw { $0.number(in: 100...3_000) }
-            self.network.clog(
-                from: member.machine,
-                to: other.machine,
-                for: .milliseconds(duration)
-            )
-            self.log.record(
-                "the link from \(member.name) to \(other.name) is clogged for \(duration) ms"
-            )
+            self.network.clog(from: member.machine, to: other.machine, for: .milliseconds(duration))
+            self.log.record("the link from \(member.name) to \(other.name) is clogged for \(duration) ms")
         case .crashes: self.crash(member)
         case .blackouts:
             self.log.record("all machines lose power")
@@ -155,8 +149,8 @@ final class FaultInjector: Sendable {
             let duration = self.draw { $0.number(in: 50...2_500) }
             member.machine.pause(for: .milliseconds(duration))
             self.log.record("\(member.name) is paused for \(duration) ms")
-        case .loss, .duplicates, .lateness, .skew, .resettingClocks, .slowDisks, .fullDisks,
-            .rollingIsolation, .lostDisks, .corruptReplies:
+        case .loss, .duplicates, .lateness, .skew, .resettingClocks, .slowDisks, .fullDisks, .rollingIsolation,
+            .lostDisks, .corruptReplies:
             break
         case .failedDisks: self.failDisk(of: self.victim)
         case .stalledDisks: self.stallDisk(of: self.victim)
@@ -211,9 +205,7 @@ final class FaultInjector: Sendable {
             let elapsed = Int64(self.simulator.nanoseconds / 1_000)
             member.machine.restart(skewMicroseconds: Int64(skew % 100_000) - elapsed)
         } else {
-            member.machine.restart(
-                skewMicroseconds: self.plan.has(.skew) ? Int64(skew) : self.plan.lead(of: member)
-            )
+            member.machine.restart(skewMicroseconds: self.plan.has(.skew) ? Int64(skew) : self.plan.lead(of: member))
         }
         self.log.record("\(member.name) restarts")
         self.start(member)

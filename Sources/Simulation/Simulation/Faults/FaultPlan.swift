@@ -31,8 +31,7 @@ package struct FaultPlan: Hashable, Sendable {
         case fullDisks
         /// One machine after the other is isolated, never two at once.
         case rollingIsolation
-        /// One machine restarts with an older state of its disk, or an empty one, and must not
-        /// serve.
+        /// One machine restarts with an older state of its disk, or an empty one, and must not serve.
         ///
         /// It is the machine that bit flips would affect.
         case lostDisks
@@ -70,8 +69,7 @@ package struct FaultPlan: Hashable, Sendable {
     package var latePermille = 5...100
     /// Whether the other machines can reach only the victim of bit flips during the heavy phase.
     ///
-    /// The victim gets no client requests, so that it creates no ballots for them, and no injected
-    /// delays.
+    /// The victim gets no client requests, so that it creates no ballots for them, and no injected delays.
     package var victimIsHub = false
     /// Maximum delay of late messages, in microseconds; drawn if nil.
     package var lateMicroseconds: Int?
@@ -123,8 +121,7 @@ package struct FaultPlan: Hashable, Sendable {
 
     /// Whether one replica of each chunk may be corrupt or missing.
     var damagesReplicas: Bool {
-        self.has(.bitFlips) || self.has(.lostDisks) || self.has(.failedDisks)
-            || self.has(.damagedIndexes)
+        self.has(.bitFlips) || self.has(.lostDisks) || self.has(.failedDisks) || self.has(.damagedIndexes)
     }
 
     /// Draws rates of network faults according to the plan.

@@ -9,16 +9,10 @@ package struct InjectedDelay: Hashable, Sendable {
     package var microseconds: ClosedRange<Int>
     /// Crashes of the machine per 1,000 delays of the heavy phase.
     package var crashPermille: Int
-    /// Faults of another machine per 1,000 delays of the heavy phase: a crash, or a bit flip in
-    /// runs without crashes.
+    /// Faults of another machine per 1,000 delays of the heavy phase: a crash, or a bit flip in runs without crashes.
     package var faultPermille: Int
 
-    package init(
-        _ permille: Int,
-        _ microseconds: ClosedRange<Int>,
-        crashPermille: Int = 0,
-        faultPermille: Int = 0
-    ) {
+    package init(_ permille: Int, _ microseconds: ClosedRange<Int>, crashPermille: Int = 0, faultPermille: Int = 0) {
         self.permille = permille
         self.microseconds = microseconds
         self.crashPermille = crashPermille
@@ -52,21 +46,13 @@ package struct InjectedDelay: Hashable, Sendable {
 }
 
 extension FaultInjector {
-    /// Delays a machine's work at a failpoint with the planned probability; not in the recovery
-    /// phase.
-    func delay(
-        _ failpoint: Failpoint,
-        at member: Member,
-        _ plan: [Failpoint: InjectedDelay]
-    ) async {
+    /// Delays a machine's work at a failpoint with the planned probability; not in the recovery phase.
+    func delay(_ failpoint: Failpoint, at member: Member, _ plan: [Failpoint: InjectedDelay]) async {
         guard let injectedDelay = plan[failpoint], !self.isIdle(member) else { return }
         let (isRunning, isHeavy) = self.state.withLock { ($0.hasBegun && !$0.isOver, $0.isHeavy) }
         guard isRunning, self.draw({ $0.chance(permille: injectedDelay.permille) }) else { return }
         let (pause, crashes) = self.draw {
-            (
-                $0.number(in: injectedDelay.microseconds),
-                $0.chance(permille: injectedDelay.crashPermille)
-            )
+            ($0.number(in: injectedDelay.microseconds), $0.chance(permille: injectedDelay.crashPermille))
         }
         if isHeavy, injectedDelay.faultPermille > 0 {
             self.disturbAnother(than: member, within: pause, permille: injectedDelay.faultPermille)

@@ -24,8 +24,7 @@ package struct LayoutChanges: Hashable, Sendable {
     package var kinds: [Kind]
     /// Pause between two changes, in microseconds.
     package var pauseMicroseconds: ClosedRange<Int>
-    /// Machines per 1,000 that are scrapped as soon as they have left; the others continue to serve
-    /// clients.
+    /// Machines per 1,000 that are scrapped as soon as they have left; the others continue to serve clients.
     package var scrapPermille = 500
     /// Whether only nodes that remain in the layout execute changes.
     package var usesRemainingNodes = false
@@ -59,8 +58,8 @@ package struct LayoutChanges: Hashable, Sendable {
 
 /// Changes the layout of a cluster repeatedly, as an operator would.
 ///
-/// One change at a time: the next machine leaves only after the last change is complete. If the
-/// node that executes a change crashes, another one continues.
+/// One change at a time: the next machine leaves only after the last change is complete. If the node that executes a
+/// change crashes, another one continues.
 final class LayoutChanger: Sendable {
     /// Minimum number of nodes in the layout: with fewer, a single loss could be fatal.
     private static let nodesMin = 3
@@ -151,8 +150,7 @@ final class LayoutChanger: Sendable {
     private func scrapStranded() {
         let present = Set(self.cluster.members.filter(\.isMember).compactMap(\.id))
         for member in self.cluster.members where !member.isMember {
-            guard let known = member.node?.layouts.layout?.members, present.isDisjoint(with: known)
-            else { continue }
+            guard let known = member.node?.layouts.layout?.members, present.isDisjoint(with: known) else { continue }
             self.switchOff(member)
         }
     }
@@ -199,9 +197,7 @@ final class LayoutChanger: Sendable {
         guard self.plan.isAutomatic else { return await self.execute(change) }
         self.cluster.log.record("expecting: \(change)")
         for _ in 0..<(5 * Self.attemptsMax) {
-            if let layout = self.cluster.newestLayout, !layout.isJoint,
-                change.isDone(in: layout.record)
-            {
+            if let layout = self.cluster.newestLayout, !layout.isJoint, change.isDone(in: layout.record) {
                 return self.record(change, completedBy: layout.epoch)
             }
             await self.sleep(100)
@@ -265,9 +261,7 @@ final class LayoutChanger: Sendable {
             return epochs.last ?? 1
         }
         guard epoch <= previous else { return }
-        self.history.report(
-            Violation(.changeNotInForce, "\(change) is done in epoch \(epoch), after \(previous)")
-        )
+        self.history.report(Violation(.changeNotInForce, "\(change) is done in epoch \(epoch), after \(previous)"))
     }
 }
 
@@ -286,16 +280,12 @@ extension Inspection {
     func checkLayouts() {
         let newest = self.cluster.newestLayout
         if let newest, newest.isJoint {
-            self.history.report(
-                Violation(.noProgress, "the layout of epoch \(newest.epoch) stays joint")
-            )
+            self.history.report(Violation(.noProgress, "the layout of epoch \(newest.epoch) stays joint"))
         }
         for member in self.cluster.members {
             guard let layout = member.node?.layouts.layout, let newest else { continue }
             if layout.epoch == newest.epoch, layout != newest {
-                self.history.report(
-                    Violation(.noProgress, "two layouts of epoch \(layout.epoch)")
-                )
+                self.history.report(Violation(.noProgress, "two layouts of epoch \(layout.epoch)"))
             }
         }
     }

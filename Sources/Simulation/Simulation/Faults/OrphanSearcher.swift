@@ -33,8 +33,7 @@ struct OrphanSearcher: Sendable {
                 if let summary, summary.chunksDeleted + summary.creationsPrevented > 0 {
                     self.cluster.log.record(
                         "orphan search at \(member.name): prevented the creation of "
-                            + "\(summary.creationsPrevented) manifests, deleted "
-                            + "\(summary.chunksDeleted) chunks"
+                            + "\(summary.creationsPrevented) manifests, deleted " + "\(summary.chunksDeleted) chunks"
                     )
                 }
                 continue
@@ -46,8 +45,7 @@ struct OrphanSearcher: Sendable {
             }
             if let released, released > 0 {
                 self.cluster.log.record(
-                    "orphan search at \(member.name): removed \(released) references to "
-                        + "\(manifest)"
+                    "orphan search at \(member.name): removed \(released) references to " + "\(manifest)"
                 )
             }
         }

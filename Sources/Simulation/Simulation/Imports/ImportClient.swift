@@ -9,8 +9,8 @@ import Synchronization
 
 /// Moves a bucket in from a ``SimulatedRemote``, while both stores have writers.
 ///
-/// Runs follow each other, and some are cancelled. After half of the time the source's writer
-/// stops, and the runs try to finish. The keys are judged by docs/protocol/imports.md.
+/// Runs follow each other, and some are cancelled. After half of the time the source's writer stops, and the runs try
+/// to finish. The keys are judged by docs/protocol/imports.md.
 final class ImportClient: Sendable {
     /// What a client has done to a key here; nil stands for a deletion.
     private struct Write {
@@ -43,8 +43,7 @@ final class ImportClient: Sendable {
         self.scenario = scenario
         self.remote = remote
         self.objects = JobClient(cluster, history: history, scenario: scenario)
-        self.live =
-            scenario.movesLive ? LiveClient(cluster, history: history, seed: scenario.seed) : nil
+        self.live = scenario.movesLive ? LiveClient(cluster, history: history, seed: scenario.seed) : nil
     }
 
     private var simulator: Simulator { self.cluster.simulator }
@@ -57,12 +56,7 @@ final class ImportClient: Sendable {
     func begin() async -> Bool {
         var settings = BucketSettings(versioning: self.hasVersions ? .enabled : .never)
         settings[.upstream] =
-            Upstream(
-                remote: "old",
-                bucket: "old",
-                includesVersions: self.hasVersions,
-                isLive: self.live != nil
-            ).encoded
+            Upstream(remote: "old", bucket: "old", includesVersions: self.hasVersions, isLive: self.live != nil).encoded
         settings[.replication] = self.cluster.subscribing()[.replication]
         return await self.execute("begin the move") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
@@ -101,9 +95,7 @@ final class ImportClient: Sendable {
     private func run(beside live: LiveClient, until end: UInt64) async {
         live.fill(self.remote)
         self.remote.withState { $0.faultPermille = 70 }
-        let wait =
-            end.elapsed(since: self.simulator.nanoseconds)
-            / UInt64(self.simulator.draw { $0.number(in: 2...6) })
+        let wait = end.elapsed(since: self.simulator.nanoseconds) / UInt64(self.simulator.draw { $0.number(in: 2...6) })
         await withDiscardingTaskGroup { group in
             for _ in 0..<4 { group.addTask { await live.run(until: end) } }
             await self.simulator.sleep(nanoseconds: wait)
@@ -118,10 +110,7 @@ final class ImportClient: Sendable {
 
     private func changeSource(at key: ObjectKey) {
         let (choice, bytes, number) = self.simulator.draw {
-            (
-                $0.number(in: 0...9), $0.pick([100, 3_000, Limit.inlineBytes + 2]),
-                $0.number(in: 1_000...1_000_000_000)
-            )
+            ($0.number(in: 0...9), $0.pick([100, 3_000, Limit.inlineBytes + 2]), $0.number(in: 1_000...1_000_000_000))
         }
         guard choice > 0 else { return self.remote.withState { _ = $0.keys[key]?.popLast() } }
         guard choice > 1 else { return self.remote.write(nil, to: key) }
@@ -137,8 +126,7 @@ final class ImportClient: Sendable {
         }
         let left = Int(end.elapsed(since: self.simulator.nanoseconds))
         let latest = end - UInt64(self.simulator.draw { $0.number(in: 0...left / 2) })
-        while self.simulator.nanoseconds < latest,
-            self.remote.withState({ $0.opened.count { $0 == key } }) < downloads
+        while self.simulator.nanoseconds < latest, self.remote.withState({ $0.opened.count { $0 == key } }) < downloads
         {
             await self.simulator.sleep(nanoseconds: 10_000_000)
         }
@@ -181,12 +169,8 @@ final class ImportClient: Sendable {
             try await $0.list(ListRequest(bucket: Self.bucket))
         }
         for case .object(let key, let object) in page?.entries ?? []
-        where self.writes.withLock({ $0[key] == nil })
-            && !self.sourceBodies.withLock({ $0.contains(object.etag) })
-        {
-            self.history.report(
-                Violation(.wrongImport, "\(key) has a body that the source never had")
-            )
+        where self.writes.withLock({ $0[key] == nil }) && !self.sourceBodies.withLock({ $0.contains(object.etag) }) {
+            self.history.report(Violation(.wrongImport, "\(key) has a body that the source never had"))
         }
     }
 
@@ -217,8 +201,7 @@ final class ImportClient: Sendable {
             }
             if bucket?.settings.moveState == .finished { return true }
             // The last steps of a move need all nodes.
-            if [.closed, .clearing].contains(bucket?.settings.moveState),
-                self.cluster.all.contains(where: \.isRetired)
+            if [.closed, .clearing].contains(bucket?.settings.moveState), self.cluster.all.contains(where: \.isRetired)
             {
                 return true
             }
@@ -232,8 +215,7 @@ final class ImportClient: Sendable {
     private func fault(of key: ObjectKey, versions: [String?]) -> String? {
         let current = versions.last ?? nil
         if let write = self.writes.withLock({ $0[key] }) {
-            return !write.isAcknowledged || current == write.etag
-                ? nil : "a client's change is undone"
+            return !write.isAcknowledged || current == write.etag ? nil : "a client's change is undone"
         }
         let source = self.remote.withState { $0.keys[key] ?? [] }.map {
             $0.body.map(BodyOracle.etag)
@@ -270,8 +252,8 @@ extension Scenario {
         switch bug {
         case .deletionNotRemembered, .importIgnoresOrigin, .importTrustsLength, .importTrustsList:
             self.movesLive = false
-        case .conditionIgnoresSource, .outageCountsAsAbsence, .listSurvivesOutage,
-            .listPassesSourcePage, .deletionsForgottenEarly, .renameDuringLiveMove:
+        case .conditionIgnoresSource, .outageCountsAsAbsence, .listSurvivesOutage, .listPassesSourcePage,
+            .deletionsForgottenEarly, .renameDuringLiveMove:
             self.movesLive = true
         case .missTrustsOldBucket:
             self.movesLive = true

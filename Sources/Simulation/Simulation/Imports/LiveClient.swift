@@ -7,8 +7,8 @@ import Synchronization
 
 /// Uses the bucket of a live move; each key's history has to be linearizable across the finish.
 ///
-/// A history begins with the source's object. A key's state is the number of its body, and a list
-/// counts as a read of each key that its page covers.
+/// A history begins with the source's object. A key's state is the number of its body, and a list counts as a read of
+/// each key that its page covers.
 final class LiveClient: Sendable {
     private struct State {
         var operations: [ObjectKey: [KeyOperation]] = [:]
@@ -39,9 +39,7 @@ final class LiveClient: Sendable {
     /// Gives most keys an object at the source; in some runs one is longer than a chunk.
     func fill(_ remote: SimulatedRemote) {
         for key in Self.keys where self.simulator.draw({ $0.chance(permille: 750) }) {
-            let (number, body) = self.newBody(
-                isLong: key == Self.keys.last && self.seed.isMultiple(of: 4)
-            )
+            let (number, body) = self.newBody(isLong: key == Self.keys.last && self.seed.isMultiple(of: 4))
             remote.write(body, to: key)
             self.state.withLock { $0.sourceBodies[key] = number }
             self.record(.write(number, if: .none), of: key, during: (0, 0))
@@ -63,9 +61,7 @@ final class LiveClient: Sendable {
             case 7: await self.rename(key)
             default: await self.list(after: key)
             }
-            await self.simulator.sleep(
-                nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...200) }) * 1_000_000
-            )
+            await self.simulator.sleep(nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...200) }) * 1_000_000)
         }
     }
 
@@ -74,23 +70,15 @@ final class LiveClient: Sendable {
         for key in Self.keys { await self.read(key) }
         let state = self.state.withLock { $0 }
         func fault(of key: ObjectKey, with further: [KeyOperation] = []) -> String? {
-            let verdict = Linearizability.check(
-                state.operations[key, default: []] + further,
-                bodies: [:]
-            )
+            let verdict = Linearizability.check(state.operations[key, default: []] + further, bodies: [:])
             return if case .violation(let details) = verdict { details } else { nil }
         }
         for key in Self.keys {
             guard let details = fault(of: key) else { continue }
-            return self.history.report(
-                Violation(.notLinearizable, "\(key) of the live move: \(details)")
-            )
+            return self.history.report(Violation(.notLinearizable, "\(key) of the live move: \(details)"))
         }
-        for (keys, operation) in state.folders
-        where keys.allSatisfy({ fault(of: $0, with: [operation]) != nil }) {
-            self.history.report(
-                Violation(.phantomKey, "the live move has listed the empty folder of \(keys)")
-            )
+        for (keys, operation) in state.folders where keys.allSatisfy({ fault(of: $0, with: [operation]) != nil }) {
+            self.history.report(Violation(.phantomKey, "the live move has listed the empty folder of \(keys)"))
         }
     }
 
@@ -125,26 +113,16 @@ final class LiveClient: Sendable {
             announcedBytes: UInt64(body.readableBytes)
         )
         let (result, span) = await self.execute("put \(key)") { coordinator throws(ClusterError) in
-            _ = try await coordinator.put(
-                request,
-                body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0)
-            )
+            _ = try await coordinator.put(request, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0))
         }
-        self.record(
-            .write(number, if: condition),
-            if: condition,
-            of: key,
-            result: result,
-            during: span
-        )
+        self.record(.write(number, if: condition), if: condition, of: key, result: result, during: span)
     }
 
     private func delete(_ key: ObjectKey) async {
         let drawn = self.drawCondition(on: key)
         let condition = drawn == .absent ? .none : drawn
         let request = DeleteRequest(name: Self.name(key), condition: self.sent(condition))
-        let (result, span) = await self.execute("delete \(key)") {
-            coordinator throws(ClusterError) in
+        let (result, span) = await self.execute("delete \(key)") { coordinator throws(ClusterError) in
             _ = try await coordinator.delete(request)
         }
         self.record(.deleteIf(condition), if: condition, of: key, result: result, during: span)
@@ -153,15 +131,11 @@ final class LiveClient: Sendable {
     private func copy(_ source: ObjectKey, to key: ObjectKey) async {
         let seen = Mutex<Int?>(nil)
         let condition = self.drawCondition(on: key)
-        let request = CopyRequest(
-            source: Self.name(source),
-            target: Self.name(key),
-            condition: self.sent(condition)
-        ) { summary in
+        let request = CopyRequest(source: Self.name(source), target: Self.name(key), condition: self.sent(condition)) {
+            summary in
             seen.withLock { $0 = self.number(of: summary.etag) }
         }
-        let (result, span) = await self.execute("copy \(source) to \(key)") {
-            coordinator throws(ClusterError) in
+        let (result, span) = await self.execute("copy \(source) to \(key)") { coordinator throws(ClusterError) in
             _ = try await coordinator.copy(request)
         }
         if case .failure(let error) = result, error.code == .sourceNotFound {
@@ -169,19 +143,12 @@ final class LiveClient: Sendable {
         }
         guard let number = seen.withLock({ $0 }) else { return }
         self.record(.read(number), of: source, during: span)
-        self.record(
-            .write(number, if: condition),
-            if: condition,
-            of: key,
-            result: result,
-            during: span
-        )
+        self.record(.write(number, if: condition), if: condition, of: key, result: result, during: span)
     }
 
     /// Renames a key to itself, which is refused or amounts to a read.
     private func rename(_ key: ObjectKey) async {
-        let (result, span) = await self.execute("rename \(key)") {
-            coordinator throws(ClusterError) in
+        let (result, span) = await self.execute("rename \(key)") { coordinator throws(ClusterError) in
             try await coordinator.rename(RenameRequest(key, to: key, in: ImportClient.bucket))
         }
         if case .failure(let error) = result, error.code == .sourceNotFound {
@@ -213,20 +180,11 @@ final class LiveClient: Sendable {
         for entry in page.entries {
             switch entry {
             case .object(let key, let object):
-                self.record(
-                    .read(covered.contains(key) ? self.number(of: object.etag) : -1),
-                    of: key,
-                    during: span
-                )
+                self.record(.read(covered.contains(key) ? self.number(of: object.etag) : -1), of: key, during: span)
                 covered.removeAll { $0 == key }
             case .commonPrefix(let prefix):
                 let keys = covered.filter { $0.bytes.starts(with: prefix) }
-                let operation = KeyOperation(
-                    number: 0,
-                    .present,
-                    invoked: span.start,
-                    responded: span.end
-                )
+                let operation = KeyOperation(number: 0, .present, invoked: span.start, responded: span.end)
                 self.state.withLock { $0.folders.append((keys, operation)) }
                 covered.removeAll(where: keys.contains)
             }
@@ -244,10 +202,7 @@ final class LiveClient: Sendable {
     }
 
     private func newBody(isLong: Bool = false) -> (number: Int, bytes: ByteBuffer) {
-        let size =
-            isLong
-            ? Limit.chunkBytes + 1
-            : self.simulator.draw { $0.pick([100, 3_000, Limit.inlineBytes + 2]) }
+        let size = isLong ? Limit.chunkBytes + 1 : self.simulator.draw { $0.pick([100, 3_000, Limit.inlineBytes + 2]) }
         return self.state.withLock { state in
             let body = BodyOracle(seed: self.seed).body(of: state.bodies.count + 1, bytes: size)
             state.bodies.append((BodyOracle.etag(of: body), body))
@@ -279,9 +234,7 @@ final class LiveClient: Sendable {
     ) async -> (Result<Value, ClusterError>, Span) {
         let start = self.simulator.nanoseconds
         let result = await self.cluster.execute("live: \(label)", work)
-        return (
-            result ?? .failure(ClusterError(.outcomeUnknown)), (start, self.simulator.nanoseconds)
-        )
+        return (result ?? .failure(ClusterError(.outcomeUnknown)), (start, self.simulator.nanoseconds))
     }
 
     private func record(

@@ -35,12 +35,7 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         fileprivate var writes: UInt64 = 0
     }
 
-    package static let record = RemoteRecord(
-        url: "old",
-        region: "",
-        accessKey: "",
-        secret: SecretText("password")
-    )
+    package static let record = RemoteRecord(url: "old", region: "", accessKey: "", secret: SecretText("password"))
 
     private let simulator: Simulator
     private let state = Mutex(State())
@@ -71,21 +66,15 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         }
     }
 
-    package func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget)
-        -> any RemoteStore
-    { self }
+    package func store(_ bucket: String, at remote: RemoteRecord, for target: ImportTarget) -> any RemoteStore { self }
 
-    package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError)
-        -> RemotePage
-    {
+    package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError) -> RemotePage {
         try await self.answer { state in
             let after = cursor ?? query.after?.bytes ?? []
             let listed = state.keys.sorted { $0.key < $1.key }.filter { key, entries in
-                after.lexicographicallyPrecedes(key.bytes)
-                    && key.bytes.starts(with: query.prefix?.bytes ?? [])
+                after.lexicographicallyPrecedes(key.bytes) && key.bytes.starts(with: query.prefix?.bytes ?? [])
                     && !state.unlisted.contains(key)
-                    && !(query.includesVersions && query.prefix == nil
-                        && state.omittedFromVersions.contains(key))
+                    && !(query.includesVersions && query.prefix == nil && state.omittedFromVersions.contains(key))
                     && (query.includesVersions ? !entries.isEmpty : entries.last?.body != nil)
             }
             let keys = listed.prefix(query.limit).map { key, entries in
@@ -100,32 +89,21 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
                 }
                 return RemoteKey(key, versions: versions)
             }
-            return RemotePage(
-                keys: keys,
-                next: listed.count > keys.count ? keys.last?.key.bytes : nil
-            )
+            return RemotePage(keys: keys, next: listed.count > keys.count ? keys.last?.key.bytes : nil)
         }
     }
 
-    package func describe(_ key: ObjectKey, version: String?, copy: Version?)
-        async throws(RemoteError) -> RemoteObject?
+    package func describe(_ key: ObjectKey, version: String?, copy: Version?) async throws(RemoteError) -> RemoteObject?
     {
         try await self.entry(key, version: version)?.object
     }
 
-    package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (
-        any RemoteContent
-    )? {
+    package func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)? {
         self.withState { $0.opened.append(key) }
-        guard let entry = try await self.entry(key, version: version), var body = entry.body else {
-            return nil
-        }
+        guard let entry = try await self.entry(key, version: version), var body = entry.body else { return nil }
         if self.drawFault() { body.moveWriterIndex(to: body.readerIndex + body.readableBytes / 2) }
         await self.simulator.sleep(nanoseconds: self.withState { $0.bodyDelay })
-        return Content(
-            object: entry.object,
-            body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0)
-        )
+        return Content(object: entry.object, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0))
     }
 
     package func entries(of request: ListRequest) async throws(RemoteError) -> RemoteListing {
@@ -149,14 +127,9 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
         try await self.entry(key, version: nil)?.object
     }
 
-    package func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey)
-        -> any BodySource
-    {
+    package func read(_ range: Range<UInt64>, of object: RemoteObject, at key: ObjectKey) -> any BodySource {
         let length = self.drawFault() ? range.count / 2 : range.count
-        let body = self.withState { $0.keys[key]?.last?.body }?.getSlice(
-            at: Int(range.lowerBound),
-            length: length
-        )
+        let body = self.withState { $0.keys[key]?.last?.body }?.getSlice(at: Int(range.lowerBound), length: length)
         return PiecewiseBody(body ?? ByteBuffer(), self.simulator, pauseMicroseconds: 0)
     }
 
@@ -172,9 +145,7 @@ package final class SimulatedRemote: RemoteConnector, RemoteStore {
     }
 
     /// An answer that stalls is out of date when it arrives.
-    private func answer<Value: Sendable>(_ read: (inout State) -> Value) async throws(RemoteError)
-        -> Value
-    {
+    private func answer<Value: Sendable>(_ read: (inout State) -> Value) async throws(RemoteError) -> Value {
         let value = self.withState(read)
         self.withState { $0.requests += 1 }
         let microseconds = self.drawFault() ? 600_000 : 3_000

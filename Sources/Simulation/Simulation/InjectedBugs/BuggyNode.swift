@@ -51,14 +51,12 @@ struct BuggyNode: PeerHandler {
     }
 
     func handle(_ request: PeerMessage, from sender: NodeID) async -> PeerMessage {
-        if self.corruptsReplies(), case .readChunk(let name, _, _)? = try? PeerRequest(request),
-            name.coded != nil, !name.isParity
+        if self.corruptsReplies(), case .readChunk(let name, _, _)? = try? PeerRequest(request), name.coded != nil,
+            !name.isParity
         {
             let reply = await self.node.handle(request, from: sender)
             var body = reply.body
-            guard let byte = body.getInteger(at: body.readerIndex, as: UInt8.self) else {
-                return reply
-            }
+            guard let byte = body.getInteger(at: body.readerIndex, as: UInt8.self) else { return reply }
             body.setInteger(byte ^ 1, at: body.readerIndex)
             return PeerMessage(kind: reply.kind, epoch: reply.epoch, head: reply.head, body: body)
         }

@@ -32,21 +32,18 @@ extension Scenario {
         self.drills = []
         self.frozenJobs = []
         self.faults.kinds.removeAll {
-            [.failedDisks, .corruptReplies, .stalledDisks, .damagedIndexes, .drains, .cleanStops]
-                .contains($0)
+            [.failedDisks, .corruptReplies, .stalledDisks, .damagedIndexes, .drains, .cleanStops].contains($0)
         }
         self.nodes = min(self.nodes, 5)
         self.hasLocks = false
         self.faults.hasFastClock = false
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
-            || self.exposeManifestBug(bug) || self.exposeUploadBug(bug)
-            || self.exposeLayoutBug(bug) || self.exposeForwardingBug(bug)
-            || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
-            || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug)
-            || self.exposeImportBug(bug) || self.exposeJobBug(bug) || self.exposeLockBug(bug)
-            || self.exposeEncryptionBug(bug) || self.exposeEventBug(bug)
-            || self.exposeReplicationBug(bug) || self.exposePointBug(bug)
+            || self.exposeManifestBug(bug) || self.exposeUploadBug(bug) || self.exposeLayoutBug(bug)
+            || self.exposeForwardingBug(bug) || self.exposeRetryBug(bug) || self.exposeArchiveBug(bug)
+            || self.exposeRegisterRangeBug(bug) || self.exposeExpiryBug(bug) || self.exposeImportBug(bug)
+            || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
+            || self.exposeEventBug(bug) || self.exposeReplicationBug(bug) || self.exposePointBug(bug)
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }

@@ -25,8 +25,8 @@ extension Scenario {
             self.delay(at: .acceptToOne, 200, 50_000...300_000)
             self.delay(at: .install, 900, 100_000...250_000)
         case .migrationIgnoresPromises:
-            // A value that one replica alone has is migrated. Another replica had promised a higher
-            // ballot to a conditional change, which has not seen that value and is delayed.
+            // A value that one replica alone has is migrated. Another replica had promised a higher ballot to a
+            // conditional change, which has not seen that value and is delayed.
             self.migrateRows(keys: 24, puts: 80)
             self.forwardAfter = 1_000
             self.workload.clients = 24
@@ -41,9 +41,8 @@ extension Scenario {
             self.workload.keys = 8
         case .creationNotRepeated: self.growWithoutFaults()
         case .contentNotReplicated:
-            // Uploads pause after their first chunk, while all its nodes are replaced. The
-            // coordinator, which is none of them, remains. With many keys, a lost object is rarely
-            // overwritten before it is checked.
+            // Uploads pause after their first chunk, while all its nodes are replaced. The coordinator, which is none
+            // of them, remains. With many keys, a lost object is rarely overwritten before it is checked.
             self.migrateChunks(under: [])
             self.nodes = 5
             self.layoutChanges?.kinds = [.swap]
@@ -68,8 +67,8 @@ extension Scenario {
             self.workload.chunkedPermille = 0
             self.workload.weights = [(.put, 40), (.get, 40), (.delete, 10)]
         case .combinedCeilingNotRaised:
-            // A reference with a low ceiling matters to orphan searches. Ballots run ahead of the
-            // clock where chunks are overwritten.
+            // A reference with a low ceiling matters to orphan searches. Ballots run ahead of the clock where chunks
+            // are overwritten.
             self.contendForManifests(under: [.lateness], copies: 40, deletes: 10)
             self.forwardAfter = 0
             self.sparesInFlight = false
@@ -83,8 +82,8 @@ extension Scenario {
     }
     #endif
 
-    /// Small bodies written and read while replicas are replaced one after the other; some replicas
-    /// receive accepts late.
+    /// Small bodies written and read while replicas are replaced one after the other; some replicas receive accepts
+    /// late.
     private mutating func migrateRows(keys: Int, puts: Int) {
         self.nodes = 3
         self.searchesOrphans = false
@@ -128,10 +127,7 @@ extension Scenario {
         // A manifest created before a slow body must not be below the floor at its end.
         self.erasesEarly = false
         self.formsUnderFaults = false
-        self.layoutChanges = LayoutChanges(
-            kinds: [.swap, .replace],
-            pauseMicroseconds: 20_000...100_000
-        )
+        self.layoutChanges = LayoutChanges(kinds: [.swap, .replace], pauseMicroseconds: 20_000...100_000)
         self.layoutChanges?.scrapPermille = 1_000
         self.workload.clients = 5
         self.workload.pauseMicroseconds = 100_000

@@ -16,8 +16,8 @@ extension Scenario {
             // A copy without a source leaves its ballot to the next change of the target.
             self.contendForManifests(under: [.lateness], copies: 40, deletes: 40)
         case .releaseIgnoresFence:
-            // Matters where references still in use are released: to orphan searches, during copies
-            // with delayed accepts.
+            // Matters where references still in use are released: to orphan searches, during copies with delayed
+            // accepts.
             self.searchesOrphans = true
             self.copyChunks(under: [.lateness, .clogs])
         case .referenceAfterAccept, .orphanSearchWithoutFence:
@@ -37,9 +37,9 @@ extension Scenario {
             self.contendForManifests(under: [.lateness], copies: 60, deletes: 25)
             self.delay(at: .release, 700, 10_000...250_000)
         case .orphanSearchIgnoresManifest:
-            // A source is overwritten while a copy creates a child manifest of it. The copy starts
-            // again, and its machine crashes before it has released the child. Enough keys that
-            // ballots do not run ahead of the clock: otherwise all references look too young.
+            // A source is overwritten while a copy creates a child manifest of it. The copy starts again, and its
+            // machine crashes before it has released the child. Enough keys that ballots do not run ahead of the clock:
+            // otherwise all references look too young.
             self.contendForManifests(under: [.crashes], copies: 45, deletes: 5)
             self.faults.pauseMicroseconds = 2_000_000...3_000_000
             self.faults.downMilliseconds = 50...300
@@ -81,8 +81,8 @@ extension Scenario {
     mutating func exposeManifestBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .creationOnMinority:
-            // One replica has a creation; an orphan search prevents it on the two others before
-            // the creator's messages reach them.
+            // One replica has a creation; an orphan search prevents it on the two others before the creator's messages
+            // reach them.
             self.contendForManifests(under: [.lateness], copies: 0, deletes: 0)
             self.registerTimeout = .milliseconds(200)
             self.orphanSearchPause = .milliseconds(30)
@@ -111,9 +111,9 @@ extension Scenario {
             self.delayCreation(at: .creationToOne, 800, 20_000...400_000)
             self.delay(at: .preventCreation, 900, 20_000...150_000)
         case .chunksDroppedBeforeDeletion:
-            // One replica has a creation; an orphan search reaches the two others, and its proposed
-            // deletion comes after the creator's second read. Enough keys that ballots do not run
-            // ahead of the clock: otherwise all chunks look too young.
+            // One replica has a creation; an orphan search reaches the two others, and its proposed deletion comes
+            // after the creator's second read. Enough keys that ballots do not run ahead of the clock: otherwise all
+            // chunks look too young.
             self.contendForManifests(under: [.lateness], copies: 0, deletes: 0)
             self.orphanSearchPause = .milliseconds(30)
             self.workload.clients = 3
@@ -123,8 +123,7 @@ extension Scenario {
             self.delayCreation(at: .creationToOne, 700, 100_000...400_000)
             self.delay(at: .preventCreation, 500, 300_000...800_000)
         case .creationAboveItsBallot, .creationRetryWithoutPrepare, .creationIgnoresFloor:
-            // Between the chunks of a manifest and its creation, the creation is prevented and the
-            // tombstone erased.
+            // Between the chunks of a manifest and its creation, the creation is prevented and the tombstone erased.
             self.contendForManifests(under: [.lateness], copies: 10, deletes: 5)
             self.sparesInFlight = false
             self.erasesEarly = true
@@ -147,8 +146,7 @@ extension Scenario {
             self.sparesInFlight = false
             self.delayCreation(at: .creationBallot, 600, 300_000...1_500_000)
         case .sealAfterAbort:
-            // A completion waits before it seals, until the upload is aborted and its manifest has
-            // a tombstone.
+            // A completion waits before it seals, until the upload is aborted and its manifest has a tombstone.
             self.uploadParts(under: [.lateness])
             self.workload.clients = 14
             self.workload.abortPercent = 20
@@ -173,9 +171,7 @@ extension Scenario {
             self.copyChunks(under: [.lateness, .clogs, .loss])
             self.workload.clients = 5
             self.workload.keys = 2
-            self.workload.weights = [
-                (.put, 12), (.copy, 5), (.get, 5), (.delete, 12), (.upload, 80),
-            ]
+            self.workload.weights = [(.put, 12), (.copy, 5), (.get, 5), (.delete, 12), (.upload, 80)]
         default: return false
         }
         return true

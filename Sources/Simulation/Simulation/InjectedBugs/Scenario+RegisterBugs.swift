@@ -8,8 +8,7 @@ extension Scenario {
     mutating func exposeRegisterBug(_ bug: InjectedBug) -> Bool {
         switch bug {
         case .registerQuorumOfOne: break
-        case .readFromOneReplica, .changedRowCountsAsUnchanged, .minorityCountsAsChosen,
-            .listingWithoutReadRepair:
+        case .readFromOneReplica, .changedRowCountsAsUnchanged, .minorityCountsAsChosen, .listingWithoutReadRepair:
             self.contendForKeys(under: [.loss, .lateness, .rollingIsolation])
         case .retryWithoutDeduplication, .refusalWithoutRecommit, .nonAtomicCondition:
             self.contendForKeys(under: [.loss, .lateness, .duplicates])
@@ -24,8 +23,8 @@ extension Scenario {
             self.workload.weights = [(.put, 25), (.get, 50), (.delete, 25)]
             self.delay(at: .acceptToOne, 500, 5_000...150_000)
         case .eraseIgnoresPromise:
-            // A coordinator with a fast clock is promised a ballot. The promise is erased, and one
-            // with a slow clock writes below that ballot before it is used.
+            // A coordinator with a fast clock is promised a ballot. The promise is erased, and one with a slow clock
+            // writes below that ballot before it is used.
             self.writeConditionallyWithSkew(under: [.skew])
             self.eraseImmediately()
             self.delay(at: .erase, 900, 20_000...200_000)
@@ -39,9 +38,7 @@ extension Scenario {
         case .bucketFenceNotStored:
             self.contendForKeys(under: [.lateness, .loss, .clogs])
             self.workload.keys = 2
-            self.workload.weights = [
-                (.put, 40), (.get, 10), (.delete, 30), (.list, 5), (.deleteBucket, 30),
-            ]
+            self.workload.weights = [(.put, 40), (.get, 10), (.delete, 30), (.list, 5), (.deleteBucket, 30)]
         case .renameWithoutFence, .renameWithoutSecondRead, .writeBeforeRenameFinishes:
             self.contendForManifests(under: [.lateness], copies: 0, deletes: 0)
             self.rename()
@@ -64,8 +61,8 @@ extension Scenario {
             self.delay(at: .accept, 800, 100_000...400_000)
         case .rowsBeforeSync: self.contendForKeys(under: [.crashes, .blackouts, .lateness])
         case .promiseBeforeSync, .startForgetsPromises:
-            // After a crash, one of two replicas has lost the higher of two promised ballots, and
-            // the third one never received it: the lower ballot is used first, then the higher one.
+            // After a crash, one of two replicas has lost the higher of two promised ballots, and the third one never
+            // received it: the lower ballot is used first, then the higher one.
             self.compareAndSwap(under: [.crashes])
             self.faults.downMilliseconds = 3...10
             self.delay(at: .accept, 800, 20_000...150_000, faultPermille: 300)
@@ -85,8 +82,8 @@ extension Scenario {
             self.workload.pauseMicroseconds = 120_000
             self.delayCreation(at: .creationBallot, 600, 10_000...100_000)
         case .repairBelowPromises:
-            // A coordinator gets the second promise for a high ballot after the repair of the first
-            // one; another one, with a slow clock, reaches only the repaired replica.
+            // A coordinator gets the second promise for a high ballot after the repair of the first one; another one,
+            // with a slow clock, reaches only the repaired replica.
             self.compareAndSwap(under: [.skew, .bitFlips])
             self.faults.victimIsHub = true
             self.skewsFromStart = true

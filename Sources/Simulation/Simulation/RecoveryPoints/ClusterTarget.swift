@@ -40,9 +40,11 @@ final class ClusterTarget: ReplicaConnector {
         self.others = others
     }
 
-    func open(_ target: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
-        async throws(RemoteError) -> any ReplicaStore
-    {
+    func open(
+        _ target: ReplicationTarget,
+        at remote: RemoteRecord,
+        throttle: UploadThrottle?
+    ) async throws(RemoteError) -> any ReplicaStore {
         guard target.remote == Self.remote else {
             return try await self.others.open(target, at: remote, throttle: throttle)
         }
@@ -73,9 +75,7 @@ final class ClusterTarget: ReplicaConnector {
 
     fileprivate func call<Value: Sendable>(
         _ work: @escaping @Sendable (Coordinator) async throws -> Value
-    )
-        async throws(RemoteError) -> Value
-    {
+    ) async throws(RemoteError) -> Value {
         try await self.travel()
         let result = await self.cluster.attempt("points: a request of the source", work)
         try await self.travel()
@@ -91,8 +91,7 @@ final class ClusterTarget: ReplicaConnector {
     }
 
     private func fate() -> Int {
-        self.hasFaults.load(ordering: .relaxed)
-            ? self.cluster.simulator.draw { $0.number(in: 0...19) } : 19
+        self.hasFaults.load(ordering: .relaxed) ? self.cluster.simulator.draw { $0.number(in: 0...19) } : 19
     }
 
     private func travel() async throws(RemoteError) {
@@ -120,11 +119,7 @@ private struct Store: ReplicaStore {
             }
             guard !version.isMarker else { return TargetObject(name, state: .deleted) }
             guard let mark = version.replica else { return TargetObject(name, state: .unmarked) }
-            let object = RemoteObject(
-                etag: version.etag,
-                size: version.size,
-                modified: version.lastModified
-            )
+            let object = RemoteObject(etag: version.etag, size: version.size, modified: version.lastModified)
             var found = TargetObject(name, state: .replica(mark), object: object)
             found.mayHaveTags = !version.tags.isEmpty
             return found
@@ -139,9 +134,7 @@ private struct Store: ReplicaStore {
         content: any ObjectHandle,
         twin: TargetObject?,
         replacing old: TargetObject
-    )
-        async throws
-    {
+    ) async throws {
         var body = ByteBuffer()
         let reader = content.read(0..<version.size)
         while let buffer = try await reader.next() { body.writeImmutableBuffer(buffer) }
@@ -156,10 +149,7 @@ private struct Store: ReplicaStore {
         request.replica = replica
         let simulator = self.target.cluster.simulator
         let write: ClusterTarget.Request = { [request, body] in
-            _ = try await $0.put(
-                request,
-                body: PiecewiseBody(body, simulator, pauseMicroseconds: 0)
-            )
+            _ = try await $0.put(request, body: PiecewiseBody(body, simulator, pauseMicroseconds: 0))
         }
         let key = old.name.key
         let (isSlow, isRefused, isCaptured) = self.target.treatment.withLock { treatment in
@@ -179,9 +169,9 @@ private struct Store: ReplicaStore {
     func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws {
         let name = Self.object(replica.name)
         try await self.target.send { coordinator in
-            guard let present = try await coordinator.newestVersion(of: name),
-                present.replica == replica.mark
-            else { throw ClusterError(.preconditionFailed) }
+            guard let present = try await coordinator.newestVersion(of: name), present.replica == replica.mark else {
+                throw ClusterError(.preconditionFailed)
+            }
             guard present.tags != version.tags else { return }
             _ = try await coordinator.edit(name, nil, .tags(version.tags), ifStill: present.id)
         }
@@ -189,22 +179,17 @@ private struct Store: ReplicaStore {
 
     func delete(_ replica: TargetObject, at time: HybridTime) async throws {
         let marker = Version(marker: .unstored, isNull: false, modified: time, access: AccessList())
-        let attributes = ReplicaAttributes(
-            of: marker,
-            source: replica.name.source,
-            replacing: replica.mark
-        )
-        var request = DeleteRequest(
-            name: Self.object(replica.name),
-            condition: attributes.condition
-        )
+        let attributes = ReplicaAttributes(of: marker, source: replica.name.source, replacing: replica.mark)
+        var request = DeleteRequest(name: Self.object(replica.name), condition: attributes.condition)
         request.replica = attributes
         try await self.target.send { [request] in _ = try await $0.delete(request) }
     }
 
-    func keys(of bucket: String, after position: ObjectKey?, limit: Int) async throws -> (
-        keys: [ObjectKey], isTruncated: Bool
-    ) {
+    func keys(
+        of bucket: String,
+        after position: ObjectKey?,
+        limit: Int
+    ) async throws -> (keys: [ObjectKey], isTruncated: Bool) {
         let request = ListRequest(bucket: PointClient.bucket, after: position?.bytes, limit: limit)
         let page = try await self.target.call { try await $0.list(request) }
         var keys: [ObjectKey] = []
@@ -216,10 +201,7 @@ private struct Store: ReplicaStore {
         let client = request.step == .point ? self.target.observer.withLock { $0.client } : nil
         try await client?.expect(request)
         try await self.target.send {
-            try await $0.snapshots.perform(
-                request,
-                in: BucketReference(PointClient.bucket, id: nil)
-            )
+            try await $0.snapshots.perform(request, in: BucketReference(PointClient.bucket, id: nil))
         }
         await client?.checkPoints()
     }

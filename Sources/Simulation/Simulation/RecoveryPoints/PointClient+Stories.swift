@@ -44,9 +44,7 @@ extension PointClient {
         try await self.refuseKey()
         try await self.destroyVersion()
         try await self.addExtraKey()
-        if let first = self.firstPoint.withLock({ $0 }),
-            await self.points().first?.snapshot.generation ?? 0 > first
-        {
+        if let first = self.firstPoint.withLock({ $0 }), await self.points().first?.snapshot.generation ?? 0 > first {
             throw Fault(text: "the first point of its hour has been displaced")
         }
         try await self.recoverSource()
@@ -136,10 +134,7 @@ extension PointClient {
                 attributes: request.attributes
             )
             request.replica = ReplicaAttributes(of: version, source: 0, replacing: nil)
-            _ = try await coordinator.put(
-                request,
-                body: PiecewiseBody(.init(), simulator, pauseMicroseconds: 0)
-            )
+            _ = try await coordinator.put(request, body: PiecewiseBody(.init(), simulator, pauseMicroseconds: 0))
         }
         try await self.retry("compare") { coordinator in
             let settings = try await coordinator.bucket(Self.bucket).settings
@@ -179,8 +174,7 @@ extension PointClient {
     private func forgetEpoch() async throws(Fault) {
         let resting = try await self.retry("read the rest") { coordinator in
             let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
-            guard let rules = bucket.settings.replication, bucket.phase(of: rules) == .resting
-            else {
+            guard let rules = bucket.settings.replication, bucket.phase(of: rules) == .resting else {
                 _ = await self.waitForPoint(seconds: 10)
                 throw ClusterError(.busy)
             }
@@ -214,11 +208,7 @@ extension PointClient {
                 guard bucket.settings.isReplicaOnly else { return true }
                 guard bucket.freeze == nil else { return false }
                 try await coordinator.snapshots.finishPromotion(of: Self.bucket)
-                _ = try await coordinator.snapshots.promote(
-                    Self.bucket,
-                    to: point.label,
-                    keepsUndo: absent == nil
-                )
+                _ = try await coordinator.snapshots.promote(Self.bucket, to: point.label, keepsUndo: absent == nil)
                 return false
             }
             return (try? state?.get()) == true
@@ -254,19 +244,12 @@ extension PointClient {
             }
             await member.machine.perform { [simulator] in
                 var bucket = BucketReference(Self.bucket, id: nil)
-                bucket.ticket =
-                    (try? await coordinator.bucket(Self.bucket).settings.pointTarget?.epoch.ticket)
-                    ?? 0
+                bucket.ticket = (try? await coordinator.bucket(Self.bucket).settings.pointTarget?.epoch.ticket) ?? 0
                 let names = ["slow", "stray0", "stray1", "stray2"].map {
                     ObjectName(bucket, Self.name($0).key)
                 }
-                _ = await coordinator.metadata.environment.background.map(names, width: names.count)
-                { name in
-                    let request = PutRequest(
-                        name: name,
-                        metadata: ObjectMetadata(),
-                        announcedBytes: 0
-                    )
+                _ = await coordinator.metadata.environment.background.map(names, width: names.count) { name in
+                    let request = PutRequest(name: name, metadata: ObjectMetadata(), announcedBytes: 0)
                     _ = try? await coordinator.put(
                         request,
                         body: PiecewiseBody(.init(), simulator, pauseMicroseconds: 0)
@@ -314,13 +297,9 @@ extension PointClient {
         throw Fault(text: "the newest point differs from the bucket after \(event)")
     }
 
-    private func editRules(_ edit: @escaping @Sendable (inout ReplicationSettings) -> Void)
-        async throws(Fault)
-    {
+    private func editRules(_ edit: @escaping @Sendable (inout ReplicationSettings) -> Void) async throws(Fault) {
         try await self.retry("change the rules") { coordinator in
-            guard var rules = try await coordinator.bucket(Self.bucket).settings.replication else {
-                return
-            }
+            guard var rules = try await coordinator.bucket(Self.bucket).settings.replication else { return }
             edit(&rules)
             try await coordinator.set(.document(.replication, rules.encoded), of: Self.bucket)
         }
@@ -343,10 +322,7 @@ extension PointClient {
         _ work: @escaping @Sendable (Coordinator) async throws -> Value
     ) async throws(Fault) -> Value {
         for _ in 0..<Self.patience {
-            if case .success(let value)? = await (site ?? self.cluster).attempt(
-                "points: " + title,
-                work
-            ) {
+            if case .success(let value)? = await (site ?? self.cluster).attempt("points: " + title, work) {
                 return value
             }
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
@@ -358,9 +334,7 @@ extension PointClient {
         _ fault: String,
         seconds: Int = PointClient.patience,
         _ isTrue: () async -> Bool
-    )
-        async throws(Fault)
-    {
+    ) async throws(Fault) {
         for _ in 0..<seconds * 2 {
             if await isTrue() { return }
             await self.simulator.sleep(nanoseconds: 500_000_000)
@@ -373,10 +347,9 @@ extension PointClient {
 extension Scenario {
     mutating func exposePointBug(_ bug: InjectedBug) -> Bool {
         let bugs: [InjectedBug] = [
-            .clientWritesToTarget, .lateRequestAccepted, .pointsDisplaceOldOnes,
-            .roundSendsNewerChange, .arrivalNotConfirmed, .roundIgnoresFailedKey,
-            .restingIgnoresNotes, .destructionNotMirrored, .stuckRoundKept, .extraKeysStay,
-            .recoveredSourceAccepted, .promotionWithoutFence, .promotionNotSettled,
+            .clientWritesToTarget, .lateRequestAccepted, .pointsDisplaceOldOnes, .roundSendsNewerChange,
+            .arrivalNotConfirmed, .roundIgnoresFailedKey, .restingIgnoresNotes, .destructionNotMirrored,
+            .stuckRoundKept, .extraKeysStay, .recoveredSourceAccepted, .promotionWithoutFence, .promotionNotSettled,
             .promotedMarksCount, .olderSourceGoesOn,
         ]
         guard bugs.contains(bug) else { return false }

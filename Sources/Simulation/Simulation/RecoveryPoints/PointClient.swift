@@ -10,8 +10,8 @@ import Synchronization
 
 /// Writes a bucket that sends recovery points to a second cluster, and checks each point.
 ///
-/// A point has to show what the snapshot of its round has shown, and a request for a point has to
-/// be answered by one with all earlier writes. Source: docs/protocol/recovery-points.md.
+/// A point has to show what the snapshot of its round has shown, and a request for a point has to be answered by one
+/// with all earlier writes. Source: docs/protocol/recovery-points.md.
 final class PointClient: Sendable {
     /// The ETag and the tags of each key.
     typealias Contents = [String]
@@ -23,9 +23,9 @@ final class PointClient: Sendable {
     }()
 
     /// The keys that are written more than once, and so may have archive pages.
-    static let rewritten =
-        ((0...5).map { "busy\($0)" } + ["late", "other", "slow", "newer", "behind", "after"])
-        .map(PointClient.name)
+    static let rewritten = ((0...5).map { "busy\($0)" } + ["late", "other", "slow", "newer", "behind", "after"]).map(
+        PointClient.name
+    )
 
     let cluster: Cluster
     let target: ClusterTarget
@@ -39,13 +39,7 @@ final class PointClient: Sendable {
     let firstPoint = Mutex<UInt64?>(nil)
     private let writes = Atomic<UInt64>(0)
 
-    init(
-        _ cluster: Cluster,
-        target: ClusterTarget,
-        thirdSite: SimulatedTarget,
-        history: History,
-        seed: UInt64
-    ) {
+    init(_ cluster: Cluster, target: ClusterTarget, thirdSite: SimulatedTarget, history: History, seed: UInt64) {
         self.cluster = cluster
         self.target = target
         self.thirdSite = thirdSite
@@ -106,8 +100,8 @@ final class PointClient: Sendable {
             let created = await site.attempt("points: create the bucket") { coordinator in
                 let record = try await coordinator.protected(SimulatedRemote.record)
                 try await coordinator.changeAccessKeys { $0.remotes[remote] = record }
-                do { try await coordinator.createBucket(Self.bucket, settings: settings) } catch let
-                    error as ClusterError where error.code == .bucketAlreadyOwned
+                do { try await coordinator.createBucket(Self.bucket, settings: settings) } catch let error
+                    as ClusterError where error.code == .bucketAlreadyOwned
                 {}
             }
             guard case .success? = created else { return false }
@@ -130,10 +124,7 @@ final class PointClient: Sendable {
 
     private func writeBusyKey() async {
         let (choice, name, other) = self.simulator.draw {
-            (
-                $0.number(in: 0...8), Self.name("busy\($0.number(in: 0...5))"),
-                Self.name("busy\($0.number(in: 0...5))")
-            )
+            ($0.number(in: 0...8), Self.name("busy\($0.number(in: 0...5))"), Self.name("busy\($0.number(in: 0...5))"))
         }
         let tag = Tag(key: "at", value: "\(self.simulator.nanoseconds)")
         if choice > 5 { await self.put(name) }
@@ -142,9 +133,7 @@ final class PointClient: Sendable {
             case 0, 1: _ = try await coordinator.delete(DeleteRequest(name: name))
             case 2: _ = try await coordinator.copy(CopyRequest(source: other, target: name))
             case 3:
-                _ = try await coordinator.rename(
-                    RenameRequest(other.key, to: name.key, in: Self.bucket)
-                )
+                _ = try await coordinator.rename(RenameRequest(other.key, to: name.key, in: Self.bucket))
             case 4: _ = try await coordinator.edit(name, nil, .tags([tag]), ifStill: nil)
             case 5: try await Self.destroyNewest(of: name, through: coordinator)
             default: break
@@ -178,9 +167,7 @@ final class PointClient: Sendable {
         let isWritten = await self.put(name)
         await self.simulator.sleep(nanoseconds: 1_000_000)
         guard await self.waitForPoint(seconds: seconds) else { return false }
-        if isWritten, let point = await self.newestPoint(),
-            !point.contains(where: { $0.hasPrefix("\(name.key) ") })
-        {
+        if isWritten, let point = await self.newestPoint(), !point.contains(where: { $0.hasPrefix("\(name.key) ") }) {
             self.report("a wait has ended although no point has \(name)")
         }
         return true
@@ -190,19 +177,14 @@ final class PointClient: Sendable {
     func waitForPoint(seconds: Int, meanwhile: () async -> Void = {}) async -> Bool {
         var request: UInt64?
         for _ in 0..<seconds * 4 {
-            let result = await self.cluster.attempt("points: wait") {
-                [request] coordinator -> UInt64? in
+            let result = await self.cluster.attempt("points: wait") { [request] coordinator -> UInt64? in
                 let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
                 guard let rules = bucket.settings.replication else {
                     throw ClusterError(.cancelled)
                 }
                 let rounds = bucket.settings.rounds(of: rules)
                 guard let request, request <= rounds.requested else {
-                    return try await coordinator.replicator.requestPoint(
-                        of: Self.bucket,
-                        bucket: bucket,
-                        by: rules
-                    )
+                    return try await coordinator.replicator.requestPoint(of: Self.bucket, bucket: bucket, by: rules)
                 }
                 return rounds.answered >= request ? nil : request
             }
@@ -222,8 +204,7 @@ final class PointClient: Sendable {
         if self.expected.withLock({ $0[ticket] }) == nil {
             let shown = await self.cluster.attempt("points: read the round") { coordinator in
                 let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
-                guard let rules = bucket.settings.replication,
-                    bucket.settings.rounds(of: rules).epoch == request.epoch,
+                guard let rules = bucket.settings.replication, bucket.settings.rounds(of: rules).epoch == request.epoch,
                     case .confirming(let snapshot) = bucket.phase(of: rules)
                 else { throw ClusterError(.cancelled) }
                 return try await Self.contents(at: snapshot.generation, through: coordinator)
@@ -249,9 +230,7 @@ final class PointClient: Sendable {
         let result = await self.site2.attempt("points: read the points") { coordinator in
             var points: [(snapshot: Snapshot, contents: Contents)] = []
             for point in try await coordinator.bucket(Self.bucket).snapshots.points {
-                points.append(
-                    (point, try await Self.contents(at: point.generation, through: coordinator))
-                )
+                points.append((point, try await Self.contents(at: point.generation, through: coordinator)))
             }
             return points
         }
@@ -261,9 +240,7 @@ final class PointClient: Sendable {
     func newestPoint() async -> Contents? { await self.points().last?.contents }
 
     /// Those of a snapshot, or with nil the present ones.
-    static func contents(at snapshot: UInt64?, through coordinator: Coordinator) async throws
-        -> Contents
-    {
+    static func contents(at snapshot: UInt64?, through coordinator: Coordinator) async throws -> Contents {
         var request = ListRequest(bucket: Self.bucket)
         request.snapshot = snapshot
         var contents: Contents = []
@@ -285,10 +262,7 @@ final class PointClient: Sendable {
         let body = ByteBuffer(integer: self.writes.add(1, ordering: .relaxed).newValue)
         let request = PutRequest(name: name, metadata: ObjectMetadata(), announcedBytes: 8)
         let result = await (site ?? self.cluster).attempt("points: put \(name)") {
-            try await $0.put(
-                request,
-                body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0)
-            )
+            try await $0.put(request, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0))
         }
         return (try? result?.get()) != nil
     }

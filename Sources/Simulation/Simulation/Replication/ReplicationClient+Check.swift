@@ -29,21 +29,11 @@ extension ReplicationClient {
                 let replicator = coordinator.replicator
                 let progress = bucket.settings.comparison(of: rules)
                 guard progress.finished != nil else { return .some(nil) }
-                let (count, _) = try await replicator.count(
-                    in: Self.bucket,
-                    bucket: bucket,
-                    by: rules
-                )
+                let (count, _) = try await replicator.count(in: Self.bucket, bucket: bucket, by: rules)
                 guard progress.position == nil, count.waiting + count.failed == 0,
                     try await replicator.verify(Self.bucket, bucket: bucket, by: rules)
                 else { return .none }
-                return .some(
-                    try await self.staleObject(
-                        in: Self.bucket,
-                        bucket: bucket,
-                        through: coordinator
-                    )
-                )
+                return .some(try await self.staleObject(in: Self.bucket, bucket: bucket, through: coordinator))
             }
             if case .some(.some(let fault)) = result { return fault }
             await self.simulator.sleep(nanoseconds: 3_000_000_000)
@@ -69,9 +59,7 @@ extension ReplicationClient {
 
     private static func startComparisons(through coordinator: Coordinator) async throws {
         for bucket in try await coordinator.bucketsWithDocuments() {
-            guard var progress = bucket.settings.replication.map(bucket.settings.comparison) else {
-                continue
-            }
+            guard var progress = bucket.settings.replication.map(bucket.settings.comparison) else { continue }
             progress.restart()
             try await coordinator.set(.document(.comparison, progress.encoded), of: bucket.name)
         }
@@ -84,9 +72,9 @@ extension ReplicationClient {
             await self.simulator.sleep(nanoseconds: 3_000_000_000)
             fault =
                 await self.execute("check") { coordinator -> String? in
-                    for (name, bucket) in try await coordinator.metadata.listing().buckets(
-                        keeping: [.replication, .comparison])
-                    {
+                    for (name, bucket) in try await coordinator.metadata.listing().buckets(keeping: [
+                        .replication, .comparison,
+                    ]) {
                         if let text = try await self.difference(
                             of: name,
                             bucket: bucket,
@@ -112,21 +100,14 @@ extension ReplicationClient {
         let progress = bucket.settings.comparison(of: rules)
         self.target.ids.withLock { $0[name] = bucket.id }
         for failed in [false, true] {
-            let page = try await coordinator.replicator.notes(
-                in: name,
-                bucket: bucket,
-                failed: failed,
-                after: nil
-            )
+            let page = try await coordinator.replicator.notes(in: name, bucket: bucket, failed: failed, after: nil)
             if let (key, note) = page.notes.first(where: {
                 $0.note.problem != .customerKey
                     && (ObjectName(name, $0.key), $0.note.problem) != (Self.shared, .conflict)
             }) {
                 // Conflicts and SSE-C hold deletions until an operator releases those.
                 if name != Self.bucket, !note.hasVersions, note.barrier != nil,
-                    try await coordinator.replicator.count(in: name, bucket: bucket, by: rules)
-                        .count
-                        .failed > 0
+                    try await coordinator.replicator.count(in: name, bucket: bucket, by: rules).count.failed > 0
                 {
                     rules.released = HybridTime(microseconds: 1 << 62)
                     try await coordinator.set(.document(.replication, rules.encoded), of: name)
@@ -147,16 +128,11 @@ extension ReplicationClient {
         in name: BucketName,
         bucket: BucketRecord,
         through coordinator: Coordinator
-    )
-        async throws -> String?
-    {
-        for case .object(let key, _) in try await coordinator.list(ListRequest(bucket: name))
-            .entries
-        {
+    ) async throws -> String? {
+        for case .object(let key, _) in try await coordinator.list(ListRequest(bucket: name)).entries {
             let object = ObjectName(name, key)
-            guard let current = try await coordinator.newestVersion(of: object),
-                object != Self.shared, object != Self.foreign,
-                current.encryption?.key.kind != .customer
+            guard let current = try await coordinator.newestVersion(of: object), object != Self.shared,
+                object != Self.foreign, current.encryption?.key.kind != .customer
             else { continue }
             guard let replica = self.target.log(of: object).last?.version else {
                 return "the target lacks \(object)"
@@ -228,12 +204,11 @@ extension ReplicationClient {
         guard let last = self.target.log(of: source).last else { return nil }
         guard last.state == .deleted else {
             // A late sender may bring a deleted key back.
-            return last.arrived < self.deleted.withLock({ $0[source] }) ?? 0
-                ? "the target keeps \(source)" : nil
+            return last.arrived < self.deleted.withLock({ $0[source] }) ?? 0 ? "the target keeps \(source)" : nil
         }
-        guard self.scenario.hasExactClocks,
-            last.arrived < self.target.log(of: copy).first?.arrived ?? .max
-        else { return nil }
+        guard self.scenario.hasExactClocks, last.arrived < self.target.log(of: copy).first?.arrived ?? .max else {
+            return nil
+        }
         return "the target has had neither \(source) nor its copy"
     }
 }

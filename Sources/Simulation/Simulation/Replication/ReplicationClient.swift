@@ -16,8 +16,7 @@ final class ReplicationClient: Sendable {
     static let moves = Array(
         zip(
             ReplicationClient.names("from", count: 5),
-            ReplicationClient.names("to", count: 4)
-                + ReplicationClient.names("to", count: 1, in: "replicated-too")
+            ReplicationClient.names("to", count: 4) + ReplicationClient.names("to", count: 1, in: "replicated-too")
         )
     )
     /// Each is written before its predecessor is deleted, while the target refuses them.
@@ -33,10 +32,8 @@ final class ReplicationClient: Sendable {
     /// A third site replicates to this one.
     static let foreign = ReplicationClient.names("foreign", count: 1)[0]
     static let all = Array(
-        [
-            early, busy, moves.map(\.0), moves.map(\.1), dumps, expiring, destroyed,
-            [overwritten, shared, foreign],
-        ].joined()
+        [early, busy, moves.map(\.0), moves.map(\.1), dumps, expiring, destroyed, [overwritten, shared, foreign]]
+            .joined()
     )
     static let bucket = ReplicationClient.foreign.bucket.name
     /// It has its target from the start.
@@ -64,9 +61,7 @@ final class ReplicationClient: Sendable {
     var simulator: Simulator { self.cluster.simulator }
     private var keepsVersions: Bool { self.scenario.seed.isMultiple(of: 2) }
 
-    private static func names(_ prefix: String, count: Int, in bucket: String = "replicated")
-        -> [ObjectName]
-    {
+    private static func names(_ prefix: String, count: Int, in bucket: String = "replicated") -> [ObjectName] {
         (0..<count).compactMap { index in
             BucketName(bucket).flatMap { bucket in
                 ObjectKey("\(prefix)\(index)").map { ObjectName(bucket, $0) }
@@ -77,11 +72,7 @@ final class ReplicationClient: Sendable {
     /// - Returns: whether the remote and the buckets exist afterwards.
     func createBucket() async -> Bool {
         var settings = BucketSettings(versioning: self.keepsVersions ? .enabled : .never)
-        let rule = LifecycleRule(
-            id: "soon",
-            filter: .init(prefix: "expiring"),
-            expiration: .days(1)
-        )
+        let rule = LifecycleRule(id: "soon", filter: .init(prefix: "expiring"), expiration: .days(1))
         settings[.lifecycle] = LifecycleRules([rule]).encoded
         return await self.execute("create the bucket") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
@@ -89,8 +80,8 @@ final class ReplicationClient: Sendable {
             var other = settings
             other[.replication] = SimulatedTarget.rules.encoded
             for (name, settings) in [(Self.bucket, settings), (Self.otherBucket, other)] {
-                do { try await coordinator.createBucket(name, settings: settings) } catch let
-                    error as ClusterError where error.code == .bucketAlreadyOwned
+                do { try await coordinator.createBucket(name, settings: settings) } catch let error as ClusterError
+                    where error.code == .bucketAlreadyOwned
                 {}
                 let id = try await coordinator.bucket(name).id
                 self.target.ids.withLock { $0[name] = id }
@@ -101,15 +92,11 @@ final class ReplicationClient: Sendable {
     /// Plays until about `end`, in virtual nanoseconds.
     func run(until end: UInt64) async {
         let background = self.simulator.environment().background
-        let results = await background.map(Array(0...Self.early.count), width: Self.early.count + 1)
-        { index in
+        let results = await background.map(Array(0...Self.early.count), width: Self.early.count + 1) { index in
             await self.sleep(upTo: 300)
             if index < Self.early.count { return await self.put(Self.early[index]) != nil }
             return await self.execute("start") {
-                try await $0.set(
-                    .document(.replication, SimulatedTarget.rules.encoded),
-                    of: Self.bucket
-                )
+                try await $0.set(.document(.replication, SimulatedTarget.rules.encoded), of: Self.bucket)
             } != nil
         }
         guard results.last == true else { return }
@@ -215,11 +202,7 @@ final class ReplicationClient: Sendable {
     }
 
     /// Lets the target refuse some keys during a story, and for some `seconds` after it.
-    private func refusing(
-        _ objects: [ObjectName],
-        outlasting seconds: UInt64 = 8,
-        story: () async -> Void
-    ) async {
+    private func refusing(_ objects: [ObjectName], outlasting seconds: UInt64 = 8, story: () async -> Void) async {
         let names = objects.map(self.target.name)
         self.target.refused.withLock { $0.names.formUnion(names) }
         await story()
@@ -258,10 +241,7 @@ final class ReplicationClient: Sendable {
             request.replica = ReplicaAttributes(of: source, source: 0, replacing: nil)
         }
         return await self.execute("put \(name)") { [request] in
-            try await $0.put(
-                request,
-                body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0)
-            )
+            try await $0.put(request, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0))
         }
     }
 
@@ -285,10 +265,9 @@ final class ReplicationClient: Sendable {
 extension Scenario {
     mutating func exposeReplicationBug(_ bug: InjectedBug) -> Bool {
         switch bug {
-        case .replicaSentOn, .unmarkedObjectReplaced, .destructionPassedOn,
-            .comparisonRestoresOldVersion, .deletionOvertakesWrites, .copyTrustsName,
-            .unsentWriteLeavesNoGap, .deletionOvertakesFailure, .deletionOvertakesCopy,
-            .refusedVersionDropped, .newTargetNotCompared:
+        case .replicaSentOn, .unmarkedObjectReplaced, .destructionPassedOn, .comparisonRestoresOldVersion,
+            .deletionOvertakesWrites, .copyTrustsName, .unsentWriteLeavesNoGap, .deletionOvertakesFailure,
+            .deletionOvertakesCopy, .refusedVersionDropped, .newTargetNotCompared:
             break
         case .unsentVersionExpires: self.expiresObjects = true
         case .acknowledgementIgnoresChange, .replicaSentUnconditionally:

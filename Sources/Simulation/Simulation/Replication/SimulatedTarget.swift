@@ -103,11 +103,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
             self.profile.keepsVersions || log[index].state != .deleted
         else { return TargetObject(name, state: .empty) }
         let object = log[index].version.map { version in
-            var object = RemoteObject(
-                etag: version.etag,
-                size: version.size,
-                modified: version.lastModified
-            )
+            var object = RemoteObject(etag: version.etag, size: version.size, modified: version.lastModified)
             object.versionID = "\(index)"
             object.checksum = version.checksums.first
             return object
@@ -130,8 +126,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         twin: TargetObject?,
         replacing old: TargetObject
     ) async throws {
-        if self.refused.withLock({ $0.names.contains(old.name) || $0.etags.contains(version.etag) })
-        {
+        if self.refused.withLock({ $0.names.contains(old.name) || $0.etags.contains(version.etag) }) {
             throw RemoteError(.sourceDenied, "403 QuotaExceeded")
         }
         var digest = Digest(.md5)
@@ -147,8 +142,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         try await self.append(Entry(state: .replica(mark), version: version, md5: md5), after: old)
     }
 
-    package func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws
-    {
+    package func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws {
         try await self.travel()
         if keepsEdits { return }
         self.logs.withLock { $0[replica.name]?[Self.index(of: replica)].edits.append(version) }
@@ -158,9 +152,11 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         try await self.append(Entry(state: .deleted), after: replica)
     }
 
-    package func keys(of bucket: String, after position: ObjectKey?, limit: Int) -> (
-        keys: [ObjectKey], isTruncated: Bool
-    ) {
+    package func keys(
+        of bucket: String,
+        after position: ObjectKey?,
+        limit: Int
+    ) -> (keys: [ObjectKey], isTruncated: Bool) {
         preconditionFailure("The profile has no points.")
     }
 
@@ -175,10 +171,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
     private func append(_ entry: Entry, after old: TargetObject) async throws {
         try await self.travel()
         let present = self.logs.withLock { $0[old.name]?.last?.state } ?? .empty
-        guard
-            !self.profile.isTriolet || present == old.state
-                || Set([present, old.state]) == [.empty, .deleted]
-        else {
+        guard !self.profile.isTriolet || present == old.state || Set([present, old.state]) == [.empty, .deleted] else {
             throw RemoteError(.targetChanged, "412")
         }
         var entry = entry
@@ -189,12 +182,8 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
 
     /// The way of a request, or that of its answer.
     private func travel() async throws(RemoteError) {
-        let fate =
-            self.hasFaults.load(ordering: .relaxed)
-            ? self.simulator.draw { $0.number(in: 0...19) } : 19
-        await self.simulator.sleep(
-            nanoseconds: fate == 0 ? 2_000_000_000 : UInt64(fate) * 1_000_000
-        )
+        let fate = self.hasFaults.load(ordering: .relaxed) ? self.simulator.draw { $0.number(in: 0...19) } : 19
+        await self.simulator.sleep(nanoseconds: fate == 0 ? 2_000_000_000 : UInt64(fate) * 1_000_000)
         guard fate == 1 || self.isDown.load(ordering: .relaxed) else { return }
         throw RemoteError(.sourceUnavailable, "the connection is lost")
     }

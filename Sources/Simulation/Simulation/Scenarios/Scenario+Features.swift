@@ -13,9 +13,7 @@ extension Scenario {
     /// Runs per 1,000 that have each feature, whatever the others are.
     private static let featurePermille = 330
 
-    private static let jobOperations: [JobDefinition.Operation] = [
-        .import, .fork, .rollback, .copy, .move, .delete,
-    ]
+    private static let jobOperations: [JobDefinition.Operation] = [.import, .fork, .rollback, .copy, .move, .delete]
 
     /// The features of this run.
     package var features: [Feature] {
@@ -42,11 +40,9 @@ extension Scenario {
     mutating func drawFeatures() {
         var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
         let drawn = Feature.allCases.filter {
-            ![.imports, .events, .replication, .points].contains($0)
-                && random.chance(permille: Self.featurePermille)
+            ![.imports, .events, .replication, .points].contains($0) && random.chance(permille: Self.featurePermille)
         }
-        for feature in drawn
-        where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
+        for feature in drawn where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
             self.add(feature)
         }
         if random.chance(permille: 500) || self.hasLongTransfers { self.drawDrills() }

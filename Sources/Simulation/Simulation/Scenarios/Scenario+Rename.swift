@@ -9,8 +9,7 @@ extension Scenario {
         self.workload.chunkedPermille = 300
         self.workload.conditionPermille = 100
         self.workload.weights = [
-            (.put, 20), (.get, 25), (.head, 10), (.delete, 5), (.copy, 10), (.list, 8),
-            (.rename, 50), (.upload, 5),
+            (.put, 20), (.get, 25), (.head, 10), (.delete, 5), (.copy, 10), (.list, 8), (.rename, 50), (.upload, 5),
         ]
         self.injectedDelays[.rename] = InjectedDelay(300, 1_000...200_000, crashPermille: 200)
     }

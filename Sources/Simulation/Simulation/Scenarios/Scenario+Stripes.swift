@@ -23,9 +23,7 @@ extension Scenario {
 
     /// Adds a fault that damages chunks of one machine, if the others keep theirs.
     mutating func addFault(_ kind: FaultPlan.Kind) {
-        guard self.nodes >= 3, self.layoutChanges == nil, self.faults != .none,
-            !self.faults.has(kind)
-        else { return }
+        guard self.nodes >= 3, self.layoutChanges == nil, self.faults != .none, !self.faults.has(kind) else { return }
         self.faults.kinds.append(kind)
     }
 
@@ -35,8 +33,7 @@ extension Scenario {
         switch bug {
         case .stripeWithoutSpare, .unreachableIsZero: self.writeStripes(under: [.rollingIsolation])
         case .handoffDroppedBeforeParity:
-            // A full node gets no chunks, while repair rounds run and all machines can be
-            // inspected.
+            // A full node gets no chunks, while repair rounds run and all machines can be inspected.
             self.writeStripes(under: [.fullDisks])
             self.repairsOften = true
             self.phase = .seconds(5)

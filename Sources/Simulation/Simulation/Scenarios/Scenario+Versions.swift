@@ -5,8 +5,8 @@ extension Scenario {
     /// Enables and suspends versioning and deletes noncurrent versions, among other operations.
     package mutating func keepVersions() {
         self.workload.weights = [
-            (.put, 30), (.get, 20), (.delete, 15), (.copy, 25), (.list, 8), (.setVersioning, 5),
-            (.deleteVersion, 15), (.upload, 20),
+            (.put, 30), (.get, 20), (.delete, 15), (.copy, 25), (.list, 8), (.setVersioning, 5), (.deleteVersion, 15),
+            (.upload, 20),
         ]
         self.workload.versions.clients = 3
     }
@@ -21,10 +21,9 @@ extension Scenario {
     /// Exposes bugs of archive pages.
     mutating func exposeArchiveBug(_ bug: InjectedBug) -> Bool {
         switch bug {
-        case .movedVersionDeletedMeanwhile, .returnedVersionDeletedInRecordOnly,
-            .allDeletionsForgotten, .pagesChangedMeanwhile, .movedVersionEditedMeanwhile,
-            .pageNamedBeforeDurable, .pageBelowWithoutReference, .replacedPageReleasesVersions,
-            .versionMovedUnconfirmed:
+        case .movedVersionDeletedMeanwhile, .returnedVersionDeletedInRecordOnly, .allDeletionsForgotten,
+            .pagesChangedMeanwhile, .movedVersionEditedMeanwhile, .pageNamedBeforeDurable, .pageBelowWithoutReference,
+            .replacedPageReleasesVersions, .versionMovedUnconfirmed:
             self.archiveVersions()
         case .nullVersionArchived: self.archiveVersions([.setVersioning: 15])
         case .recordWithoutNewestVersion, .newestVersionMoved:
@@ -61,8 +60,7 @@ extension Scenario {
             self.uploadParts(under: [.lateness])
             self.workload.abortPercent = 12
             self.delay(at: .accept, 300, 50_000...500_000)
-        case .tombstonesNeverReported, .tombstoneSettledByOneReplica,
-            .differentTombstonesAreAgreement:
+        case .tombstonesNeverReported, .tombstoneSettledByOneReplica, .differentTombstonesAreAgreement:
             // A put has reached two replicas, and a deletion only one of these.
             self.contendForKeys(under: [.lateness])
             self.collectionPause = .milliseconds(10)

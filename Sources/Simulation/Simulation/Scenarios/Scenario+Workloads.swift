@@ -26,8 +26,8 @@ extension Scenario {
         self.workload.weights = [(.put, 30), (.get, 30), (.delete, 40)]
     }
 
-    /// Isolates one replica after the other so that each misses changes of many keys, while
-    /// tombstones are erased immediately.
+    /// Isolates one replica after the other so that each misses changes of many keys, while tombstones are erased
+    /// immediately.
     ///
     /// A key stays unchanged for longer than its erasure takes.
     mutating func eraseDuringIsolation() {
@@ -102,13 +102,8 @@ extension Scenario {
         self.workload.weights = [(.put, 100), (.get, 5)]
     }
 
-    /// Writes chunks to two keys while orphan searches run; unused manifests are deleted
-    /// immediately.
-    mutating func contendForManifests(
-        under faults: [FaultPlan.Kind],
-        copies: Int,
-        deletes: Int
-    ) {
+    /// Writes chunks to two keys while orphan searches run; unused manifests are deleted immediately.
+    mutating func contendForManifests(under faults: [FaultPlan.Kind], copies: Int, deletes: Int) {
         self.copyChunks(under: faults)
         self.searchesOrphans = true
         self.nodes = 3
@@ -129,11 +124,7 @@ extension Scenario {
     }
 
     /// Delays the creation of manifests, but not their chunks.
-    mutating func delayCreation(
-        at failpoint: Failpoint,
-        _ permille: Int,
-        _ microseconds: ClosedRange<Int>
-    ) {
+    mutating func delayCreation(at failpoint: Failpoint, _ permille: Int, _ microseconds: ClosedRange<Int>) {
         self.piggybacksManifests = false
         self.delay(at: failpoint, permille, microseconds)
     }

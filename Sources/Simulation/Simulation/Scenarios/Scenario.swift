@@ -28,11 +28,9 @@ package struct Scenario: Sendable {
     package var formsUnderFaults: Bool
     /// Whether orphan searches run continuously, also on references of in-flight operations.
     package var searchesOrphans: Bool
-    /// Versions that share a manifest before a child manifest is created; few, so that there are
-    /// children.
+    /// Versions that share a manifest before a child manifest is created; few, so that there are children.
     package var versionReferences: Int
-    /// Minimum size of a segment list that is stored detached from its row; small, so that there
-    /// are detached lists.
+    /// Minimum size of a segment list that is stored detached from its row; small, so that there are detached lists.
     package var detachedListBytes: Int
     /// Whether the nodes' own orphan searches skip in-flight operations.
     package var sparesInFlight: Bool
@@ -169,8 +167,7 @@ package struct Scenario: Sendable {
         if weight > 0 { self.workload.weights.append((.rename, weight)) }
     }
 
-    /// A segment takes 40 bytes: in most runs every segment list is detached, in some those of two
-    /// segments or more.
+    /// A segment takes 40 bytes: in most runs every segment list is detached, in some those of two segments or more.
     private mutating func drawDetachedLists() {
         var random = SplitMix64(seed: self.seed ^ 0x7461_696C_7300_0000)
         self.detachedListBytes = random.pick([40, 40, 40, 80, Limit.detachedListBytes])

@@ -4,9 +4,9 @@ import Runtime
 
 /// Test-case reduction: simplifies the scenario of a failing run while it still fails.
 ///
-/// Each step removes something (a kind of fault, a client, half of the time, …) and is kept if a
-/// run of the simpler scenario has the same kind of violation. A removal changes everything that
-/// follows, so each step tries several seeds.
+/// Each step removes something (a kind of fault, a client, half of the time, …) and is kept if a run of the simpler
+/// scenario has the same kind of violation. A removal changes everything that follows, so each step tries several
+/// seeds.
 package struct Shrinker {
     /// Seeds tried for each step.
     private static let seedsPerStep: UInt64 = 12
@@ -33,9 +33,7 @@ package struct Shrinker {
         while hasProgress {
             hasProgress = false
             for step in ScenarioStep.all {
-                while steps < stepsMax, let smaller = step.apply(self.scenario),
-                    self.fails(smaller, by: kind)
-                {
+                while steps < stepsMax, let smaller = step.apply(self.scenario), self.fails(smaller, by: kind) {
                     report("still fails with \(step.name)")
                     (steps, hasProgress) = (steps + 1, steps + 1 < stepsMax)
                 }
@@ -89,16 +87,13 @@ struct ScenarioStep: Sendable {
                 scenario.phase > .seconds(1) ? scenario.with { $0.phase = $0.phase / 2 } : nil
             },
             Self("no bodies of several chunks") { scenario in
-                scenario.workload.largeBodies > 0
-                    ? scenario.with { $0.workload.largeBodies = 0 } : nil
+                scenario.workload.largeBodies > 0 ? scenario.with { $0.workload.largeBodies = 0 } : nil
             },
             Self("no chunks") { scenario in
-                scenario.workload.chunkedPermille > 0
-                    ? scenario.with { $0.workload.chunkedPermille = 0 } : nil
+                scenario.workload.chunkedPermille > 0 ? scenario.with { $0.workload.chunkedPermille = 0 } : nil
             },
             Self("no conditions") { scenario in
-                scenario.workload.conditionPermille > 0
-                    ? scenario.with { $0.workload.conditionPermille = 0 } : nil
+                scenario.workload.conditionPermille > 0 ? scenario.with { $0.workload.conditionPermille = 0 } : nil
             },
             Self("no initial clock skew") { scenario in
                 scenario.skewsFromStart ? scenario.with { $0.skewsFromStart = false } : nil
@@ -108,12 +103,10 @@ struct ScenarioStep: Sendable {
                     ? scenario.with { $0.workload.bodyPauseMicroseconds = 0 } : nil
             },
             Self("no affinity of keys to nodes") { scenario in
-                scenario.workload.affinityPermille > 0
-                    ? scenario.with { $0.workload.affinityPermille = 0 } : nil
+                scenario.workload.affinityPermille > 0 ? scenario.with { $0.workload.affinityPermille = 0 } : nil
             },
             Self("one client less") { scenario in
-                scenario.workload.clients > 1
-                    ? scenario.with { $0.workload.clients -= 1 } : nil
+                scenario.workload.clients > 1 ? scenario.with { $0.workload.clients -= 1 } : nil
             },
             Self("one key less") { scenario in
                 scenario.workload.keys > 1 ? scenario.with { $0.workload.keys -= 1 } : nil
@@ -162,8 +155,9 @@ extension Scenario {
         let workload = self.workload
         let kinds = self.faults.kinds.map { ".\($0.rawValue)" }.joined(separator: ", ")
         let pause = self.faults.pauseMicroseconds
-        let weights = workload.weights.filter { $0.weight > 0 }
-            .map { "(.\($0.kind.rawValue), \($0.weight))" }.joined(separator: ", ")
+        let weights = workload.weights.filter { $0.weight > 0 }.map { "(.\($0.kind.rawValue), \($0.weight))" }.joined(
+            separator: ", "
+        )
         var lines = [
             "var scenario = Scenario(seed: \(self.seed))",
             "scenario.nodes = \(self.nodes)",
@@ -222,9 +216,7 @@ extension Scenario {
         ]
         if let changes = self.layoutChanges {
             lines.append("scenario.layoutChanges?.scrapPermille = \(changes.scrapPermille)")
-            lines.append(
-                "scenario.layoutChanges?.usesRemainingNodes = \(changes.usesRemainingNodes)"
-            )
+            lines.append("scenario.layoutChanges?.usesRemainingNodes = \(changes.usesRemainingNodes)")
         }
         if let pause = self.collectionPause {
             lines.append("scenario.collectionPause = .milliseconds(\(pause.milliseconds))")

@@ -5,10 +5,9 @@ import Synchronization
 
 /// Reads volumes that the index does not know into it, while the store serves.
 ///
-/// Problem: a disk that returns, or an index that is rebuilt, needs all volumes read, which takes
-/// days. Idea: each such volume has a position that is stored with the rows found before it. What
-/// lies behind the position is unknown. Invariant: nothing behind a position is punched, and the
-/// volume is neither appended to, nor compacted, nor removed.
+/// Problem: a disk that returns, or an index that is rebuilt, needs all volumes read, which takes days. Idea: each such
+/// volume has a position that is stored with the rows found before it. What lies behind the position is unknown.
+/// Invariant: nothing behind a position is punched, and the volume is neither appended to, nor compacted, nor removed.
 ///
 /// Source: docs/protocol/disks.md, "Scans".
 struct BackgroundScan {
@@ -25,8 +24,7 @@ struct BackgroundScan {
     /// - Returns: false if the disk has no such volume left, or is out of service.
     func step() async throws(ChunkStoreError) -> Bool {
         try self.store.checkService()
-        guard let number = self.disk.state.withLock({ $0.unscanned.first }),
-            let volume = self.store.acquire(number)
+        guard let number = self.disk.state.withLock({ $0.unscanned.first }), let volume = self.store.acquire(number)
         else { return false }
         defer { volume.users.leave() }
         do throws(ChunkStoreError) { try await self.scan(volume) } catch {
@@ -47,18 +45,12 @@ struct BackgroundScan {
         await self.store.environment.failpoint(.batch)
         let isLast = scan.position >= scan.size
         // An older state of a volume may have tombstones beyond its end.
-        let holes = try await self.insert(
-            scan.found,
-            upTo: isLast ? .max : scan.position,
-            of: volume
-        )
+        let holes = try await self.insert(scan.found, upTo: isLast ? .max : scan.position, of: volume)
         if !holes.isEmpty { try await self.store.punch([(volume, holes)]) }
         if isLast { try await self.finish(volume) } else { try await self.store.freeSpace() }
     }
 
-    private func read(_ volume: Volume, from start: UInt64) async throws(ChunkStoreError)
-        -> VolumeScan
-    {
+    private func read(_ volume: Volume, from start: UInt64) async throws(ChunkStoreError) -> VolumeScan {
         try await self.disk.run { _ throws(DiskError) in
             var scan = VolumeScan(
                 file: volume.file,
@@ -79,9 +71,11 @@ struct BackgroundScan {
     /// Inserts the records before `end` into the index, and moves the volume's position there.
     ///
     /// - Returns: the extents with a tombstone: dropped records, and second copies of chunks.
-    private func insert(_ found: [VolumeScan.Found], upTo end: UInt64, of volume: Volume)
-        async throws(ChunkStoreError) -> [Volume.Extent]
-    {
+    private func insert(
+        _ found: [VolumeScan.Found],
+        upTo end: UInt64,
+        of volume: Volume
+    ) async throws(ChunkStoreError) -> [Volume.Extent] {
         let names = Set(found.map(\.name)).sorted()
         for name in names { await self.store.beginWriting(name) }
         defer { for name in names { self.store.endWriting(name) } }
@@ -89,15 +83,9 @@ struct BackgroundScan {
             // The rows of a failed disk are deleted under the same lock, and must not come back.
             guard self.disk.isInService, let start = volume.scanPosition else { throw .full }
             let dropped = try await self.tombstones(in: start..<end, of: volume)
-            let changes = try await self.changes(
-                for: found.filter { dropped[$0.row.place.offset] == nil }
-            )
+            let changes = try await self.changes(for: found.filter { dropped[$0.row.place.offset] == nil })
             var batch = changes.batch
-            let position = VolumeRow(
-                nonce: volume.nonce,
-                checkpoint: min(end, volume.end),
-                isScanning: true
-            )
+            let position = VolumeRow(nonce: volume.nonce, checkpoint: min(end, volume.end), isScanning: true)
             #if INJECTED_BUGS
             if self.store.settings.injectedBugs.contains(.scanPositionBeforeRows) {
                 try await self.store.index.checkpoint([volume.number: position])
@@ -147,17 +135,17 @@ struct BackgroundScan {
     }
 
     /// The lengths of the dropped records that begin in an extent, by their offsets.
-    private func tombstones(in extent: Volume.Extent, of volume: Volume)
-        async throws(ChunkStoreError) -> [UInt64: UInt64]
-    {
+    private func tombstones(
+        in extent: Volume.Extent,
+        of volume: Volume
+    ) async throws(ChunkStoreError) -> [UInt64: UInt64] {
         func key(_ offset: UInt64) -> [UInt8] {
             ChunkKey.tombstone(RecordPlace(volume: volume.number, offset: offset))
         }
         var lengths: [UInt64: UInt64] = [:]
-        try await self.store.index.forEachTombstone(
-            from: key(extent.lowerBound),
-            to: key(extent.upperBound)
-        ) { lengths[$0.offset] = $1 }
+        try await self.store.index.forEachTombstone(from: key(extent.lowerBound), to: key(extent.upperBound)) {
+            lengths[$0.offset] = $1
+        }
         return lengths
     }
 
@@ -165,8 +153,8 @@ struct BackgroundScan {
 
     /// Makes the volume an ordinary one.
     ///
-    /// The end of a disk's last volume counts as a loss, which puts all surveys out of date that
-    /// have not seen its chunks.
+    /// The end of a disk's last volume counts as a loss, which puts all surveys out of date that have not seen its
+    /// chunks.
     private func finish(_ volume: Volume) async throws(ChunkStoreError) {
         let isLast = self.disk.state.withLock { $0.unscanned.count == 1 }
         var isAnnounced = isLast

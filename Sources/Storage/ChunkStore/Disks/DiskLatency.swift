@@ -55,8 +55,7 @@ struct DiskLatency: Sendable {
 
     /// Zero without operations.
     var mean: Duration {
-        (self.current.busy + self.previous.busy)
-            / max(1, self.current.operations + self.previous.operations)
+        (self.current.busy + self.previous.busy) / max(1, self.current.operations + self.previous.operations)
     }
 
     var longest: Duration { max(self.current.longest, self.previous.longest) }

@@ -14,10 +14,7 @@ package struct DiskLocation: Sendable {
     let open: @Sendable (_ isNew: Bool) async throws(DiskError) -> any Disk
 
     /// Unless the disk `isNew`, `open` must fail without a write if the directory has no mark.
-    package init(
-        path: String,
-        open: @escaping @Sendable (_ isNew: Bool) async throws(DiskError) -> any Disk
-    ) {
+    package init(path: String, open: @escaping @Sendable (_ isNew: Bool) async throws(DiskError) -> any Disk) {
         self.path = path
         self.open = open
     }

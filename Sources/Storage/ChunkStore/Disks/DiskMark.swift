@@ -34,9 +34,7 @@ struct DiskMark: Hashable, Sendable, BinaryRecord {
         do { bytes = try await file.read(Self.byteCount, at: 0) } catch { failure = error }
         await file.close()
         if let failure, failure == DiskMonitor.failure { throw failure }
-        guard let bytes, let mark = try? Self(decoding: Array(bytes.readableBytesView)) else {
-            return nil
-        }
+        guard let bytes, let mark = try? Self(decoding: Array(bytes.readableBytesView)) else { return nil }
         self = mark
     }
 
@@ -69,9 +67,9 @@ struct DiskMark: Hashable, Sendable, BinaryRecord {
 
     /// Reads and syncs the mark of a directory; returns false if there is none.
     ///
-    /// The kernel lists the files of a dead device from its cache, and a disk that is full or idle
-    /// gets no write that could fail. A frozen file system reads and syncs, so the probe also
-    /// punches a hole behind the file's end: that needs write access, and endangers no byte.
+    /// The kernel lists the files of a dead device from its cache, and a disk that is full or idle gets no write that
+    /// could fail. A frozen file system reads and syncs, so the probe also punches a hole behind the file's end: that
+    /// needs write access, and endangers no byte.
     static func probe(in directory: any Disk) async throws(DiskError) -> Bool {
         guard try await directory.list().contains(DiskLocation.markName) else { return false }
         let file = try await directory.open(DiskLocation.markName)

@@ -7,9 +7,8 @@ import Synchronization
 ///     timely ── 2 s ──► stalled ── 6 s ──► overdue ── 52 s ──► dead
 ///        ▲─────────────────┴──────────────────┘ the oldest operation ends
 ///
-/// An operation's time counts from when it is the oldest one in flight. So a long queue on a
-/// healthy disk is no stall, and one bad sector is, although the cache answers other reads.
-/// Source: docs/protocol/disks.md.
+/// An operation's time counts from when it is the oldest one in flight. So a long queue on a healthy disk is no stall,
+/// and one bad sector is, although the cache answers other reads. Source: docs/protocol/disks.md.
 final class DiskMonitor: Sendable {
     enum Response: Comparable, Sendable {
         case timely, stalled, overdue, dead
@@ -107,11 +106,10 @@ final class DiskMonitor: Sendable {
 
     /// Executes one operation of the disk.
     ///
-    /// A system call cannot be interrupted. So the operation of a disk that fails alone has a task
-    /// of its own, which the caller can leave behind.
+    /// A system call cannot be interrupted. So the operation of a disk that fails alone has a task of its own, which
+    /// the caller can leave behind.
     ///
-    /// - Throws: the operation's error, or ``failure`` after ``close()``. The operation may still
-    ///   take effect then.
+    /// - Throws: the operation's error, or ``failure`` after ``close()``. The operation may still take effect then.
     func run<Value: Sendable>(
         _ operation: @escaping @Sendable () async throws(DiskError) -> Value
     ) async throws(DiskError) -> Value {
@@ -166,9 +164,7 @@ final class DiskMonitor: Sendable {
     private func end(_ number: UInt64) -> Bool {
         let now = self.environment.time.now
         return self.state.withLock { state in
-            guard let index = state.running.firstIndex(where: { $0.number == number }) else {
-                return false
-            }
+            guard let index = state.running.firstIndex(where: { $0.number == number }) else { return false }
             state.running.remove(at: index)
             guard index == 0 else { return true }
             state.latency.record(now.elapsed(since: state.oldestSince), at: now)

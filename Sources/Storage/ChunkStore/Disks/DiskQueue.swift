@@ -3,10 +3,10 @@ import Synchronization
 
 /// The reads, or the writes, of one disk: their memory, and how long their callers wait.
 ///
-/// Problem: a request that waits for a disk holds memory and locks of the whole node. Idea: the
-/// disk's part of the request runs in a task that holds only the disk's memory, and the caller
-/// leaves it behind when the disk stalls. Invariant: at most ``waitersMax`` callers wait for the
-/// further disks that are stalled, and no request for one that is overdue.
+/// Problem: a request that waits for a disk holds memory and locks of the whole node. Idea: the disk's part of the
+/// request runs in a task that holds only the disk's memory, and the caller leaves it behind when the disk stalls.
+/// Invariant: at most ``waitersMax`` callers wait for the further disks that are stalled, and no request for one that
+/// is overdue.
 ///
 /// Source: docs/protocol/disks.md.
 final class DiskQueue: Sendable {
@@ -18,8 +18,8 @@ final class DiskQueue: Sendable {
         case long
         /// Until it is out of service; the caller does not begin while it is stalled.
         ///
-        /// A disk may need half a minute to report a bad sector. Background work that left earlier
-        /// would read that sector again and again, and never get past it.
+        /// A disk may need half a minute to report a bad sector. Background work that left earlier would read that
+        /// sector again and again, and never get past it.
         case untilFailure
     }
 
@@ -37,11 +37,8 @@ final class DiskQueue: Sendable {
         /// This disk's part of ``DiskQueue/waitersMax``.
         var waitersMax = DiskQueue.waitersMax
 
-        func admits(_ patience: Patience, behind others: Int, at response: DiskMonitor.Response)
-            -> Bool
-        {
-            response == .timely
-                || response == .stalled && patience == .long && others < self.waitersMax
+        func admits(_ patience: Patience, behind others: Int, at response: DiskMonitor.Response) -> Bool {
+            response == .timely || response == .stalled && patience == .long && others < self.waitersMax
         }
     }
 
@@ -115,8 +112,7 @@ final class DiskQueue: Sendable {
         _ work: () async throws(ChunkStoreError) -> Value
     ) async throws(ChunkStoreError) -> Value {
         let cost = bytes == 0 ? DiskShares.seekCost : bytes + self.overhead
-        return try await self.scheduler.run(priority, cost: cost) {
-            () async throws(ChunkStoreError) in
+        return try await self.scheduler.run(priority, cost: cost) { () async throws(ChunkStoreError) in
             guard bytes > 0 else { return try await work() }
             let share = min(max(bytes, Self.requestBytesMin), self.memory.total)
             await self.memory.take(share)
@@ -148,9 +144,7 @@ final class DiskQueue: Sendable {
     private func enter(_ patience: Patience, abort: (@Sendable () -> Void)?) -> UInt64? {
         let response = self.monitor.response
         return self.state.withLock { state in
-            guard state.admits(patience, behind: state.waiters.count, at: response) else {
-                return nil
-            }
+            guard state.admits(patience, behind: state.waiters.count, at: response) else { return nil }
             state.lastNumber += 1
             state.waiters.append(Waiter(number: state.lastNumber, patience: patience, abort: abort))
             return state.lastNumber
@@ -165,9 +159,7 @@ final class DiskQueue: Sendable {
     @discardableResult
     private func leave(_ number: UInt64) -> Bool {
         self.state.withLock { state in
-            guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
-                return false
-            }
+            guard let index = state.waiters.firstIndex(where: { $0.number == number }) else { return false }
             state.waiters.remove(at: index)
             return true
         }

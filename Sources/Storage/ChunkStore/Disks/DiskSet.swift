@@ -6,9 +6,8 @@ import Wire
 
 /// The disks of a chunk store, and the choice of the disk for each new record.
 ///
-/// Problem: a node has several disks, and each can fail alone. Idea: the index and all metadata
-/// stay on disk 0, and further disks hold only chunks, which repair can replace. The chunks of one
-/// stripe go to different disks.
+/// Problem: a node has several disks, and each can fail alone. Idea: the index and all metadata stay on disk 0, and
+/// further disks hold only chunks, which repair can replace. The chunks of one stripe go to different disks.
 ///
 /// Invariant: a store that has further disks writes no new chunks to disk 0.
 ///
@@ -88,12 +87,7 @@ final class DiskSet: Sendable {
 
     private func readRows() async throws(ChunkStoreError) {
         let rows = try await onEngine { () async throws(EngineError) in
-            try await self.index.engine.scan(
-                .node,
-                from: ChunkKey.disks,
-                to: ChunkKey.disksEnd,
-                limit: 256
-            )
+            try await self.index.engine.scan(.node, from: ChunkKey.disks, to: ChunkKey.disksEnd, limit: 256)
         }
         for (key, value) in rows where key.count == 2 {
             // A damaged row keeps its number taken, and its disk counts as missing.
@@ -227,16 +221,18 @@ final class DiskSet: Sendable {
 
     /// Chooses the disk of a record (rule E29); ``endPlacement(of:)`` must follow its insertion.
     ///
-    /// Of the disks with room it considers those with the fewest chunks of the same stripe, each in
-    /// proportion to its free space. A stalled disk comes last of all, and so does a slow one
-    /// beside a fast one. Without a fast one all are overloaded, and stripes stay apart.
+    /// Of the disks with room it considers those with the fewest chunks of the same stripe, each in proportion to its
+    /// free space. A stalled disk comes last of all, and so does a slow one beside a fast one. Without a fast one all
+    /// are overloaded, and stripes stay apart.
     ///
     /// Records with the same random `ticket` go to the same disk, as far as their stripes allow.
     ///
     /// - Returns: nil if every disk that gets new chunks is among `tried`.
-    func place(_ record: PendingRecord, excluding tried: [UInt8], ticket: UInt64? = nil)
-        async throws(ChunkStoreError) -> VolumeDisk?
-    {
+    func place(
+        _ record: PendingRecord,
+        excluding tried: [UInt8],
+        ticket: UInt64? = nil
+    ) async throws(ChunkStoreError) -> VolumeDisk? {
         // The first further disk may have been added since the record has got its attachment.
         guard self.hasFurther, record.attachment == nil || self.takesAttachments else {
             return tried.isEmpty ? self.first : nil
@@ -269,8 +265,7 @@ final class DiskSet: Sendable {
     func isCrowded(_ name: ChunkName, on disk: UInt8) async throws(ChunkStoreError) -> Bool {
         let siblings = try await self.siblings(of: name)
         return self.accepting.contains {
-            $0.roomBytes > 0 && !$0.isSlow
-                && siblings[$0.number, default: 0] < siblings[disk, default: 0]
+            $0.roomBytes > 0 && !$0.isSlow && siblings[$0.number, default: 0] < siblings[disk, default: 0]
         }
     }
 
@@ -293,11 +288,7 @@ final class DiskSet: Sendable {
         return counts
     }
 
-    private static func draw(
-        from disks: [VolumeDisk],
-        _ siblings: [UInt8: Int],
-        _ ticket: UInt64
-    ) -> VolumeDisk? {
+    private static func draw(from disks: [VolumeDisk], _ siblings: [UInt8: Int], _ ticket: UInt64) -> VolumeDisk? {
         let roomy = disks.map { (disk: $0, room: $0.roomBytes) }.filter { $0.room > 0 }
         let fewest = roomy.map { siblings[$0.disk.number, default: 0] }.min()
         let best = roomy.filter { siblings[$0.disk.number, default: 0] == fewest }

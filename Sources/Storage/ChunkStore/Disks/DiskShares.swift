@@ -2,9 +2,9 @@ import Runtime
 
 /// Decides when background work may use a disk, so that each priority gets its share; pure.
 ///
-/// Problem: a disk serves whatever is in flight, so background work delays clients, and many
-/// clients crowd it out. Idea: a window bounds the background work in flight, and a token bucket
-/// bounds the time for which it delays higher priorities. Clients are counted, and never wait here.
+/// Problem: a disk serves whatever is in flight, so background work delays clients, and many clients crowd it out.
+/// Idea: a window bounds the background work in flight, and a token bucket bounds the time for which it delays higher
+/// priorities. Clients are counted, and never wait here.
 ///
 /// Source: docs/protocol/background-work.md.
 struct DiskShares: Sendable {
@@ -43,8 +43,7 @@ struct DiskShares: Sendable {
 
     /// Accounts for the time since the last call, which must precede each change of the loads.
     ///
-    /// The requests in flight share that time by their costs. Time without a request of a higher
-    /// priority is free.
+    /// The requests in flight share that time by their costs. Time without a request of a higher priority is free.
     mutating func advance(to now: MonotonicInstant) {
         let seconds = now.elapsed(since: self.updated) / .seconds(1)
         let total = Double(self.loads.reduce(0, +))
@@ -53,10 +52,7 @@ struct DiskShares: Sendable {
             let index = priority.rawValue
             let used = self.load(above: priority) > 0 ? Double(self.loads[index]) / total : 0
             let credit = self.credits[index] + (Self.share(of: priority) - used) * seconds
-            self.credits[index] = min(
-                max(credit, Self.creditRange.lowerBound),
-                Self.creditRange.upperBound
-            )
+            self.credits[index] = min(max(credit, Self.creditRange.lowerBound), Self.creditRange.upperBound)
         }
     }
 

@@ -7,8 +7,8 @@ import Wire
 ///
 ///     incarnation u32 | count in that incarnation u32
 ///
-/// Under 0x84 it is the last loss of a disk or of volumes, and under 0x85 and the place of a
-/// record the discovery of its damage. Format: docs/format/volumes.md, "Losses".
+/// Under 0x84 it is the last loss of a disk or of volumes, and under 0x85 and the place of a record the discovery of
+/// its damage. Format: docs/format/volumes.md, "Losses".
 struct LossRow: Hashable, Sendable, BinaryRecord {
     let number: UInt64
 
@@ -21,8 +21,8 @@ struct LossRow: Hashable, Sendable, BinaryRecord {
 
 /// Remembers, durably, that chunks were lost which the node had acknowledged.
 ///
-/// Each loss has a number that is higher than those of all earlier ones, so other nodes can tell
-/// whether a repair round has followed it. Source: docs/protocol/redundancy.md.
+/// Each loss has a number that is higher than those of all earlier ones, so other nodes can tell whether a repair round
+/// has followed it. Source: docs/protocol/redundancy.md.
 final class LossLog: Sendable {
     /// Damaged records that are remembered; the next scrub finds further ones again.
     private static let damagedMax = 100_000
@@ -61,12 +61,7 @@ final class LossLog: Sendable {
         var start = ChunkKey.diskLoss
         while true {
             let page = try await onEngine { () async throws(EngineError) in
-                try await self.index.engine.scan(
-                    .node,
-                    from: start,
-                    to: ChunkKey.damagedEnd,
-                    limit: Self.pageRows
-                )
+                try await self.index.engine.scan(.node, from: start, to: ChunkKey.damagedEnd, limit: Self.pageRows)
             }
             self.state.withLock { state in
                 for (key, value) in page {
@@ -119,9 +114,7 @@ final class LossLog: Sendable {
 
     func recordDamage(at place: RecordPlace) async {
         let number: UInt64? = self.state.withLock { state in
-            guard state.damaged.count < Self.damagedMax, state.damaged.insert(place).inserted else {
-                return nil
-            }
+            guard state.damaged.count < Self.damagedMax, state.damaged.insert(place).inserted else { return nil }
             state.damage = self.nextNumber(&state)
             return state.damage
         }

@@ -19,15 +19,8 @@ struct MonitoredDisk: Disk {
     }
 
     /// Opens the directory of a further disk, which may hang from the first call on.
-    init(_ location: DiskLocation, isNew: Bool, environment: Environment, logger: Logger)
-        async throws(DiskError)
-    {
-        let monitor = DiskMonitor(
-            of: location.path,
-            failsAlone: true,
-            environment: environment,
-            logger: logger
-        )
+    init(_ location: DiskLocation, isNew: Bool, environment: Environment, logger: Logger) async throws(DiskError) {
+        let monitor = DiskMonitor(of: location.path, failsAlone: true, environment: environment, logger: logger)
         self.monitor = monitor
         self.directory = try await monitor.run { () async throws(DiskError) in
             try await location.open(isNew)
@@ -74,17 +67,13 @@ private struct MonitoredFile: DiskFile {
         }
     }
 
-    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse)
-        async throws(DiskError)
-    {
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError) {
         try await self.monitor.run { () async throws(DiskError) in
             try await self.file.write(buffers, at: offset, cache)
         }
     }
 
-    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError)
-        -> ByteBuffer
-    {
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer {
         try await self.monitor.run { () async throws(DiskError) in
             try await self.file.read(count, at: offset, cache)
         }

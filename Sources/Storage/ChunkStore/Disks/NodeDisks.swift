@@ -55,9 +55,7 @@ package struct NodeDisks: Sendable {
                 ?? DiskStatus(
                     number: number,
                     path: row.path,
-                    state: .outOfService(
-                        reason: unused[row.path] ?? "it was not found in node.disks"
-                    )
+                    state: .outOfService(reason: unused[row.path] ?? "it was not found in node.disks")
                 )
         }
         let others = self.all.further.locations.map(\.path).filter { path in
@@ -148,16 +146,14 @@ package struct NodeDisks: Sendable {
 
     /// Marks an empty location as a disk of this node, which gets new chunks from now on.
     ///
-    /// If a disk is in service there, only its drain is cancelled. A disk that was forgotten there
-    /// becomes one of the node again, which reads it after its next start. An addition that
-    /// `isAutomatic` does neither, since it must not undo what an operator has decided.
+    /// If a disk is in service there, only its drain is cancelled. A disk that was forgotten there becomes one of the
+    /// node again, which reads it after its next start. An addition that `isAutomatic` does neither, since it must not
+    /// undo what an operator has decided.
     package func add(_ path: String, isAutomatic: Bool = false) async throws(DiskRefusal) {
         let locations = self.all.further.locations
         guard let location = locations.first(where: { $0.path == path }) else {
             let valid = locations.isEmpty ? "none" : locations.map(\.path).joined(separator: ", ")
-            throw DiskRefusal(
-                "\(path) is not in node.disks (valid: \(valid)): put it there and restart the node"
-            )
+            throw DiskRefusal("\(path) is not in node.disks (valid: \(valid)): put it there and restart the node")
         }
         try await self.change(path) {
             if let disk = self.all.inService.first(where: { $0.path == path }) {
@@ -192,9 +188,7 @@ package struct NodeDisks: Sendable {
     }
 
     /// Undoes the forgetting of a disk that still has volumes; returns false for any other.
-    private func takeBack(_ directory: any Disk, at path: String, isAutomatic: Bool) async throws
-        -> Bool
-    {
+    private func takeBack(_ directory: any Disk, at path: String, isAutomatic: Bool) async throws -> Bool {
         guard let mark = try await DiskMark(in: directory), mark.node == self.all.further.node,
             var row = self.all.forgottenRow(of: mark)
         else { return false }
@@ -223,9 +217,7 @@ package struct NodeDisks: Sendable {
                 throw DiskRefusal("\(path) belongs to node \(mark.node.short), and \(caution)")
             }
             guard self.all.row(of: mark) == nil else {
-                throw DiskRefusal(
-                    "\(path) is disk \(mark.number) of this node: restart the node to use it again"
-                )
+                throw DiskRefusal("\(path) is disk \(mark.number) of this node: restart the node to use it again")
             }
         }
         guard try await !Self.hasVolumes(directory) else {
@@ -250,8 +242,7 @@ package struct NodeDisks: Sendable {
     }
 
     private func setDraining(_ isDraining: Bool, of disk: VolumeDisk) async throws {
-        var row =
-            self.all.state.withLock { $0.rows[disk.number] } ?? DiskRow(nonce: 0, path: disk.path)
+        var row = self.all.state.withLock { $0.rows[disk.number] } ?? DiskRow(nonce: 0, path: disk.path)
         row.state = isDraining ? .draining : .active
         try await self.all.store(row, as: disk.number)
         disk.state.withLock { state in
@@ -268,16 +259,13 @@ package struct NodeDisks: Sendable {
             let added = self.status.filter { $0.number ?? 0 > 0 }
             // A replacement may have the path of a lost disk.
             let named = added.filter { $0.path == path || $0.number == UInt8(path) }
-            guard let status = named.first(where: \.isOutOfService) ?? named.first,
-                let number = status.number,
+            guard let status = named.first(where: \.isOutOfService) ?? named.first, let number = status.number,
                 var row = self.all.state.withLock({ $0.rows[number] })
             else { throw self.unknown(path, valid: added.map(\.path)) }
             let disk = self.all[number].flatMap { $0.isInService ? $0 : nil }
             let hasVolumes = disk.map { !self.store.volumes(on: $0).isEmpty } ?? false
             guard status.unscannedBytes == nil else {
-                throw DiskRefusal(
-                    "\(path) is still being scanned: its chunks are unknown until then"
-                )
+                throw DiskRefusal("\(path) is still being scanned: its chunks are unknown until then")
             }
             let left = status.chunks > 0 ? "\(status.chunks) chunks" : "empty volumes to remove"
             guard disk == nil || status.state == .draining && !hasVolumes else {
@@ -387,12 +375,10 @@ package struct NodeDisks: Sendable {
 
     /// Continues the search for chunks of one stripe that share a disk, and moves them apart.
     ///
-    /// A search begins when a disk has gained room: at a start, when it is added, and when it is no
-    /// longer full or slow. Calls must not overlap.
+    /// A search begins when a disk has gained room: at a start, when it is added, and when it is no longer full or
+    /// slow. Calls must not overlap.
     package func spreadStripes() async throws(ChunkStoreError) {
-        let roomy = Set(
-            self.all.accepting.filter { $0.roomBytes > 0 && !$0.isSlow }.map(\.number)
-        )
+        let roomy = Set(self.all.accepting.filter { $0.roomBytes > 0 && !$0.isSlow }.map(\.number))
         let position = self.all.state.withLock { state in
             state.roomy.formIntersection(roomy)
             if state.searchPosition == nil, state.roomy != roomy {
@@ -412,8 +398,7 @@ package struct NodeDisks: Sendable {
     /// That happens while a node has handoff copies, or too few disks with room (rule E29).
     func spread(_ name: ChunkName) async throws(ChunkStoreError) {
         guard name.coded != nil, self.all.hasFurther, let row = try await self.store.row(name),
-            self.all[row.disk]?.isStalled == false,
-            try await self.all.isCrowded(name, on: row.disk)
+            self.all[row.disk]?.isStalled == false, try await self.all.isCrowded(name, on: row.disk)
         else { return }
         do throws(ChunkStoreError) { try await self.store.move(name, from: row) } catch {
             guard error == .full || error == .busy else { throw error }

@@ -4,8 +4,8 @@ import Synchronization
 
 /// One disk of a chunk store: its active volume, its free space, and whether it is in service.
 ///
-/// The highest byte of a volume's number is the number of its disk (rule E32). Disk 0 is that of
-/// the data directory: it is never taken out of service alone, because the index lies on it.
+/// The highest byte of a volume's number is the number of its disk (rule E32). Disk 0 is that of the data directory: it
+/// is never taken out of service alone, because the index lies on it.
 final class VolumeDisk: Sendable {
     struct State {
         /// Nil once the disk is out of service, so that its file system can be unmounted.
@@ -95,11 +95,7 @@ final class VolumeDisk: Sendable {
         self.settings = settings
         self.logger = logger
         self.state = Mutex(
-            State(
-                directory: directory,
-                nextNumber: UInt32(number) << 24 + 1,
-                monitor: DiskSpaceMonitor(settings)
-            )
+            State(directory: directory, nextNumber: UInt32(number) << 24 + 1, monitor: DiskSpaceMonitor(settings))
         )
         self.monitor.observe { [weak self] response in
             if response == .dead { self?.fail("the disk does not answer") }
@@ -138,9 +134,7 @@ final class VolumeDisk: Sendable {
     // MARK: Failures
 
     /// Calls the directory or one of its files, and maps errors as ``error(_:)`` does.
-    func run<Value>(_ body: (any Disk) async throws(DiskError) -> Value)
-        async throws(ChunkStoreError) -> Value
-    {
+    func run<Value>(_ body: (any Disk) async throws(DiskError) -> Value) async throws(ChunkStoreError) -> Value {
         guard let directory = self.state.withLock({ $0.directory }) else { throw .full }
         do throws(DiskError) { return try await body(directory) } catch { throw self.error(error) }
     }

@@ -5,8 +5,8 @@ import Wire
 
 /// Compaction of sparse volumes, and of all volumes of a draining disk.
 ///
-/// Punched holes free the space of dropped chunks at once, but leave files with a few live chunks
-/// each. Compaction appends those chunks to active volumes in batches, and removes the files.
+/// Punched holes free the space of dropped chunks at once, but leave files with a few live chunks each. Compaction
+/// appends those chunks to active volumes in batches, and removes the files.
 ///
 ///     write and sync the new records ──► sync the index: new rows, and tombstones ──► punch
 ///
@@ -28,19 +28,16 @@ extension ChunkStore {
 
     /// Moves live chunks out of sparse volumes, and removes their files; on all disks at once.
     ///
-    /// It stops without an error when a disk is full or stalled, and begins no volume after
-    /// `limit`. It leaves out a disk that another call is compacting. Damaged chunks count as
-    /// missing, and keep their volume until repair has replaced them.
+    /// It stops without an error when a disk is full or stalled, and begins no volume after `limit`. It leaves out a
+    /// disk that another call is compacting. Damaged chunks count as missing, and keep their volume until repair has
+    /// replaced them.
     ///
     /// - Returns: the number of volumes removed.
-    package func compactSparseVolumes(within limit: Duration? = nil) async throws(ChunkStoreError)
-        -> Int
-    {
+    package func compactSparseVolumes(within limit: Duration? = nil) async throws(ChunkStoreError) -> Int {
         let time = self.environment.time
         let end = limit.map(time.now.advanced(by:))
         let disks = self.diskSet.inService.filter { disk in
-            self.nextSparse(on: disk) != nil
-                || disk.state.withLock { !$0.withUnseenRecords.isEmpty }
+            self.nextSparse(on: disk) != nil || disk.state.withLock { !$0.withUnseenRecords.isEmpty }
         }
         return try await self.onEach(of: disks) { disk throws(ChunkStoreError) in
             guard disk.compacting.tryAcquire() else { return 0 }
@@ -88,9 +85,7 @@ extension ChunkStore {
             guard !Task.isCancelled, volume.disk.isDraining || !isDrain else { return false }
             let start = reader.position
             var batch: [VolumeScan.Found] = []
-            while !reader.isAtEnd, reader.position - start < Self.batchBytes,
-                batch.count < Self.batchRecords
-            {
+            while !reader.isAtEnd, reader.position - start < Self.batchBytes, batch.count < Self.batchRecords {
                 batch += try await reader.next()
             }
             try await self.move(batch)
@@ -140,8 +135,7 @@ extension ChunkStore {
     /// Moves one chunk; a damaged one stays.
     func move(_ name: ChunkName, from row: IndexRow) async throws(ChunkStoreError) {
         let blocks = 0..<row.chunk.table.count
-        guard let slice = try await self.slice(row, blocks: blocks, cache: .passing, .upkeep, .long)
-        else { return }
+        guard let slice = try await self.slice(row, blocks: blocks, cache: .passing, .upkeep, .long) else { return }
         let chunk = try? StoredChunk(header: row.chunk, blocks: slice.blocks)
         try await self.move([VolumeScan.Found(name: name, row: row, chunk: chunk)])
     }
@@ -164,9 +158,7 @@ extension ChunkStore {
             var old: [ChunkName: IndexRow] = [:]
             var records: [PendingRecord] = []
             for found in batch {
-                guard let chunk = found.chunk, try await self.row(found.name) == found.row else {
-                    continue
-                }
+                guard let chunk = found.chunk, try await self.row(found.name) == found.row else { continue }
                 old[found.name] = found.row
                 records.append(PendingRecord(found.name, chunk))
             }
@@ -189,19 +181,14 @@ extension ChunkStore {
     /// Writes records durably, to as few disks as their stripes allow.
     ///
     /// After an error `written` has those that are durable all the same.
-    private func write(_ records: [PendingRecord], into written: inout [Written])
-        async throws(ChunkStoreError)
-    {
+    private func write(_ records: [PendingRecord], into written: inout [Written]) async throws(ChunkStoreError) {
         let ticket = self.environment.random.next()
         let bytesMax = min(Self.groupBytesMax, Int(self.settings.volumeBytes / 4))
         var groups: [(disk: VolumeDisk, records: [PendingRecord], bytes: Int)] = []
         for record in records {
-            guard let disk = try await self.diskSet.place(record, excluding: [], ticket: ticket)
-            else { throw .full }
+            guard let disk = try await self.diskSet.place(record, excluding: [], ticket: ticket) else { throw .full }
             let bytes = record.shape.recordBytes
-            if let last = groups.lastIndex(where: { $0.disk === disk }),
-                groups[last].bytes + bytes <= bytesMax
-            {
+            if let last = groups.lastIndex(where: { $0.disk === disk }), groups[last].bytes + bytes <= bytesMax {
                 groups[last].records.append(record)
                 groups[last].bytes += bytes
             } else {
@@ -210,9 +197,7 @@ extension ChunkStore {
         }
         for (disk, records, _) in groups {
             do throws(ChunkStoreError) {
-                written.append(
-                    try await self.write(records, on: disk, after: [disk.number], .passing, .upkeep)
-                )
+                written.append(try await self.write(records, on: disk, after: [disk.number], .passing, .upkeep))
             } catch {
                 guard error == .full || error == .busy else { throw error }
                 // Single records may still fit, or go to another disk.
@@ -226,9 +211,7 @@ extension ChunkStore {
     /// Puts new records in the place of old ones, with one sync of the index.
     ///
     /// A chunk that was dropped meanwhile stays dropped: its new record gets the tombstone.
-    private func replace(_ old: [ChunkName: IndexRow], by written: [Written])
-        async throws(ChunkStoreError)
-    {
+    private func replace(_ old: [ChunkName: IndexRow], by written: [Written]) async throws(ChunkStoreError) {
         guard !written.isEmpty else { return }
         try await self.dropping.run { () async throws(ChunkStoreError) in
             var batch = RowBatch()

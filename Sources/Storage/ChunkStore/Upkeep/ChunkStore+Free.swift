@@ -4,8 +4,8 @@ import Synchronization
 
 /// Frees the space of records that have left the index: punches holes, and removes empty volumes.
 ///
-/// The records have tombstones until their holes are durable. After a crash in between, recovery
-/// finds the tombstones and punches again.
+/// The records have tombstones until their holes are durable. After a crash in between, recovery finds the tombstones
+/// and punches again.
 extension ChunkStore {
     /// The records of a backlog that are punched in one turn of the disk.
     private static let backlogRecords = 512
@@ -21,9 +21,7 @@ extension ChunkStore {
                 disk.recordBytes -= row.recordBytes
                 if disk.isDraining { disk.drainedBytes += row.recordBytes }
             }
-            guard let volume = self.state.withLock({ $0.volumes[row.place.volume] }) else {
-                continue
-            }
+            guard let volume = self.state.withLock({ $0.volumes[row.place.volume] }) else { continue }
             volume.removed(row)
             // A scan may just have read this record, and needs the tombstone to leave it out.
             var isLeftToScan = row.place.offset >= volume.scanPosition ?? .max
@@ -57,8 +55,7 @@ extension ChunkStore {
                     try await self.freeSpace(on: disk, recordsMax: .max)
                 }
             }
-            if !disk.isSlow, !disk.state.withLock({ $0.hasBacklog }),
-                disk.scheduler.admits(.upkeep),
+            if !disk.isSlow, !disk.state.withLock({ $0.hasBacklog }), disk.scheduler.admits(.upkeep),
                 try await self.tryToFreeSpace(on: disk, recordsMax: .max)
             {
                 return
@@ -76,9 +73,7 @@ extension ChunkStore {
         }
         return try await self.onEach(of: disks) { disk throws(ChunkStoreError) in
             try await self.queueTombstones(of: disk)
-            guard try await self.tryToFreeSpace(on: disk, recordsMax: Self.backlogRecords) else {
-                return false
-            }
+            guard try await self.tryToFreeSpace(on: disk, recordsMax: Self.backlogRecords) else { return false }
             return disk.state.withLock { state in
                 state.hasBacklog = !state.unpunched.isEmpty || state.firstUnqueued != nil
                 return state.hasBacklog
@@ -88,9 +83,7 @@ extension ChunkStore {
 
     /// Fills a disk's empty queue with the next records for which it had no room.
     private func queueTombstones(of disk: VolumeDisk) async throws(ChunkStoreError) {
-        guard disk.state.withLock({ $0.firstUnqueued != nil && $0.unpunched.isEmpty }) else {
-            return
-        }
+        guard disk.state.withLock({ $0.firstUnqueued != nil && $0.unpunched.isEmpty }) else { return }
         // Under this lock the tombstones of all drops and moves are durable.
         try await self.dropping.run { () async throws(ChunkStoreError) in
             guard let first = disk.state.withLock({ $0.firstUnqueued }) else { return }
@@ -118,14 +111,11 @@ extension ChunkStore {
     }
 
     private func hasSpaceToFree(on disk: VolumeDisk) -> Bool {
-        disk.state.withLock { !$0.unpunched.isEmpty || $0.isPunching }
-            || !self.emptyVolumes(on: disk).isEmpty
+        disk.state.withLock { !$0.unpunched.isEmpty || $0.isPunching } || !self.emptyVolumes(on: disk).isEmpty
     }
 
     /// - Returns: false if the disk stalls or fails.
-    private func tryToFreeSpace(on disk: VolumeDisk, recordsMax: Int) async throws(ChunkStoreError)
-        -> Bool
-    {
+    private func tryToFreeSpace(on disk: VolumeDisk, recordsMax: Int) async throws(ChunkStoreError) -> Bool {
         do throws(ChunkStoreError) {
             try await disk.writes.run(bytes: 0, priority: .upkeep, patience: .short) {
                 () async throws(ChunkStoreError) in
@@ -147,19 +137,19 @@ extension ChunkStore {
                 return rows
             }
             defer { disk.state.withLock { $0.isPunching = false } }
-            let holes = Dictionary(grouping: rows, by: \.place.volume).sorted { $0.key < $1.key }
-                .compactMap { number, rows in
-                    self.acquire(number).map {
-                        (volume: $0, extents: rows.sorted { $0.place < $1.place }.map(\.extent))
-                    }
+            let holes = Dictionary(grouping: rows, by: \.place.volume).sorted { $0.key < $1.key }.compactMap {
+                number,
+                rows in
+                self.acquire(number).map {
+                    (volume: $0, extents: rows.sorted { $0.place < $1.place }.map(\.extent))
                 }
+            }
             var failure: ChunkStoreError?
             do throws(ChunkStoreError) { try await self.punch(holes) } catch {
                 failure = error
                 // The backlog finds the others by their tombstones, unless their volume is removed.
                 disk.state.withLock { state in
-                    state.firstUnqueued = (rows.map(\.place) + [state.firstUnqueued])
-                        .compactMap(\.self).min()
+                    state.firstUnqueued = (rows.map(\.place) + [state.firstUnqueued]).compactMap(\.self).min()
                 }
             }
             for (volume, extents) in holes {
@@ -176,8 +166,7 @@ extension ChunkStore {
     /// The syncs follow all holes, so that the file system commits its journal once.
     ///
     /// - Throws: the first error, after the volumes without one are done.
-    func punch(_ holes: [(volume: Volume, extents: [Volume.Extent])]) async throws(ChunkStoreError)
-    {
+    func punch(_ holes: [(volume: Volume, extents: [Volume.Extent])]) async throws(ChunkStoreError) {
         var failure: ChunkStoreError?
         var punched: [(volume: Volume, extents: [Volume.Extent])] = []
         for (volume, extents) in holes {

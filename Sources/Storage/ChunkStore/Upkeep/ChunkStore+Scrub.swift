@@ -20,20 +20,15 @@ package struct ScrubStep: Hashable, Sendable {
 
 /// Scrub: verifies every chunk, to find latent sector errors before a second copy fails.
 ///
-/// A pass reads all disks at once, each in the order of its volumes. If it has not met all live
-/// records of a volume, it then searches the index for that volume's rows and verifies each.
-/// Source: docs/protocol/background-work.md.
+/// A pass reads all disks at once, each in the order of its volumes. If it has not met all live records of a volume, it
+/// then searches the index for that volume's rows and verifies each. Source: docs/protocol/background-work.md.
 extension ChunkStore {
     /// Verifies the next chunks, header and blocks.
     ///
-    /// Continues where the last step ended, after a restart, too. The disks share `bytes`, and each
-    /// reads at least 4 MiB. The step also ends with the pass, or when about ``Limit/chunkNames``
-    /// chunks are damaged. It leaves out a stalled disk, but waits for a read that it has begun.
-    /// Chunks dropped or moved meanwhile do not count as damaged.
-    package func scrub(
-        bytes: UInt64,
-        startsOver: Bool = false
-    ) async throws(ChunkStoreError) -> ScrubStep {
+    /// Continues where the last step ended, after a restart, too. The disks share `bytes`, and each reads at least 4
+    /// MiB. The step also ends with the pass, or when about ``Limit/chunkNames`` chunks are damaged. It leaves out a
+    /// stalled disk, but waits for a read that it has begun. Chunks dropped or moved meanwhile do not count as damaged.
+    package func scrub(bytes: UInt64, startsOver: Bool = false) async throws(ChunkStoreError) -> ScrubStep {
         try self.checkService()
         return try await self.scrubbing.run { () async throws(ChunkStoreError) in
             var mark = startsOver ? ScrubMark() : try await self.index.scrubMark()
@@ -60,8 +55,7 @@ extension ChunkStore {
     func confirmDamage(_ name: ChunkName, row: IndexRow) async throws(ChunkStoreError) -> Bool {
         // A record that is dropped or moved at this moment fails a check, too.
         for _ in 0..<2 {
-            guard try await !self.isIntact(name, row: row, .upkeep, .untilFailure),
-                try await self.row(name) == row
+            guard try await !self.isIntact(name, row: row, .upkeep, .untilFailure), try await self.row(name) == row
             else { return false }
         }
         self.reportDamage(name, row: row)
@@ -121,8 +115,7 @@ private final class Scrubber: Sendable {
     }
 
     private var isFull: Bool {
-        Task.isCancelled
-            || self.state.withLock { $0.budget == 0 || $0.step.damaged.count >= Limit.chunkNames }
+        Task.isCancelled || self.state.withLock { $0.budget == 0 || $0.step.damaged.count >= Limit.chunkNames }
     }
 
     private func spend(_ bytes: UInt64) {
@@ -136,8 +129,7 @@ private final class Scrubber: Sendable {
         let disks = self.store.diskSet.inService.filter { disk in
             positions.contains { $0.disk == disk.number }
         }
-        let next = try await self.store.onEach(of: disks) {
-            disk throws(ChunkStoreError) -> ScrubMark.DiskPosition? in
+        let next = try await self.store.onEach(of: disks) { disk throws(ChunkStoreError) -> ScrubMark.DiskPosition? in
             guard let position = positions.first(where: { $0.disk == disk.number }) else {
                 preconditionFailure("Disk \(disk.number) was chosen for its position.")
             }
@@ -147,9 +139,10 @@ private final class Scrubber: Sendable {
     }
 
     /// - Returns: the position of the next step; nil at the end of the disk.
-    private func read(_ disk: VolumeDisk, from start: ScrubMark.DiskPosition)
-        async throws(ChunkStoreError) -> ScrubMark.DiskPosition?
-    {
+    private func read(
+        _ disk: VolumeDisk,
+        from start: ScrubMark.DiskPosition
+    ) async throws(ChunkStoreError) -> ScrubMark.DiskPosition? {
         var position = start
         var hasRead = false
         for number in self.store.volumes(on: disk).map(\.number)
@@ -170,9 +163,7 @@ private final class Scrubber: Sendable {
     }
 
     /// Reads a volume until its end, the end of the step, or a stall.
-    private func read(_ volume: Volume, from stored: VolumeScrub?) async throws(ChunkStoreError)
-        -> VolumeScrub
-    {
+    private func read(_ volume: Volume, from stored: VolumeScrub?) async throws(ChunkStoreError) -> VolumeScrub {
         let extent = volume.scrubbing(from: stored) { $0.position..<$0.end }
         var reader = VolumeReader(volume, of: self.store, in: extent)
         while !reader.isAtEnd {
@@ -205,8 +196,7 @@ private final class Scrubber: Sendable {
     ///
     /// - Returns: false if that is uncertain, because its disk has stalled.
     private func check(_ record: VolumeScan.Found) async throws(ChunkStoreError) -> Bool {
-        guard let chunk = record.chunk,
-            ChunkStore.agreesWithStripe(chunk.whole, of: record.name, row: record.row)
+        guard let chunk = record.chunk, ChunkStore.agreesWithStripe(chunk.whole, of: record.name, row: record.row)
         else { return try await self.verify(record.name, row: record.row) }
         await self.store.recordIntact(at: record.row.place)
         try await self.store.disks.spread(record.name)

@@ -6,9 +6,8 @@ import Wire
 ///
 ///     position u64 | end u64 | unseen records u32
 ///
-/// The scrub finds records by their headers, so it passes over one whose header is damaged or
-/// gone. That record stays unseen. A drop that a restart has hidden leaves the count too
-/// high, which only costs a search.
+/// The scrub finds records by their headers, so it passes over one whose header is damaged or gone. That record stays
+/// unseen. A drop that a restart has hidden leaves the count too high, which only costs a search.
 struct VolumeScrub: Hashable, Sendable, BinaryRecord {
     private(set) var position: UInt64
     /// Records from here on were written after the scrub had reached the volume.
@@ -112,9 +111,7 @@ struct ScrubMark: Hashable, Sendable, BinaryRecord {
         guard version == Self.version else { throw .unsupportedVersion(version) }
         self.passBytes = try reader.read()
         self.disks = try reader.readList(limit: 256, DiskPosition.init(from:))
-        self.suspects = Set(
-            try reader.readList(limit: 1 << 24) { reader throws(RecordError) in try reader.read() }
-        )
+        self.suspects = Set(try reader.readList(limit: 1 << 24) { reader throws(RecordError) in try reader.read() })
         self.last = try reader.readOptional(ChunkName.init(from:))
     }
 
@@ -133,8 +130,7 @@ extension ChunkIndex {
         let value = try await onEngine { () async throws(EngineError) in
             try await self.engine.get(.node, ChunkKey.scrubMark)
         }
-        return value.flatMap { try? ScrubMark(sealed: $0, under: ChunkKey.scrubMark) }
-            ?? ScrubMark()
+        return value.flatMap { try? ScrubMark(sealed: $0, under: ChunkKey.scrubMark) } ?? ScrubMark()
     }
 
     func move(_ mark: ScrubMark) async throws(ChunkStoreError) {

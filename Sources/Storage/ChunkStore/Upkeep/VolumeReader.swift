@@ -29,8 +29,8 @@ struct VolumeReader {
 
     /// Returns the next records, also dropped ones; only the intact ones have their chunk.
     ///
-    /// A record without an intact header is not found. After a read error other than a bad sector
-    /// the reader is at its end.
+    /// A record without an intact header is not found. After a read error other than a bad sector the reader is at its
+    /// end.
     ///
     /// - Throws: ``ChunkStoreError/busy``; the next step reads the same part.
     mutating func next() async throws(ChunkStoreError) -> [VolumeScan.Found] {

@@ -23,22 +23,16 @@ extension MetadataStore {
     /// The digests of a partition's ranges, ``RowDigest/ranges`` of them.
     ///
     /// The first call reads the partition's index, page by page; later ones need no read.
-    package func digests(
-        of partition: PartitionID
-    ) async throws(MetadataError) -> [RowDigest] {
+    package func digests(of partition: PartitionID) async throws(MetadataError) -> [RowDigest] {
         try await self.digest(of: partition).ranges
     }
 
     /// One digest for the whole partition.
-    package func digestSum(
-        of partition: PartitionID
-    ) async throws(MetadataError) -> RowDigest {
+    package func digestSum(of partition: PartitionID) async throws(MetadataError) -> RowDigest {
         try await self.digest(of: partition).sum
     }
 
-    private func digest(
-        of partition: PartitionID
-    ) async throws(MetadataError) -> PartitionDigest {
+    private func digest(of partition: PartitionID) async throws(MetadataError) -> PartitionDigest {
         if let digest = self.digests[partition], digest.isComplete { return digest }
         return try await self.digests.lock.run { () async throws(MetadataError) in
             while true {
@@ -53,15 +47,9 @@ extension MetadataStore {
         let prefix = PartitionRow.prefix(partition)
         var start = prefix
         while true {
-            let page = try await self.index(
-                from: start,
-                to: PartitionRow.end(of: prefix),
-                limit: Self.pageRows
-            )
+            let page = try await self.index(from: start, to: PartitionRow.end(of: prefix), limit: Self.pageRows)
             let isLast = page.count < Self.pageRows
-            guard self.digests.count(page, isLast: isLast, in: partition), !isLast,
-                let last = page.last
-            else { return }
+            guard self.digests.count(page, isLast: isLast, in: partition), !isLast, let last = page.last else { return }
             start = last.key + [0]
         }
     }
@@ -80,8 +68,7 @@ extension MetadataStore {
         }
     }
 
-    /// Rows of adjacent ranges of a partition that have accepted a value, by range and key, in one
-    /// scan.
+    /// Rows of adjacent ranges of a partition that have accepted a value, by range and key, in one scan.
     ///
     /// - Parameters:
     ///   - ranges: The ranges.
@@ -104,10 +91,7 @@ extension MetadataStore {
             limit: limit
         )
         return page.map {
-            IndexedRow(
-                row: PartitionRow.row(of: $0.key),
-                accepted: $0.accepted == .zero ? nil : $0.accepted
-            )
+            IndexedRow(row: PartitionRow.row(of: $0.key), accepted: $0.accepted == .zero ? nil : $0.accepted)
         }
     }
 }

@@ -1,11 +1,10 @@
 import Register
 import StoreModel
 
-/// Digests of one partition's ranges: built from the index page by page while rows change, and
-/// maintained from then on.
+/// Digests of one partition's ranges: built from the index page by page while rows change, and maintained from then on.
 ///
-/// A page is a snapshot from before it is counted. So changes that have ended since are kept until
-/// their key has been counted, and changes in flight count as not made yet.
+/// A page is a snapshot from before it is counted. So changes that have ended since are kept until their key has been
+/// counted, and changes in flight count as not made yet.
 struct PartitionDigest: Sendable {
     private(set) var ranges = [RowDigest](repeating: .none, count: RowDigest.ranges)
     /// The exclusive or of all ranges.
@@ -42,11 +41,7 @@ struct PartitionDigest: Sendable {
     /// Adds the next page of the index.
     ///
     /// `inFlight` has the ballots from before the changes in flight.
-    mutating func count(
-        _ page: [(key: [UInt8], accepted: Ballot)],
-        isLast: Bool,
-        inFlight: [[UInt8]: Ballot]
-    ) {
+    mutating func count(_ page: [(key: [UInt8], accepted: Ballot)], isLast: Bool, inFlight: [[UInt8]: Ballot]) {
         precondition(!self.isComplete, "The digest is complete.")
         let last = page.last?.key
         precondition(isLast || last != nil, "Only the last page may be empty.")

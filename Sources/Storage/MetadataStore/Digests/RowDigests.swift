@@ -54,18 +54,11 @@ final class RowDigests: Sendable {
     /// Adds a page of the index to the digest.
     ///
     /// - Returns: false if the digest has been invalidated meanwhile.
-    func count(
-        _ page: [(key: [UInt8], accepted: Ballot)],
-        isLast: Bool,
-        in partition: PartitionID
-    ) -> Bool {
+    func count(_ page: [(key: [UInt8], accepted: Ballot)], isLast: Bool, in partition: PartitionID) -> Bool {
         self.state.withLock { state in
             let inFlight = state.inFlight.filter { $0.value.partition == partition }
-            return state.partitions[partition]?.count(
-                page,
-                isLast: isLast,
-                inFlight: inFlight.mapValues(\.before)
-            ) != nil
+            return state.partitions[partition]?.count(page, isLast: isLast, inFlight: inFlight.mapValues(\.before))
+                != nil
         }
     }
 }

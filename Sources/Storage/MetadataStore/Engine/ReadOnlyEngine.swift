@@ -16,11 +16,7 @@ package final class ReadOnlyEngine: KeyValueEngine {
         if let intact {
             self.database = intact
         } else {
-            self.database = try RocksDatabase(
-                path: path,
-                settings: RocksSettings(),
-                access: .salvage
-            )
+            self.database = try RocksDatabase(path: path, settings: RocksSettings(), access: .salvage)
         }
         self.threads = threads
     }

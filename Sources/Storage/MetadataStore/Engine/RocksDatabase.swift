@@ -4,8 +4,8 @@ import Runtime
 
 /// An open RocksDB database; each call but ``tryGet(_:_:)`` may block its thread.
 ///
-/// Unchecked: the handles are constants, and RocksDB allows calls from any number of threads until
-/// it is closed; ``RocksEngine`` closes it after the last call has returned.
+/// Unchecked: the handles are constants, and RocksDB allows calls from any number of threads until it is closed;
+/// ``RocksEngine`` closes it after the last call has returned.
 @safe final class RocksDatabase: @unchecked Sendable {
     private let database: OpaquePointer
     private let families: [OpaquePointer]
@@ -116,11 +116,7 @@ import Runtime
         options: OpaquePointer,
         _ visit: (RawSpan, RawSpan) -> IterationStep
     ) throws(EngineError) {
-        let iterator = unsafe rocksdb_create_iterator_cf(
-            self.database,
-            options,
-            self.families[Int(family.rawValue)]
-        )
+        let iterator = unsafe rocksdb_create_iterator_cf(self.database, options, self.families[Int(family.rawValue)])
         defer { unsafe rocksdb_iter_destroy(iterator) }
         unsafe start.withUnsafeCharacters { unsafe rocksdb_iter_seek(iterator, $0, $1) }
         iterate: while unsafe rocksdb_iter_valid(iterator) != 0 {
@@ -166,22 +162,12 @@ import Runtime
                 }
             case .delete(let family, let key):
                 unsafe key.withUnsafeCharacters { key, count in
-                    unsafe rocksdb_writebatch_delete_cf(
-                        batch,
-                        self.families[Int(family.rawValue)],
-                        key,
-                        count
-                    )
+                    unsafe rocksdb_writebatch_delete_cf(batch, self.families[Int(family.rawValue)], key, count)
                 }
             }
         }
         var message: UnsafeMutablePointer<CChar>?
-        unsafe rocksdb_write(
-            self.database,
-            durable ? self.durableWriting : self.writing,
-            batch,
-            &message
-        )
+        unsafe rocksdb_write(self.database, durable ? self.durableWriting : self.writing, batch, &message)
         if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
     }
 
@@ -210,8 +196,7 @@ import Runtime
     /// Bytes in the block cache.
     var cachedBytes: Int { unsafe rocksdb_cache_get_usage(self.cache) }
 
-    /// Evicts the least recently used blocks until `bytes` of the cache are free, but at most three
-    /// quarters of it.
+    /// Evicts the least recently used blocks until `bytes` of the cache are free, but at most three quarters of it.
     func evict(_ bytes: Int) {
         let kept = max(self.cacheCapacity - bytes, self.cacheCapacity / 4)
         unsafe rocksdb_cache_set_capacity(self.cache, kept)
@@ -235,21 +220,14 @@ import Runtime
         let options = unsafe rocksdb_flushoptions_create()
         defer { unsafe rocksdb_flushoptions_destroy(options) }
         var message: UnsafeMutablePointer<CChar>?
-        unsafe rocksdb_flush_cf(
-            self.database,
-            options,
-            self.families[Int(family.rawValue)],
-            &message
-        )
+        unsafe rocksdb_flush_cf(self.database, options, self.families[Int(family.rawValue)], &message)
         if let text = unsafe RocksStatus.take(&message) { throw RocksStatus.error(text) }
     }
 }
 
 extension [UInt8] {
     /// The bytes as C's `char`, and their number.
-    func withUnsafeCharacters<Value>(
-        _ body: (UnsafePointer<CChar>?, Int) -> Value
-    ) -> Value {
+    func withUnsafeCharacters<Value>(_ body: (UnsafePointer<CChar>?, Int) -> Value) -> Value {
         unsafe self.withUnsafeBytes { bytes in
             unsafe body(bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
         }

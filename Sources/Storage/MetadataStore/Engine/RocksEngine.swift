@@ -4,21 +4,18 @@ import Synchronization
 
 /// Key-value engine of production: RocksDB through its C interface.
 ///
-/// Group commit: one thread writes all waiting batches as one, with one sync of the log if any of
-/// them must be durable; batches that arrive during a sync share the next. Reads answered from
-/// memory, the page cache included, run on the caller's thread and take microseconds; reads of the
-/// disk, and scans, run on reader threads.
+/// Group commit: one thread writes all waiting batches as one, with one sync of the log if any of them must be durable;
+/// batches that arrive during a sync share the next. Reads answered from memory, the page cache included, run on the
+/// caller's thread and take microseconds; reads of the disk, and scans, run on reader threads.
 ///
-/// After a failed write, or any damage found, the engine refuses all calls: the state on disk is
-/// unknown. A full disk is no such failure: reads go on, and RocksDB resumes writes within 5 s
-/// once there is space.
+/// After a failed write, or any damage found, the engine refuses all calls: the state on disk is unknown. A full disk
+/// is no such failure: reads go on, and RocksDB resumes writes within 5 s once there is space.
 /// Source: docs/decisions/0002-metadata-engine.md.
 package final class RocksEngine: KeyValueEngine {
     fileprivate static let closed = EngineError.failed("closed")
     /// Maximum number of batches in one write.
     private static let groupBatchesMax = 1_024
-    /// Maximum number of calls between two of ``trimIfIdle()`` with which the engine counts as
-    /// idle.
+    /// Maximum number of calls between two of ``trimIfIdle()`` with which the engine counts as idle.
     ///
     /// Large bodies need some hundred a second, small objects thousands.
     static let idleCallsMax = 2_000
@@ -72,9 +69,9 @@ package final class RocksEngine: KeyValueEngine {
 
     /// Opens the engine in a directory of its own; creates it if it is missing.
     ///
-    /// Blocks the thread. `onSync` is called after each sync of the log with the number of durable
-    /// commits that it served. `makeRoom` is called before each write with its bytes, and returns
-    /// whether the disk has space for them; if not, the write fails and RocksDB never sees it.
+    /// Blocks the thread. `onSync` is called after each sync of the log with the number of durable commits that it
+    /// served. `makeRoom` is called before each write with its bytes, and returns whether the disk has space for them;
+    /// if not, the write fails and RocksDB never sees it.
     ///
     /// - Throws: ``EngineError/failed(_:)`` if another process has it open, or if it is damaged.
     package init(
@@ -138,10 +135,7 @@ package final class RocksEngine: KeyValueEngine {
     /// Commits that wait for the writer thread.
     package var waitingCount: Int { self.state.withLock { $0.waiting.count } }
 
-    package func get(
-        _ family: ColumnFamily,
-        _ key: [UInt8]
-    ) async throws(EngineError) -> [UInt8]? {
+    package func get(_ family: ColumnFamily, _ key: [UInt8]) async throws(EngineError) -> [UInt8]? {
         try self.enter()
         defer { self.leave() }
         do throws(EngineError) {
@@ -211,11 +205,10 @@ package final class RocksEngine: KeyValueEngine {
         if let failure { throw failure }
     }
 
-    /// Frees memory if the engine has been nearly idle since the last call; call it every few
-    /// seconds.
+    /// Frees memory if the engine has been nearly idle since the last call; call it every few seconds.
     ///
-    /// Flushes large memtables, which RocksDB would keep until they are full. Once in a longer idle
-    /// period it also evicts the oldest blocks from the cache.
+    /// Flushes large memtables, which RocksDB would keep until they are full. Once in a longer idle period it also
+    /// evicts the oldest blocks from the cache.
     package func trimIfIdle() async throws(EngineError) {
         let idleChecks = self.state.withLock { state in
             let isIdle = state.recentCallCount <= Self.idleCallsMax
@@ -229,8 +222,7 @@ package final class RocksEngine: KeyValueEngine {
         let database = self.database
         do throws(EngineError) {
             try await Self.run(on: self.readers) { () throws(EngineError) in
-                for family in ColumnFamily.allCases
-                where database.memtableBytes(family) >= Self.flushedBytesMin {
+                for family in ColumnFamily.allCases where database.memtableBytes(family) >= Self.flushedBytesMin {
                     try database.flush(family)
                 }
                 if idleChecks == Self.evictionChecks { database.evict(Self.evictedBytesMax) }

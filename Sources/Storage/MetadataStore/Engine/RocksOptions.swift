@@ -15,12 +15,9 @@ import Runtime
         unsafe rocksdb_options_set_create_if_missing(options, 1)
         unsafe rocksdb_options_set_create_missing_column_families(options, 1)
         unsafe rocksdb_options_set_paranoid_checks(options, 1)
-        // A log that is damaged before its torn last record must not open: acknowledged promises
-        // after the damage would be lost.
-        unsafe rocksdb_options_set_wal_recovery_mode(
-            options,
-            Int32(rocksdb_tolerate_corrupted_tail_records_recovery)
-        )
+        // A log that is damaged before its torn last record must not open: acknowledged promises after the damage would
+        // be lost.
+        unsafe rocksdb_options_set_wal_recovery_mode(options, Int32(rocksdb_tolerate_corrupted_tail_records_recovery))
         unsafe rocksdb_options_set_max_total_wal_size(options, UInt64(settings.logBytesMax))
         unsafe rocksdb_options_set_write_buffer_size(options, settings.writeBufferBytes)
         unsafe rocksdb_options_set_max_write_buffer_number(options, 3)
@@ -47,13 +44,10 @@ import Runtime
         // Prefix compression of the index: a third of the size, so that more of it is cached.
         unsafe rocksdb_block_based_options_set_index_block_restart_interval(table, 16)
         unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1)
-        unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(
-            table,
-            1
-        )
+        unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(table, 1)
         unsafe rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(table, 1)
-        // The index and the filter of a full table, 0.5 MB each, are larger than a shard of the
-        // cache and would be read again for each row: in parts of a block each they stay in it.
+        // The index and the filter of a full table, 0.5 MB each, are larger than a shard of the cache and would be read
+        // again for each row: in parts of a block each they stay in it.
         unsafe rocksdb_block_based_options_set_index_type(
             table,
             Int32(rocksdb_block_based_table_index_type_two_level_index_search)
@@ -61,10 +55,7 @@ import Runtime
         unsafe rocksdb_block_based_options_set_partition_filters(table, 1)
         unsafe rocksdb_block_based_options_set_format_version(table, 5)
         // 10 bits a key: 1 % false positives. The table owns the filter.
-        unsafe rocksdb_block_based_options_set_filter_policy(
-            table,
-            rocksdb_filterpolicy_create_bloom_full(10)
-        )
+        unsafe rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(10))
         unsafe rocksdb_options_set_block_based_table_factory(self.options, table)
     }
 
@@ -100,10 +91,7 @@ import Runtime
     /// Lets a damaged database be opened.
     func skipDamage() {
         unsafe rocksdb_options_set_paranoid_checks(self.options, 0)
-        unsafe rocksdb_options_set_wal_recovery_mode(
-            self.options,
-            Int32(rocksdb_skip_any_corrupted_records_recovery)
-        )
+        unsafe rocksdb_options_set_wal_recovery_mode(self.options, Int32(rocksdb_skip_any_corrupted_records_recovery))
     }
 
     /// Opens a database without any write to its directory.
@@ -136,8 +124,7 @@ import Runtime
             unsafe rocksdb_column_family_handle_destroy(handles[place])
         }
         let families = unsafe places.compactMap { unsafe handles[$0] }
-        guard let database = unsafe database, unsafe families.count == ColumnFamily.allCases.count
-        else {
+        guard let database = unsafe database, unsafe families.count == ColumnFamily.allCases.count else {
             throw .failed("no database at \(path)")
         }
         return unsafe (database, families)

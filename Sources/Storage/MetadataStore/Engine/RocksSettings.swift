@@ -32,8 +32,7 @@ package struct RocksSettings: Hashable, Sendable {
 }
 
 extension RocksSettings {
-    /// Shrinks memtables and log so that a flush of all of them takes at most a quarter of the disk
-    /// reserve.
+    /// Shrinks memtables and log so that a flush of all of them takes at most a quarter of the disk reserve.
     ///
     /// The default reserve of 256 MiB fits the default sizes.
     package mutating func fit(reserveBytes: UInt64) {

@@ -12,13 +12,9 @@ package struct NonBlockingAcceptor: Sendable {
 
     /// Executes a read, or a prepare of an object, whose row is in memory and intact.
     ///
-    /// - Returns: the reply of ``MetadataStore/execute(_:on:under:isInstall:)``; nil, with nothing
-    ///   changed, if the request needs that function.
-    package func tryExecute(
-        _ request: RegisterRequest,
-        on key: RegisterKey,
-        under epoch: UInt64
-    ) -> RegisterReply? {
+    /// - Returns: the reply of ``MetadataStore/execute(_:on:under:isInstall:)``; nil, with nothing changed, if the
+    ///   request needs that function.
+    package func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64) -> RegisterReply? {
         switch request {
         case .read:
             guard let row = self.tryRow(key.row), self.store.acts(under: epoch) else { return nil }
@@ -32,9 +28,7 @@ package struct NonBlockingAcceptor: Sendable {
             guard PromiseTable.covers(key), self.store.promises.overdue == nil else { return nil }
             let rowKey = key.row
             return self.store.locks.tryRun(row: rowKey) {
-                guard self.store.acts(under: epoch), let row = self.tryRow(rowKey) else {
-                    return nil
-                }
+                guard self.store.acts(under: epoch), let row = self.tryRow(rowKey) else { return nil }
                 return self.promiseInMemory(ballot, of: key, stored: row)
             }
         case .accept, .erase, .repair: return nil
@@ -49,8 +43,8 @@ package struct NonBlockingAcceptor: Sendable {
         return try? AcceptorRow.accepted(in: &reader)
     }
 
-    /// - Returns: an empty row if there is none; nil if it is not in memory, is damaged, or has a
-    ///   detached segment list.
+    /// - Returns: an empty row if there is none; nil if it is not in memory, is damaged, or has a detached segment
+    ///   list.
     private func tryRow(_ key: [UInt8]) -> AcceptorRow? {
         let lookup = self.store.tombstoneStore.tryValue(of: key)
         guard case .known(let bytes) = lookup else { return nil }
@@ -60,11 +54,7 @@ package struct NonBlockingAcceptor: Sendable {
     }
 
     /// The reply to a prepare of a locked row; nil if the promise has to be written.
-    private func promiseInMemory(
-        _ ballot: Ballot,
-        of key: RegisterKey,
-        stored: AcceptorRow
-    ) -> RegisterReply? {
+    private func promiseInMemory(_ ballot: Ballot, of key: RegisterKey, stored: AcceptorRow) -> RegisterReply? {
         var row = self.store.promises.effective(stored, of: key, isChosen: false)
         let reply = row.apply(.prepare(ballot), rules: self.store.rules(for: key))
         guard case .promised = reply else { return reply }

@@ -16,8 +16,8 @@ final class PromiseMemory: Sendable {
 
     /// The row with all that its register has promised.
     ///
-    /// `isChosen`: the request repeats the accept of a chosen value. What the register counts as
-    /// promised since the last start does not refuse that: every higher ballot has found the value.
+    /// `isChosen`: the request repeats the accept of a chosen value. What the register counts as promised since the
+    /// last start does not refuse that: every higher ballot has found the value.
     ///
     /// - Precondition: the row is locked.
     func effective(_ row: AcceptorRow, of key: RegisterKey, isChosen: Bool) -> AcceptorRow {
@@ -30,8 +30,8 @@ final class PromiseMemory: Sendable {
 
     /// What the register has promised beyond its row.
     ///
-    /// For a row that is not locked, call this *before* reading it: an accept in between moves the
-    /// promise into the row.
+    /// For a row that is not locked, call this *before* reading it: an accept in between moves the promise into the
+    /// row.
     func promise(beyond row: [UInt8]) -> Ballot {
         guard let key = try? RegisterKey(row: row), PromiseTable.covers(key) else { return .zero }
         return self.table.withLock { max($0.promise(of: key) ?? .zero, $0.least) }
@@ -64,8 +64,8 @@ final class PromiseMemory: Sendable {
 extension MetadataStore {
     /// Writes the promise that was used least recently, if there is no room for another.
     ///
-    /// Otherwise promises whose change never came would fill the table for ever. Does nothing after
-    /// the layout of the request, since the row may be deleted with its partition.
+    /// Otherwise promises whose change never came would fill the table for ever. Does nothing after the layout of the
+    /// request, since the row may be deleted with its partition.
     ///
     /// - Precondition: the caller has locked no row.
     func makeRoomForPromise(under epoch: UInt64) async throws(MetadataError) {
@@ -73,9 +73,7 @@ extension MetadataStore {
         // The accepts of these promises are mostly refused: they would only add rows.
         guard !self.space.isExhausted else { return self.promises.merge() }
         try await self.locks.run(row: key.row) { () async throws(MetadataError) in
-            guard self.acts(under: epoch),
-                let ballot = self.promises.promise(of: key)
-            else { return }
+            guard self.acts(under: epoch), let ballot = self.promises.promise(of: key) else { return }
             // A damaged row is replaced at the ceiling or above: no promise in it is needed.
             guard let before = try await self.row(key.row) else {
                 return self.promises.forget(key)

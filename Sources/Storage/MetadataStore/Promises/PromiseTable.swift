@@ -3,9 +3,9 @@ import StoreModel
 
 /// Promises of object registers, those of uploads included, that are not on disk.
 ///
-/// All of them lie below the durable ``PromiseCeiling``, so a restart need not know them: from then
-/// on each object register counts as promised up to the ceiling. Other registers are not in here:
-/// the rounds of manifests do not follow the clock, and the rest changes seldom.
+/// All of them lie below the durable ``PromiseCeiling``, so a restart need not know them: from then on each object
+/// register counts as promised up to the ceiling. Other registers are not in here: the rounds of manifests do not
+/// follow the clock, and the rest changes seldom.
 /// Source: docs/protocol/registers.md, "Promises in memory".
 struct PromiseTable: Sendable {
     private var ballots: BoundedCache<RegisterKey, Ballot>

@@ -47,10 +47,8 @@ enum NodeRow {
     static func joining(_ partition: PartitionID) -> [UInt8] { Self.joining + partition.encoded }
 
     /// Decodes what follows the tag of a key.
-    static func subject<Subject: BinaryRecord>(
-        of key: [UInt8],
-        _ subject: Subject.Type
-    ) throws(RecordError) -> Subject {
+    static func subject<Subject: BinaryRecord>(of key: [UInt8], _ subject: Subject.Type) throws(RecordError) -> Subject
+    {
         var reader = ByteReader(key[1...])
         let subject = try Subject(from: &reader)
         try reader.finish()

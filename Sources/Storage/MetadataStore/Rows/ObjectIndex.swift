@@ -40,9 +40,7 @@ package enum ObjectIndex: UInt8, Sendable {
         withPrefix prefix: [UInt8],
         after: [UInt8]?,
         limit: Int
-    )
-        async throws(MetadataError) -> [StoredRow]
-    {
+    ) async throws(MetadataError) -> [StoredRow] {
         try await store.indexed(
             from: self.key(of: after.map { $0 + [0] } ?? prefix),
             to: self.key(of: PartitionRow.end(of: prefix) ?? [.max]),

@@ -74,9 +74,7 @@ package final class OfflineRows: Sendable {
         }
         for (bytes, value) in found {
             let stored = try? AcceptorRow(sealed: value, under: bytes)
-            guard let key = try? RegisterKey(row: bytes), stored?.accepted != .zero else {
-                continue
-            }
+            guard let key = try? RegisterKey(row: bytes), stored?.accepted != .zero else { continue }
             page.rows.append((key, await self.row(stored, at: bytes)))
         }
         if found.count == limit { page.next = found.last.map { $0.key + [0] } }
@@ -99,9 +97,7 @@ package final class OfflineRows: Sendable {
     }
 
     /// Lowers a readable key, byte by byte, to the end of the damage before it: 8 seeks a byte.
-    private func bisect(below readable: [UInt8], after start: [UInt8], to end: [UInt8]) async
-        -> [UInt8]
-    {
+    private func bisect(below readable: [UInt8], after start: [UInt8], to end: [UInt8]) async -> [UInt8] {
         var best = readable
         var damaged = readable
         damaged[damaged.count - 1] -= 1

@@ -5,9 +5,8 @@ import StoreModel
 ///
 ///     0x03 | partition u16 | range u16 | the register's row key  ->  accepted ballot, sealed
 ///
-/// In the column family `partitions`. Anti-entropy computes digests and lists differences from it
-/// without reading values. An entry changes in the batch that changes its row. Format:
-/// docs/format/metadata.md, "Index".
+/// In the column family `partitions`. Anti-entropy computes digests and lists differences from it without reading
+/// values. An entry changes in the batch that changes its row. Format: docs/format/metadata.md, "Index".
 enum PartitionRow {
     private static let tag: UInt8 = 0x03
     /// Bytes before the row's key.

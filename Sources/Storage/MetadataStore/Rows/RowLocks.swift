@@ -3,8 +3,8 @@ import StoreModel
 
 /// Striped locks: one task at a time reads, decides and writes a row.
 ///
-/// Rows that share a stripe wait for each other's sync, which is rare with 1,024 stripes; all
-/// others share one sync in the engine.
+/// Rows that share a stripe wait for each other's sync, which is rare with 1,024 stripes; all others share one sync in
+/// the engine.
 final class RowLocks: Sendable {
     static let count = 1_024
     private let locks: [AsyncMutex]
@@ -27,9 +27,10 @@ final class RowLocks: Sendable {
     }
 
     /// Runs `body` with several rows locked; in order of stripes, so that there is no deadlock.
-    func run<Value, Failure: Error>(rows: [[UInt8]], _ body: () async throws(Failure) -> Value)
-        async throws(Failure) -> Value
-    {
+    func run<Value, Failure: Error>(
+        rows: [[UInt8]],
+        _ body: () async throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
         let stripes = Set(rows.map(Self.stripe)).sorted()
         for stripe in stripes { await self.locks[stripe].acquire() }
         defer { for stripe in stripes { self.locks[stripe].release() } }

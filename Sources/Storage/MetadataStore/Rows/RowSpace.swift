@@ -34,9 +34,7 @@ extension MetadataStore {
     private static let deletionBytesMax = 512
 
     /// Whether a change of a row adds data, so that a node with an exhausted reserve refuses it.
-    func refusesInReserve(_ key: RegisterKey, from before: AcceptorRow, to after: AcceptorRow)
-        -> Bool
-    {
+    func refusesInReserve(_ key: RegisterKey, from before: AcceptorRow, to after: AcceptorRow) -> Bool {
         #if INJECTED_BUGS
         if self.injects(.rowsIgnoreReserve) { return false }
         #endif
@@ -56,14 +54,11 @@ extension MetadataStore {
         guard let record = try? ObjectRecord(decoding: body) else { return true }
         let known = old.flatMap { try? ObjectRecord(decoding: $0) }
         // A full cluster can still get its second site.
-        growth -=
-            (record.replication?.encoded.count ?? 0) - (known?.replication?.encoded.count ?? 0)
+        growth -= (record.replication?.encoded.count ?? 0) - (known?.replication?.encoded.count ?? 0)
         let versions = Set(known?.liveHolders.map(\.id) ?? [])
         let archived = known?.archive?.highestArchived ?? 0
         // A deletion keeps its version in a revision, which may double the record.
-        let isRevised =
-            record.revisions.count > known?.revisions.count ?? 0
-            && record.current?.id != known?.current?.id
+        let isRevised = record.revisions.count > known?.revisions.count ?? 0 && record.current?.id != known?.current?.id
         let added = record.liveHolders.filter { !$0.isMarker && !versions.contains($0.id) }
         // A deletion of the newest version brings the next one back from the archive.
         guard archived > 0, !added.isEmpty else {

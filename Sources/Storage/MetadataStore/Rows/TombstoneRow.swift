@@ -5,8 +5,8 @@ import StoreModel
 ///
 ///     0x02 | round of the accepted ballot u64 | the register's row key  ->  nothing
 ///
-/// In the column family `partitions`. Rounds are times for all registers but manifests. An entry
-/// changes in the batch that changes its row. Format: docs/format/metadata.md.
+/// In the column family `partitions`. Rounds are times for all registers but manifests. An entry changes in the batch
+/// that changes its row. Format: docs/format/metadata.md.
 enum TombstoneRow {
     static let start: [UInt8] = [0x02]
     private static let keyStart = 1 + 8

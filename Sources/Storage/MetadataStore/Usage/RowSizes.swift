@@ -38,9 +38,7 @@ package struct RowSizes: Sendable {
                 await self.store.locks.drain()
             }
             let start = self.store.usage.withLock { $0.beginPage() } + [0]
-            let page = try await self.store.iterate(from: start, to: nil, CountedPage()) {
-                _,
-                _ in
+            let page = try await self.store.iterate(from: start, to: nil, CountedPage()) { _, _ in
                 nil
             } visit: { page, row in
                 page.add(row, suspects: self.store.suspects)
@@ -60,8 +58,7 @@ package struct RowSizes: Sendable {
             self.rows += 1
             if self.rows == RowSizes.countedRows { self.last = row.key }
             // The repair of a damaged row requests another count.
-            guard case .row(let content) = row.content, let key = try? RegisterKey(row: row.key)
-            else { return }
+            guard case .row(let content) = row.content, let key = try? RegisterKey(row: row.key) else { return }
             if let body = content.value?.body {
                 suspects.decoding(key) { try key.checkRecord(body) }
             }
@@ -80,8 +77,7 @@ package struct RowSizes: Sendable {
         var new = after.value
         if old?.detachedList != nil || new?.detachedList != nil {
             // Most changes of a manifest concern its references, and must not read its list.
-            if old?.detachedList == new?.detachedList, old?.body?.prefix(2) == new?.body?.prefix(2)
-            {
+            if old?.detachedList == new?.detachedList, old?.body?.prefix(2) == new?.body?.prefix(2) {
                 return nil
             }
             old = try await self.store.joined(before, key: key.row)?.value

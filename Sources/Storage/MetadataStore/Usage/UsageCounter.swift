@@ -2,8 +2,8 @@ import StoreModel
 
 /// Keeps the sizes of a node's rows: adds each change, and recounts all rows while they change.
 ///
-/// A page of a recount is a snapshot from before it is added. So changes that end while it is read
-/// replace its rows, and changes in flight count as not made yet.
+/// A page of a recount is a snapshot from before it is added. So changes that end while it is read replace its rows,
+/// and changes in flight count as not made yet.
 struct UsageCounter: Sendable {
     private struct Recount {
         var table = UsageTable()
@@ -76,8 +76,7 @@ struct UsageCounter: Sendable {
         guard let ended = self.recount?.ended, var recount = self.recount.take() else { return }
         let changed = ended.merging(recount.inFlight) { $1 }
         for (key, usage) in rows where changed[key] == nil { recount.table.add(usage, to: key) }
-        for (key, usage) in changed
-        where !recount.isCounted(key) && last?.lexicographicallyPrecedes(key.row) != true {
+        for (key, usage) in changed where !recount.isCounted(key) && last?.lexicographicallyPrecedes(key.row) != true {
             recount.table.add(usage, to: key)
         }
         guard let last else {

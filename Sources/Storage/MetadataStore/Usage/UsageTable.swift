@@ -72,10 +72,7 @@ struct UsageTable: Hashable, Sendable, BinaryRecord {
                 partition.objects[bucket] = try Usage(from: &reader)
             }
             for _ in 0..<(try reader.read(UInt32.self)) {
-                let name = UploadName(
-                    bucket: try BucketID(from: &reader),
-                    id: try UploadID(from: &reader)
-                )
+                let name = UploadName(bucket: try BucketID(from: &reader), id: try UploadID(from: &reader))
                 partition.uploads[name] = try Usage(from: &reader)
             }
             self.partitions[index] = partition
@@ -89,9 +86,7 @@ struct UsageTable: Hashable, Sendable, BinaryRecord {
                 $1.key.encode(into: &$0)
                 $1.value.encode(into: &$0)
             }
-            writer.writeList(
-                partition.uploads.sorted { ($0.key.bucket, $0.key.id) < ($1.key.bucket, $1.key.id) }
-            ) {
+            writer.writeList(partition.uploads.sorted { ($0.key.bucket, $0.key.id) < ($1.key.bucket, $1.key.id) }) {
                 $1.key.bucket.encode(into: &$0)
                 $1.key.id.encode(into: &$0)
                 $1.value.encode(into: &$0)

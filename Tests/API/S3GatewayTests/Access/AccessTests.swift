@@ -19,12 +19,7 @@ struct AccessTests {
         try await TestServer.run { server in
             let alice = server.as(Self.alice)
             #expect(try await alice.send("PUT", "/hers", ["x-amz-acl": acl]).status == 200)
-            let put = try await alice.send(
-                "PUT",
-                "/hers/o",
-                ["x-amz-acl": objectACL],
-                body: [1, 2]
-            )
+            let put = try await alice.send("PUT", "/hers/o", ["x-amz-acl": objectACL], body: [1, 2])
             #expect(put.status == 200)
             try await body(server, alice, server.as(Self.bob))
         }
@@ -46,10 +41,7 @@ struct AccessTests {
         )
     }
 
-    @Test(
-        "Only signed requests can replace headers of a response",
-        arguments: ["GET", "HEAD"]
-    )
+    @Test("Only signed requests can replace headers of a response", arguments: ["GET", "HEAD"])
     func overrides(method: String) async throws {
         try await Self.run(objectACL: "public-read") { root, _, _ async throws in
             let query = "response-content-type=text/html"
@@ -57,10 +49,7 @@ struct AccessTests {
             let anonymous = try await root.as(nil).send(method, "/hers/o?\(query)")
             #expect(anonymous.status == 400 && anonymous.header("content-type") != "text/html")
             #expect(method == "HEAD" || anonymous.code == "InvalidRequest")
-            #expect(
-                try await root.send(method, "/hers/o?\(query)").header("content-type")
-                    == "text/html"
-            )
+            #expect(try await root.send(method, "/hers/o?\(query)").header("content-type") == "text/html")
             // Part of a presigned request, they are signed.
             func presigned(_ target: String) async throws -> RawResponse {
                 let head = "\(method) \(target) HTTP/1.1\r\nHost: \(root.host)\r\n\r\n"
@@ -78,9 +67,9 @@ struct AccessTests {
         try await Self.run { root, alice, bob async throws in
             for (method, target) in [
                 ("GET", "/hers/o"), ("GET", "/hers"), ("DELETE", "/hers/o"), ("GET", "/hers?acl"),
-                ("GET", "/hers/o?acl"), ("PUT", "/hers/p"), ("GET", "/hers/o?tagging"),
-                ("DELETE", "/hers"), ("GET", "/hers?policy"), ("GET", "/hers?uploads"),
-                ("POST", "/hers/o?uploads"), ("GET", "/hers?location"),
+                ("GET", "/hers/o?acl"), ("PUT", "/hers/p"), ("GET", "/hers/o?tagging"), ("DELETE", "/hers"),
+                ("GET", "/hers?policy"), ("GET", "/hers?uploads"), ("POST", "/hers/o?uploads"),
+                ("GET", "/hers?location"),
             ] {
                 for stranger in [bob, root.as(nil)] {
                     let response = try await stranger.send(method, target)
@@ -110,17 +99,11 @@ struct AccessTests {
             #expect(missing.status == 403)
             let gift = try await alice.send("PUT", "/his/o", [("x-amz-copy-source", "hers/o")])
             #expect(gift.status == 403)
-            #expect(
-                try await alice.send("PUT", "/hers/o?acl", ["x-amz-acl": "public-read"]).status
-                    == 200
-            )
+            #expect(try await alice.send("PUT", "/hers/o?acl", ["x-amz-acl": "public-read"]).status == 200)
             let taken = try await bob.send("PUT", "/his/o", [("x-amz-copy-source", "hers/o")])
             #expect(taken.status == 200)
             let list = try await bob.send("GET", "/his/o?acl").text
-            #expect(
-                list.contains("bob-id") && !list.contains("AllUsers"),
-                "Lists do not come along."
-            )
+            #expect(list.contains("bob-id") && !list.contains("AllUsers"), "Lists do not come along.")
         }
     }
 
@@ -136,10 +119,7 @@ struct AccessTests {
 
     @Test("Each canned ACL grants its documented permissions")
     func canned() async throws {
-        try await Self.run(acl: "public-read-write", objectACL: "authenticated-read") {
-            root,
-            alice,
-            bob async throws in
+        try await Self.run(acl: "public-read-write", objectACL: "authenticated-read") { root, alice, bob async throws in
             let anonymous = root.as(nil)
             #expect(try await anonymous.send("GET", "/hers").status == 200)
             #expect(try await anonymous.send("PUT", "/hers/theirs", body: [3]).status == 200)
@@ -147,12 +127,7 @@ struct AccessTests {
             #expect(try await bob.send("GET", "/hers/o").body == [1, 2])
             // Owned by the anonymous writer, not by the bucket's owner.
             #expect(try await alice.send("GET", "/hers/theirs").status == 403)
-            let own = try await bob.send(
-                "PUT",
-                "/hers/bobs",
-                ["x-amz-acl": "bucket-owner-full-control"],
-                body: [4]
-            )
+            let own = try await bob.send("PUT", "/hers/bobs", ["x-amz-acl": "bucket-owner-full-control"], body: [4])
             #expect(own.status == 200)
             #expect(try await alice.send("GET", "/hers/bobs").body == [4])
             let listed = try await alice.send("GET", "/hers").text
@@ -179,9 +154,7 @@ struct AccessTests {
             for text in ["<DisplayName>bob</DisplayName>", "READ_ACP", "FULL_CONTROL"] {
                 #expect(list.text.contains(text))
             }
-            #expect(
-                try await bob.send("PUT", "/hers/o?acl", ["x-amz-acl": "private"]).status == 403
-            )
+            #expect(try await bob.send("PUT", "/hers/o?acl", ["x-amz-acl": "private"]).status == 403)
             // The response is a valid request.
             let again = try await alice.send("PUT", "/hers/o?acl", body: list.body)
             #expect(again.status == 200)
@@ -191,11 +164,7 @@ struct AccessTests {
                 ("emailAddress=\"x@example.com\"", "UnresolvableGrantByEmailAddress"),
                 ("uri=\"http://example.com/group\"", "InvalidArgument"), ("bob", "InvalidArgument"),
             ] {
-                let refused = try await alice.send(
-                    "PUT",
-                    "/hers/o?acl",
-                    ["x-amz-grant-read": header]
-                )
+                let refused = try await alice.send("PUT", "/hers/o?acl", ["x-amz-grant-read": header])
                 #expect(refused.status == 400 && refused.code == code, "\(header)")
             }
         }
@@ -212,9 +181,7 @@ struct AccessTests {
             #expect(try await alice.send("PUT", "/hers/p", body: [1]).status == 403)
             #expect(try await alice.send("GET", "/hers/o").status == 200)
             #expect(try await alice.send("GET", "/hers?acl").status == 200)
-            #expect(
-                try await alice.send("PUT", "/hers?acl", ["x-amz-acl": "private"]).status == 200
-            )
+            #expect(try await alice.send("PUT", "/hers?acl", ["x-amz-acl": "private"]).status == 200)
             #expect(try await alice.send("PUT", "/hers/p", body: [1]).status == 200)
             let other = empty.replacing("alice-id", with: "bob-id")
             #expect(try await alice.send("PUT", "/hers?acl", body: Array(other.utf8)).status == 403)
@@ -247,14 +214,9 @@ struct AccessTests {
     @Test("Conditions evaluate the request and the tags of the object")
     func conditions() async throws {
         try await Self.run { _, alice, bob async throws in
-            let tags =
-                "<Tagging><TagSet><Tag><Key>open</Key><Value>yes</Value></Tag></TagSet></Tagging>"
-            #expect(
-                try await alice.send("PUT", "/hers/t?tagging", body: Array(tags.utf8)).status == 404
-            )
-            #expect(
-                try await alice.send("PUT", "/hers/t", ["x-amz-tagging": "open=yes"]).status == 200
-            )
+            let tags = "<Tagging><TagSet><Tag><Key>open</Key><Value>yes</Value></Tag></TagSet></Tagging>"
+            #expect(try await alice.send("PUT", "/hers/t?tagging", body: Array(tags.utf8)).status == 404)
+            #expect(try await alice.send("PUT", "/hers/t", ["x-amz-tagging": "open=yes"]).status == 200)
             let deferred = Self.policy(
                 "Allow",
                 "s3:GetObject",
@@ -291,10 +253,9 @@ struct AccessTests {
     @Test(
         "An invalid policy is rejected",
         arguments: [
-            (#""Statement": {"#, #""Statement": [{"#), (#""Allow""#, #""May""#),
-            (#""Principal": "*", "#, ""), (#""*""#, #""unknown""#), ("hers", "other"),
-            ("s3:*", "ec2:Run"), ("2012-10-17", "1999"), (#""Action": "s3:*", "#, ""),
-            (#""Resource": "arn:aws:s3:::hers", "#, ""), ("StringEquals", "StringMaybe"),
+            (#""Statement": {"#, #""Statement": [{"#), (#""Allow""#, #""May""#), (#""Principal": "*", "#, ""),
+            (#""*""#, #""unknown""#), ("hers", "other"), ("s3:*", "ec2:Run"), ("2012-10-17", "1999"),
+            (#""Action": "s3:*", "#, ""), (#""Resource": "arn:aws:s3:::hers", "#, ""), ("StringEquals", "StringMaybe"),
             ("s3:prefix", "s3:nothing"), (#""x""#, "[]"),
         ]
     )
@@ -326,11 +287,7 @@ struct AccessTests {
                     <PublicAccessBlockConfiguration><\(flag)>true</\(flag)>\
                     </PublicAccessBlockConfiguration>
                     """
-                let response = try await alice.send(
-                    "PUT",
-                    "/hers?publicAccessBlock",
-                    body: Array(document.utf8)
-                )
+                let response = try await alice.send("PUT", "/hers?publicAccessBlock", body: Array(document.utf8))
                 #expect(response.status == 200)
             }
             try await set("IgnorePublicAcls")
@@ -339,9 +296,7 @@ struct AccessTests {
             #expect(try await anonymous.send("GET", "/hers/o").status == 200)
             let acl = try await alice.send("PUT", "/hers/o?acl", ["x-amz-acl": "public-read"])
             #expect(acl.status == 403)
-            #expect(
-                try await alice.send("PUT", "/hers/n", ["x-amz-acl": "public-read"]).status == 403
-            )
+            #expect(try await alice.send("PUT", "/hers/n", ["x-amz-acl": "public-read"]).status == 403)
             try await set("BlockPublicPolicy")
             let open = Self.policy("Allow", "s3:GetObject")
             #expect(try await alice.send("PUT", "/hers?policy", body: open).status == 403)
@@ -374,24 +329,12 @@ struct AccessTests {
                 <OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership>\
                 </Rule></OwnershipControls>
                 """
-            let early = try await alice.send(
-                "PUT",
-                "/hers?ownershipControls",
-                body: Array(controls.utf8)
-            )
+            let early = try await alice.send("PUT", "/hers?ownershipControls", body: Array(controls.utf8))
             #expect(early.code == "InvalidBucketAclWithObjectOwnership")
-            #expect(
-                try await alice.send("PUT", "/hers?acl", ["x-amz-acl": "private"]).status == 200
-            )
-            let set = try await alice.send(
-                "PUT",
-                "/hers?ownershipControls",
-                body: Array(controls.utf8)
-            )
+            #expect(try await alice.send("PUT", "/hers?acl", ["x-amz-acl": "private"]).status == 200)
+            let set = try await alice.send("PUT", "/hers?ownershipControls", body: Array(controls.utf8))
             #expect(set.status == 200)
-            #expect(
-                try await alice.send("GET", "/hers?ownershipControls").text.contains("Enforced")
-            )
+            #expect(try await alice.send("GET", "/hers?ownershipControls").text.contains("Enforced"))
             #expect(try await alice.send("GET", "/hers/bobs").status == 200)
             #expect(try await bob.send("GET", "/hers/bobs").status == 403)
             let acl = try await alice.send("PUT", "/hers/o?acl", ["x-amz-acl": "public-read"])
@@ -418,14 +361,9 @@ struct AccessTests {
     func deleteMany() async throws {
         try await Self.run { _, alice, bob async throws in
             #expect(try await alice.send("PUT", "/hers/open/o", body: [1]).status == 200)
-            let policy = Self.policy(
-                "Allow",
-                "s3:DeleteObject",
-                resource: "arn:aws:s3:::hers/open/*"
-            )
+            let policy = Self.policy("Allow", "s3:DeleteObject", resource: "arn:aws:s3:::hers/open/*")
             #expect(try await alice.send("PUT", "/hers?policy", body: policy).status == 204)
-            let list =
-                "<Delete><Object><Key>o</Key></Object><Object><Key>open/o</Key></Object></Delete>"
+            let list = "<Delete><Object><Key>o</Key></Object><Object><Key>open/o</Key></Object></Delete>"
             let response = try await bob.send("POST", "/hers?delete", body: Array(list.utf8))
             #expect(response.status == 200)
             #expect(response.text.contains("<Error><Key>o</Key><Code>AccessDenied</Code>"))

@@ -7,25 +7,16 @@ import Testing
 struct AuthenticatorTests {
     private static let credentials: FixedCredentials = {
         let root = S3User(id: "root", displayName: "root", account: "1", isRoot: true)
-        return FixedCredentials(
-            root: root,
-            ["known": Credential(secret: SecretKey("secret"), owner: root)]
-        )
+        return FixedCredentials(root: root, ["known": Credential(secret: SecretKey("secret"), owner: root)])
     }()
 
     @Test("An unknown access key takes the same steps as a known one")
     func unknownKey() async throws {
         let time = CalendarTime(seconds: 1_700_000_000)
         let target = try RequestTarget(parsing: "/photos/cat.jpg")
-        for (accessKey, code) in [
-            ("known", S3Error.Code.signatureDoesNotMatch), ("unknown", .invalidAccessKeyId),
-        ] {
+        for (accessKey, code) in [("known", S3Error.Code.signatureDoesNotMatch), ("unknown", .invalidAccessKeyId)] {
             let authenticator = S3Authenticator(credentials: Self.credentials, region: nil)
-            let signer = RequestSigner(
-                accessKey: accessKey,
-                secret: SecretKey("another"),
-                region: "us-east-1"
-            )
+            let signer = RequestSigner(accessKey: accessKey, secret: SecretKey("another"), region: "us-east-1")
             let request = SignableRequest(
                 method: "GET",
                 target: target,

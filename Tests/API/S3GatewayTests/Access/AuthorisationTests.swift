@@ -10,9 +10,7 @@ struct AuthorisationTests {
         try await TestServer.run { server in
             let host = "Host: \(server.host)\r\n"
             for target in ["/src/o", "/", "/src/none", "/src", "/src?acl"] {
-                let bare = try await server.exchange(
-                    Array("GET \(target) HTTP/1.1\r\n\(host)\r\n".utf8)
-                )
+                let bare = try await server.exchange(Array("GET \(target) HTTP/1.1\r\n\(host)\r\n".utf8))
                 #expect(bare.status == 403 && bare.code == "AccessDenied")
             }
             let head = try server.head("GET", "/src/o")
@@ -41,11 +39,7 @@ struct AuthorisationTests {
     @Test("Case 99: an unsigned header of S3 is rejected, and named")
     func unsignedHeader() async throws {
         try await TestServer.run { server in
-            let response = try await server.send(
-                "PUT",
-                "/dst/c",
-                unsigned: ["x-amz-copy-source": "src/o"]
-            )
+            let response = try await server.send("PUT", "/dst/c", unsigned: ["x-amz-copy-source": "src/o"])
             #expect(response.status == 403 && response.code == "AccessDenied")
             #expect(response.element("HeadersNotSigned") == "x-amz-copy-source")
             #expect(try await server.send("GET", "/dst/c").status == 404)
@@ -66,10 +60,7 @@ struct AuthorisationTests {
             #expect(try await get(target, "DELETE").code == "SignatureDoesNotMatch")
             let other = target.replacing("/src/o", with: "/src/p")
             #expect(try await get(other).code == "SignatureDoesNotMatch")
-            let split = try server.presigned(
-                "GET",
-                "/src/o?response-content-disposition=a%0D%0ASet-Cookie:b"
-            )
+            let split = try server.presigned("GET", "/src/o?response-content-disposition=a%0D%0ASet-Cookie:b")
             #expect(try await get(split).code == "InvalidArgument")
         }
     }
@@ -78,8 +69,7 @@ struct AuthorisationTests {
     func presignedPut() async throws {
         try await TestServer.run { server in
             let target = try server.presigned("PUT", "/src/uploaded")
-            let head =
-                "PUT \(target) HTTP/1.1\r\nHost: \(server.host)\r\nContent-Length: 2\r\n\r\nhi"
+            let head = "PUT \(target) HTTP/1.1\r\nHost: \(server.host)\r\nContent-Length: 2\r\n\r\nhi"
             #expect(try await server.exchange(Array(head.utf8)).status == 200)
             #expect(try await server.send("GET", "/src/uploaded").text == "hi")
             #expect(try await server.send("GET", target).status == 400)
@@ -90,12 +80,7 @@ struct AuthorisationTests {
     func expectedOwner() async throws {
         try await TestServer.run { server async throws in
             func code(_ owner: String) async throws -> String? {
-                try await server.copy(
-                    "src/o",
-                    "/dst/c",
-                    ["x-amz-source-expected-bucket-owner": owner]
-                )
-                .code
+                try await server.copy("src/o", "/dst/c", ["x-amz-source-expected-bucket-owner": owner]).code
             }
             #expect(try await code("123456789012") == "AccessDenied")
             #expect(try await code("me") == "InvalidBucketOwnerAWSAccountID")
@@ -109,8 +94,7 @@ struct AuthorisationTests {
         settings.acceptsAnyRegion = false
         settings.region = "us-east-1"
         try await TestServer.run(settings) { server in
-            let head = try server.head("GET", "/src/o")
-                .replacing("/us-east-1/", with: "/eu-west-1/")
+            let head = try server.head("GET", "/src/o").replacing("/us-east-1/", with: "/eu-west-1/")
             let response = try await server.exchange(Array(head.utf8))
             #expect(response.code == "AuthorizationHeaderMalformed")
             #expect(response.element("Region") == "us-east-1")

@@ -59,9 +59,7 @@ struct BucketGrantsTests {
         }
     }
 
-    @Test(
-        "A read grant of release 0.2.0 is still one, and gets the new actions when it is repeated"
-    )
+    @Test("A read grant of release 0.2.0 is still one, and gets the new actions when it is repeated")
     func formerGrant() throws {
         let policy = """
             {"Statement": [{"Sid": "TrioletRead", "Effect": "Allow", "Principal": \
@@ -118,15 +116,11 @@ struct BucketGrantsTests {
                 try grants.revoke(BucketGrants.Permission.allCases, of: "alice-id")
                 try grants.grant(permissions, to: "alice-id")
                 let changed = try grants.policy(of: source)
-                try await server.store.set(
-                    .replacement(.policy, of: policy, by: changed),
-                    of: source
-                )
+                try await server.store.set(.replacement(.policy, of: policy, by: changed), of: source)
             }
             let requests: [(method: String, target: String, needs: [BucketGrants.Permission])] = [
-                ("GET", "/src/o", [.read]), ("GET", "/src", [.read]),
-                ("GET", "/src/o?tagging", [.read]), ("PUT", "/src/new", [.write]),
-                ("DELETE", "/src/new", [.write]), ("GET", "/src?policy", [.owner]),
+                ("GET", "/src/o", [.read]), ("GET", "/src", [.read]), ("GET", "/src/o?tagging", [.read]),
+                ("PUT", "/src/new", [.write]), ("DELETE", "/src/new", [.write]), ("GET", "/src?policy", [.owner]),
                 ("GET", "/src?acl", [.owner]), ("GET", "/src?versioning", [.read]),
             ]
             for permission in BucketGrants.Permission.allCases {
@@ -134,8 +128,7 @@ struct BucketGrantsTests {
                 for (method, target, needs) in requests {
                     let status = try await alice.send(method, target).status
                     let may =
-                        permission == .owner || needs.contains(permission)
-                        || permission == .backup && needs != [.owner]
+                        permission == .owner || needs.contains(permission) || permission == .backup && needs != [.owner]
                     #expect((status != 403) == may, "\(permission): \(method) \(target): \(status)")
                     #expect(try await server.as("AKIABOB").send(method, target).status == 403)
                 }

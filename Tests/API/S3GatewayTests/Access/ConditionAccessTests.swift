@@ -25,19 +25,12 @@ struct ConditionAccessTests {
     }
 
     /// Sends a conditional write of `hers/o` by each operation with `If-Match`.
-    private static func writes(
-        _ sender: TestServer,
-        _ condition: Headers
-    ) async throws -> [(name: String, status: Int)] {
+    private static func writes(_ sender: TestServer, _ condition: Headers) async throws -> [(name: String, status: Int)]
+    {
         #expect(try await sender.send("PUT", "/hers/own", body: [2]).status == 200)
         let upload = try await sender.create("/hers/o")
         let part = try await sender.part("/hers/o", upload, 1, "x")
-        let complete = try await sender.complete(
-            "/hers/o",
-            upload,
-            [(1, part.header("etag"))],
-            condition
-        )
+        let complete = try await sender.complete("/hers/o", upload, [(1, part.header("etag"))], condition)
         let source = [("x-amz-rename-source", "own")] + condition.map { ($0.key, $0.value) }
         let form = """
             --b\r\nContent-Disposition: form-data; name="key"\r\n\r\no\r\n\
@@ -52,9 +45,8 @@ struct ConditionAccessTests {
         )
         return [
             ("put", try await sender.send("PUT", "/hers/o", condition).status),
-            ("copy", try await sender.copy("hers/own", "/hers/o", condition).status),
-            ("complete", complete.status), ("form", post.status),
-            ("rename", try await sender.send("PUT", "/hers/o?renameObject", source).status),
+            ("copy", try await sender.copy("hers/own", "/hers/o", condition).status), ("complete", complete.status),
+            ("form", post.status), ("rename", try await sender.send("PUT", "/hers/o?renameObject", source).status),
             ("delete", try await sender.send("DELETE", "/hers/o", condition).status),
         ]
     }
@@ -80,9 +72,7 @@ struct ConditionAccessTests {
     func deletions() async throws {
         try await Self.run { alice, bob, etag async throws in
             let time = alice.now.httpDate
-            for (name, value) in [
-                ("x-amz-if-match-size", "1"), ("x-amz-if-match-last-modified-time", time),
-            ] {
+            for (name, value) in [("x-amz-if-match-size", "1"), ("x-amz-if-match-last-modified-time", time)] {
                 let response = try await bob.send("DELETE", "/hers/o", [(name): value])
                 #expect(response.status == 403 && response.code == "AccessDenied", "\(name)")
             }

@@ -57,9 +57,7 @@ struct ConditionPolicyTests {
     func renames() async throws {
         try await Self.run("Deny", "PutObject", Self.writeOnce) { alice, _ async throws in
             #expect(try await alice.send("PUT", "/hers/n", Self.absent).status == 200)
-            for (target, condition, status) in [
-                ("o", "\"x\"", 403), ("o", "*", 412), ("free", "*", 200),
-            ] {
+            for (target, condition, status) in [("o", "\"x\"", 403), ("o", "*", 412), ("free", "*", 200)] {
                 let headers = [("x-amz-rename-source", "n"), ("If-None-Match", condition)]
                 let response = try await alice.send("PUT", "/hers/\(target)?renameObject", headers)
                 #expect(response.status == status, "\(target) \(condition)")

@@ -9,8 +9,7 @@ struct IssuerCacheTests {
     /// A token of `https://i`, which the Python package joserfc has signed, and its public key.
     private static let token =
         "eyJ0eXAiOiJKV1QiLCJhbGciOiJFZERTQSJ9.eyJpc3MiOiJodHRwczovL2kiLCJzdWIiOiJzIn0.5_T"
-        + "zweVevFb3ck5VKB8gcjdxkdvQhPCohJTgN7RSqSec84OlUpj8pk96VMtJRVKX_iKratIg5CK_yMy6jcz"
-        + "4Cg"
+        + "zweVevFb3ck5VKB8gcjdxkdvQhPCohJTgN7RSqSec84OlUpj8pk96VMtJRVKX_iKratIg5CK_yMy6jcz" + "4Cg"
     private static let key = "NuH-OvcfInMhCdFbncUnY0iLbGqrEPllzz7VW_D3WcM"
 
     private final class Issuer: IssuerTransport {
@@ -103,9 +102,7 @@ struct IssuerCacheTests {
         await self.cache.renew { [IssuerRecord(url: "https://i")] }
         while self.issuer.requests.count < 4 { await Task.yield() }
         self.issuer.state.withLock { $0.status = 500 }
-        #expect(
-            await self.refusal(after: IssuerCache.renewalAge - IssuerCache.backgroundAge) != nil
-        )
+        #expect(await self.refusal(after: IssuerCache.renewalAge - IssuerCache.backgroundAge) != nil)
     }
 
     @Test("A deleted issuer gets no further request")
@@ -138,29 +135,21 @@ struct IssuerCacheTests {
 
     @Test(
         "An issuer gets no other file than one with its own token",
-        arguments: [
-            ("https://i", "/token", 2), ("https://i", "/secret", 0), ("https://evil", "/token", 0),
-        ]
+        arguments: [("https://i", "/token", 2), ("https://i", "/secret", 0), ("https://evil", "/token", 0)]
     )
     func tokenFile(url: String, file: String, requests: Int) async {
         var record = IssuerRecord(url: url)
         record.tokenFile = file
         _ = await self.refusal(by: record)
-        #expect(
-            self.issuer.requests.map(\.authorization)
-                == Array(repeating: "Bearer " + Self.token, count: requests)
-        )
+        #expect(self.issuer.requests.map(\.authorization) == Array(repeating: "Bearer " + Self.token, count: requests))
     }
 
     @Test("Plain HTTP is valid only on loopback")
     func addresses() {
-        let valid = [
-            "https://a.example/x?y", "http://localhost:1", "http://127.0.0.2",
-            "http://[::1]:8200/v1",
-        ]
+        let valid = ["https://a.example/x?y", "http://localhost:1", "http://127.0.0.2", "http://[::1]:8200/v1"]
         let invalid = [
-            "http://a.example", "http://127.0.0.1.example", "http://localhost@a.example",
-            "file:///etc", "https://", "https://a:99999", "https://a/ b",
+            "http://a.example", "http://127.0.0.1.example", "http://localhost@a.example", "file:///etc", "https://",
+            "https://a:99999", "https://a/ b",
         ]
         #expect((valid + invalid).filter { ServerURL($0) != nil } == valid)
     }

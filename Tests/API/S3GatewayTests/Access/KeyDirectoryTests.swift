@@ -149,11 +149,7 @@ struct KeyDirectoryTests {
             test.store.add("AKIACAROL2", user: "carol")
             test.time.advance(milliseconds: 300)
             #expect(try await server.as("AKIACAROL2").send("HEAD", "/carols").status == 200)
-            let grant = try await server.send(
-                "PUT",
-                "/src/o?acl",
-                ["x-amz-grant-read": "id=carol-id"]
-            )
+            let grant = try await server.send("PUT", "/src/o?acl", ["x-amz-grant-read": "id=carol-id"])
             #expect(grant.status == 200)
             #expect(try await carol.send("GET", "/src/o").status == 200)
             let shown = try await server.send("GET", "/src/o?acl").text

@@ -15,9 +15,11 @@ struct PolicyBudgetTests {
         #"{"StringEqualsIgnoreCase": {"aws:Referer": "\#(text("${aws:Referer}", 10))"}}"#,
     ]
 
-    private func decide(_ effect: String, _ condition: String, referer: String) throws -> (
-        BucketPolicy.Decision, PolicyBudget
-    ) {
+    private func decide(
+        _ effect: String,
+        _ condition: String,
+        referer: String
+    ) throws -> (BucketPolicy.Decision, PolicyBudget) {
         let document = """
             {"Version": "2012-10-17", "Statement": {"Effect": "\(effect)", "Principal": "*",
             "Action": "s3:*", "Resource": "*", "Condition": \(condition)}}
@@ -31,18 +33,11 @@ struct PolicyBudgetTests {
             context: context
         )
         var budget = PolicyBudget()
-        let decision = try BucketPolicy(parsing: Array(document.utf8), bucket: "photos").decision(
-            on: request,
-            &budget
-        )
+        let decision = try BucketPolicy(parsing: Array(document.utf8), bucket: "photos").decision(on: request, &budget)
         return (decision, budget)
     }
 
-    @Test(
-        "A decision that exceeds its budget denies",
-        arguments: costly.indices,
-        ["Allow", "Deny"]
-    )
+    @Test("A decision that exceeds its budget denies", arguments: costly.indices, ["Allow", "Deny"])
     func exceeded(index: Int, effect: String) throws {
         let long = "arn:a:a:a:a:" + Self.text("a", 7_400)
         let (decision, budget) = try self.decide(effect, Self.costly[index], referer: long)

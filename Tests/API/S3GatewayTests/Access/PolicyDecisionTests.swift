@@ -9,8 +9,7 @@ struct PolicyDecisionTests {
     private static let users: [(name: String, principal: BucketPolicy.Principal?)] = [
         ("alice", .init(canonicalID: "alice-id", name: "alice", account: "111111111111")),
         ("bob", .init(canonicalID: "bob-id", name: "bob", account: "111111111111")),
-        ("carol", .init(canonicalID: "carol-id", name: "carol", account: "222222222222")),
-        ("unsigned", nil),
+        ("carol", .init(canonicalID: "carol-id", name: "carol", account: "222222222222")), ("unsigned", nil),
     ]
 
     private static func policy(
@@ -52,11 +51,9 @@ struct PolicyDecisionTests {
             ("StringEquals", "arn:aws:kms:us-east-1:111122223333:key/billing", true),
             ("StringEquals", "arn:aws:kms:us-east-1:111122223333:key/bill", false),
             ("StringEquals", "arn:aws:kms:us-east-1:111122223333:*", false),
-            ("StringEquals", "alias/${aws:username}", true),
-            ("StringLike", "arn:aws:kms:us-*", true), ("StringLike", "*/other", false),
-            ("ArnEquals", "arn:aws:kms:eu-west-1:111122223333:alias/billing", true),
-            ("ArnLike", "arn:aws:kms:*:*:key/b*", true),
-            ("ArnLike", "arn:aws:kms:*:*:key/x*", false),
+            ("StringEquals", "alias/${aws:username}", true), ("StringLike", "arn:aws:kms:us-*", true),
+            ("StringLike", "*/other", false), ("ArnEquals", "arn:aws:kms:eu-west-1:111122223333:alias/billing", true),
+            ("ArnLike", "arn:aws:kms:*:*:key/b*", true), ("ArnLike", "arn:aws:kms:*:*:key/x*", false),
             ("ArnNotEqualsIfExists", "arn:aws:kms:us-east-1:111122223333:key/billing", false),
         ]
     )
@@ -74,8 +71,7 @@ struct PolicyDecisionTests {
     @Test(
         "A statement applies to the principals that it names",
         arguments: [
-            (#""*""#, everyone), (#"{"AWS": "*"}"#, everyone),
-            (#"{"AWS": "111111111111"}"#, "alice bob"),
+            (#""*""#, everyone), (#"{"AWS": "*"}"#, everyone), (#"{"AWS": "111111111111"}"#, "alice bob"),
             (#"{"AWS": "arn:aws:iam::111111111111:root"}"#, "alice bob"),
             (#"{"AWS": "arn:aws:iam::111111111111:user/alice"}"#, "alice"),
             (#"{"AWS": "arn:aws:iam::222222222222:user/alice"}"#, ""),
@@ -83,19 +79,16 @@ struct PolicyDecisionTests {
             (#"{"AWS": "arn:aws:iam:::user/alice"}"#, "alice"),
             (#"{"AWS": ["arn:aws:iam::111111111111:user/bob", "222222222222"]}"#, "bob carol"),
             (#"{"CanonicalUser": "alice-id", "AWS": "222222222222"}"#, "alice carol"),
-            (#"{"CanonicalUser": "111111111111"}"#, ""),
-            (#"{"AWS": "arn:aws:iam::111111111111:role/alice"}"#, ""),
+            (#"{"CanonicalUser": "111111111111"}"#, ""), (#"{"AWS": "arn:aws:iam::111111111111:role/alice"}"#, ""),
             (#"{"AWS": "arn:aws:sts::111111111111:assumed-role/alice/bob"}"#, ""),
             (#"{"AWS": "arn:aws:iam::cloudfront:user/CloudFront Origin Access Identity E1"}"#, ""),
-            (#"{"Service": "s3.amazonaws.com"}"#, ""),
-            (#"{"Federated": "accounts.google.com"}"#, ""),
+            (#"{"Service": "s3.amazonaws.com"}"#, ""), (#"{"Federated": "accounts.google.com"}"#, ""),
         ]
     )
     func principals(element: String, named: String) throws {
         for effect in ["Allow", "Deny"] {
             let policy = try Self.policy(effect, principal: #""Principal": \#(element)"#)
-            let matched = Self.users.map(\.name)
-                .filter { policy.decision(on: Self.request($0)) != .silent }
+            let matched = Self.users.map(\.name).filter { policy.decision(on: Self.request($0)) != .silent }
             #expect(matched.joined(separator: " ") == named)
         }
     }
@@ -103,10 +96,7 @@ struct PolicyDecisionTests {
     @Test(
         "NotPrincipal denies all requests except those of the users that it names",
         arguments: [
-            (
-                #"["arn:aws:iam::111111111111:user/alice", "arn:aws:iam::111111111111:root"]"#,
-                "bob carol unsigned"
-            ),
+            (#"["arn:aws:iam::111111111111:user/alice", "arn:aws:iam::111111111111:root"]"#, "bob carol unsigned"),
             (#""arn:aws:iam::111111111111:user/alice""#, "bob carol unsigned"),
             (#""111111111111""#, everyone),
             (#""arn:aws:iam::111111111111:role/admin""#, everyone), (#""*""#, ""),
@@ -114,19 +104,17 @@ struct PolicyDecisionTests {
     )
     func exceptions(names: String, denied: String) throws {
         let policy = try Self.policy("Deny", principal: #""NotPrincipal": {"AWS": \#(names)}"#)
-        let matched = Self.users.map(\.name)
-            .filter { policy.decision(on: Self.request($0)) == .denied }
+        let matched = Self.users.map(\.name).filter { policy.decision(on: Self.request($0)) == .denied }
         #expect(matched.joined(separator: " ") == denied)
     }
 
     @Test(
         "Actions match regardless of case, with wildcards, and negated",
         arguments: [
-            (#""Action": "*""#, "GetObject PutObject ListBucket"),
-            (#""Action": "s3:Get*""#, "GetObject"), (#""Action": "S3:getobject""#, "GetObject"),
+            (#""Action": "*""#, "GetObject PutObject ListBucket"), (#""Action": "s3:Get*""#, "GetObject"),
+            (#""Action": "S3:getobject""#, "GetObject"),
             (#""Action": ["s3:?utObject", "s3:ListBucket"]"#, "PutObject ListBucket"),
-            (#""Action": "s3:RestoreObject""#, ""),
-            (#""NotAction": ["s3:Put*", "s3:List*"]"#, "GetObject"),
+            (#""Action": "s3:RestoreObject""#, ""), (#""NotAction": ["s3:Put*", "s3:List*"]"#, "GetObject"),
         ]
     )
     func actions(element: String, matched: String) throws {
@@ -142,8 +130,7 @@ struct PolicyDecisionTests {
         arguments: [
             (#""Resource": "*""#, "a/b alice/b photos Ünal"),
             (#""Resource": "arn:aws:s3:::photos/*""#, "a/b alice/b Ünal"),
-            (#""Resource": "arn:aws:s3:::photos""#, "photos"),
-            (#""Resource": "arn:aws:s3:::ph?tos/?nal""#, "Ünal"),
+            (#""Resource": "arn:aws:s3:::photos""#, "photos"), (#""Resource": "arn:aws:s3:::ph?tos/?nal""#, "Ünal"),
             (#""Resource": "arn:aws:s3:::ph*""#, "a/b alice/b photos Ünal"),
             (#""Resource": "arn:aws:s3:::photos/A/*""#, ""),
             (#""Resource": "arn:aws:s3:::photos/${aws:username}/*""#, "alice/b"),
@@ -171,17 +158,13 @@ struct PolicyDecisionTests {
         let resource = #""Resource": "arn:aws:s3:::photos/${aws:username}/*""#
         for (version, name, key, decision) in [
             ("2012-10-17", "*", "alice/b", .silent), ("2012-10-17", "*", "*/b", .allowed),
-            ("2008-10-17", "alice", "alice/b", .silent),
-            ("2008-10-17", "alice", "${aws:username}/b", .allowed),
+            ("2008-10-17", "alice", "alice/b", .silent), ("2008-10-17", "alice", "${aws:username}/b", .allowed),
         ] as [(String, String, String, BucketPolicy.Decision)] {
             let policy = try Self.policy("Allow", resource: resource, version: version)
             let request = Self.request(key: key, with: ["aws:username": [name]])
             #expect(policy.decision(on: request) == decision, "\(version), \(name), \(key)")
         }
-        let negated = try Self.policy(
-            "Deny",
-            resource: #""NotResource": "arn:aws:s3:::photos/${aws:username}/*""#
-        )
+        let negated = try Self.policy("Deny", resource: #""NotResource": "arn:aws:s3:::photos/${aws:username}/*""#)
         #expect(negated.decision(on: Self.request("unsigned", key: "alice/b")) == .denied)
     }
 
@@ -193,10 +176,7 @@ struct PolicyDecisionTests {
             "Resource": "*"}
             """
         for statements in ["\(allow), \(deny)", "\(deny), \(allow)"] {
-            let policy = try BucketPolicy(
-                parsing: Array(#"{"Statement": [\#(statements)]}"#.utf8),
-                bucket: "photos"
-            )
+            let policy = try BucketPolicy(parsing: Array(#"{"Statement": [\#(statements)]}"#.utf8), bucket: "photos")
             #expect(policy.decision(on: Self.request("alice")) == .denied)
             #expect(policy.decision(on: Self.request("carol")) == .allowed)
             #expect(policy.decision(on: Self.request("alice", "PutObject")) == .allowed)
@@ -230,10 +210,7 @@ struct PolicyDecisionTests {
             (#""StringNotEquals": {"aws:referer": ["a", "b"]}"#, ["c"], true),
             (#""StringNotEquals": {"aws:referer": "b"}"#, nil, true),
             (#""StringNotEqualsIgnoreCase": {"aws:referer": "b"}"#, ["B"], false),
-            (
-                #""StringLike": {"AWS:Referer": "http://*.example.com/?"}"#,
-                ["http://a.example.com/b"], true
-            ),
+            (#""StringLike": {"AWS:Referer": "http://*.example.com/?"}"#, ["http://a.example.com/b"], true),
             (#""StringLike": {"aws:referer": "${*}"}"#, ["a"], false),
             (#""StringNotLike": {"aws:referer": "a*"}"#, ["ab"], false),
             (#""NumericLessThan": {"aws:referer": 10}"#, ["9.5"], true),
@@ -242,37 +219,19 @@ struct PolicyDecisionTests {
             (#""NumericGreaterThanEquals": {"aws:referer": "10"}"#, ["x"], false),
             (#""NumericEquals": {"aws:referer": "16"}"#, ["0x10"], false),
             (#""NumericNotEquals": {"aws:referer": "1"}"#, ["x"], true),
-            (
-                #""DateLessThan": {"aws:CurrentTime": "2026-01-01T00:00:00Z"}"#,
-                ["2025-12-31T23:59:59.000Z"], true
-            ),
+            (#""DateLessThan": {"aws:CurrentTime": "2026-01-01T00:00:00Z"}"#, ["2025-12-31T23:59:59.000Z"], true),
             (#""DateGreaterThanEquals": {"aws:CurrentTime": "1767225600"}"#, ["2026-01-01"], true),
             (#""DateNotEquals": {"aws:CurrentTime": "2026-01-01"}"#, ["1767225600"], false),
             (#""Bool": {"aws:SecureTransport": false}"#, ["false"], true),
             (#""Bool": {"aws:SecureTransport": "TRUE"}"#, ["false"], false),
             (#""BoolIfExists": {"aws:MultiFactorAuthPresent": "false"}"#, nil, true),
-            (
-                #""IpAddress": {"aws:SourceIp": ["10.0.0.0/8", "2001:db8::/32"]}"#, ["2001:db8::7"],
-                true
-            ),
+            (#""IpAddress": {"aws:SourceIp": ["10.0.0.0/8", "2001:db8::/32"]}"#, ["2001:db8::7"], true),
             (#""IpAddress": {"aws:SourceIp": "192.0.2.0/24"}"#, ["::ffff:192.0.2.7"], true),
             (#""NotIpAddress": {"aws:SourceIp": "192.0.2.0/24"}"#, ["192.0.2.7"], false),
-            (
-                #""ArnLike": {"aws:PrincipalArn": "arn:aws:iam::*:user/a*"}"#,
-                ["arn:aws:iam::1:user/ab"], true
-            ),
-            (
-                #""ArnEquals": {"aws:PrincipalArn": "arn:aws:iam::*:user/ab"}"#,
-                ["arn:aws:iam::1:user/ab"], true
-            ),
-            (
-                #""ArnLike": {"aws:PrincipalArn": "arn:*:x::1:user/ab"}"#,
-                ["arn:aws:iam:x::1:user/ab"], false
-            ),
-            (
-                #""ArnNotLike": {"aws:PrincipalArn": "arn:aws:iam::1:user/a*"}"#,
-                ["arn:aws:iam::1:user/b"], true
-            ),
+            (#""ArnLike": {"aws:PrincipalArn": "arn:aws:iam::*:user/a*"}"#, ["arn:aws:iam::1:user/ab"], true),
+            (#""ArnEquals": {"aws:PrincipalArn": "arn:aws:iam::*:user/ab"}"#, ["arn:aws:iam::1:user/ab"], true),
+            (#""ArnLike": {"aws:PrincipalArn": "arn:*:x::1:user/ab"}"#, ["arn:aws:iam:x::1:user/ab"], false),
+            (#""ArnNotLike": {"aws:PrincipalArn": "arn:aws:iam::1:user/a*"}"#, ["arn:aws:iam::1:user/b"], true),
             (#""Null": {"aws:referer": "true"}"#, nil, true),
             (#""Null": {"aws:referer": [false]}"#, ["a"], true),
             (#""Null": {"aws:referer": "true"}"#, ["a"], false),
@@ -324,16 +283,11 @@ struct PolicyDecisionTests {
                 "Bool": {"aws:SecureTransport": "true"}}
                 """
         )
-        var context = [
-            "aws:referer": ["a"], "aws:UserAgent": ["b"], "aws:SecureTransport": ["true"],
-        ]
+        var context = ["aws:referer": ["a"], "aws:UserAgent": ["b"], "aws:SecureTransport": ["true"]]
         #expect(both.decision(on: Self.request(with: context)) == .allowed)
         context["aws:UserAgent"] = ["c"]
         #expect(both.decision(on: Self.request(with: context)) == .silent)
-        let prefix = try Self.policy(
-            "Allow",
-            condition: #"{"StringLike": {"s3:prefix": "a*"}}"#
-        )
+        let prefix = try Self.policy("Allow", condition: #"{"StringLike": {"s3:prefix": "a*"}}"#)
         let listed = ["s3:prefix": ["ab"]]
         #expect(prefix.decision(on: Self.request("alice", "ListBucket", with: listed)) == .allowed)
         #expect(prefix.decision(on: Self.request("alice", "GetObject", with: listed)) == .silent)
@@ -343,27 +297,17 @@ struct PolicyDecisionTests {
     func ambiguousTags() throws {
         let condition = #"{"StringEquals": {"s3:ExistingObjectTag/open": "yes"}}"#
         let context = ["s3:ExistingObjectTag/Open": ["yes", "no"]]
-        let allowing = try Self.policy(
-            "Allow",
-            action: #""Action": "s3:GetObject""#,
-            condition: condition
-        )
+        let allowing = try Self.policy("Allow", action: #""Action": "s3:GetObject""#, condition: condition)
         #expect(allowing.decision(on: Self.request(with: context)) == .silent)
-        let denying = try Self.policy(
-            "Deny",
-            action: #""Action": "s3:GetObject""#,
-            condition: condition
-        )
+        let denying = try Self.policy("Deny", action: #""Action": "s3:GetObject""#, condition: condition)
         #expect(denying.decision(on: Self.request(with: context)) == .denied)
     }
 
     @Test(
         "A policy is public unless it has principals or fixed values that identify the sender",
         arguments: [
-            (#""*""#, "", true), (#"{"AWS": "*"}"#, "", true),
-            (#"{"AWS": "111111111111"}"#, "", false),
-            (#"{"Service": "s3.amazonaws.com"}"#, "", false),
-            (#"{"Federated": "graph.facebook.com"}"#, "", true),
+            (#""*""#, "", true), (#"{"AWS": "*"}"#, "", true), (#"{"AWS": "111111111111"}"#, "", false),
+            (#"{"Service": "s3.amazonaws.com"}"#, "", false), (#"{"Federated": "graph.facebook.com"}"#, "", true),
             (#""*""#, #""IpAddress": {"aws:SourceIp": "10.0.0.0/8"}"#, false),
             (#""*""#, #""IpAddress": {"aws:SourceIp": ["10.0.0.0/8", "0.0.0.0/1"]}"#, true),
             (#""*""#, #""IpAddress": {"aws:SourceIp": "2001::/16"}"#, true),

@@ -49,17 +49,11 @@ struct PolicyRefusalTests {
             ("photos/*", "photos/${aws:user}", #"invalid variable "${aws:user}" (valid: ${aws:u"#),
             ("photos/*", "photos/${aws:userid", #"invalid variable "${aws:userid""#),
             ("photos/*", "photos/${s3:prefix}", #"invalid variable "${s3:prefix}""#),
-            (
-                "StringEquals", "StringMaybe",
-                "Invalid Condition type : StringMaybe (valid: ArnEquals"
-            ),
+            ("StringEquals", "StringMaybe", "Invalid Condition type : StringMaybe (valid: ArnEquals"),
             ("StringEquals", "BinaryEquals", "Invalid Condition type : BinaryEquals"),
             ("StringEquals", "NullIfExists", "Invalid Condition type : NullIfExists"),
             ("StringEquals", "ForAnyValue:Null", "Invalid Condition type : ForAnyValue:Null"),
-            (
-                "aws:Referer", "aws:RequestedZone",
-                "invalid condition key: \"aws:RequestedZone\""
-            ),
+            ("aws:Referer", "aws:RequestedZone", "invalid condition key: \"aws:RequestedZone\""),
             ("aws:Referer", "s3:nothing", "(valid: s3:AccessGrantsInstanceArn, s3:Access"),
             ("aws:Referer", "s3:prefix", #"requests for "s3:getobject" have no s3:prefix"#),
             (#"{"aws:Referer": "x"}"#, "{}", "at least one condition key"),

@@ -56,9 +56,7 @@ struct PolicyRequestTests {
 
     @Test(
         "A slow copy needs the right to its source at its end, and a quick one is not judged again",
-        arguments: [
-            ("GetObject", UInt64(500), 403), ("PutObject", 500, 200), ("GetObject", 499, 200),
-        ]
+        arguments: [("GetObject", UInt64(500), 403), ("PutObject", 500, 200), ("GetObject", 499, 200)]
     )
     func slowCopy(denied: String, milliseconds: UInt64, status: Int) async throws {
         let allowing = Self.statement("Allow", "*")
@@ -68,9 +66,7 @@ struct PolicyRequestTests {
             await bob.store.inject(MemoryStore.Faults(copyDelay: .untilReleased))
             async let copy = bob.copy("hers/o", "/his/o")
             try await bob.store.waitForCopies(1)
-            #expect(
-                try await alice.send("PUT", "/hers?policy", body: Array(policy.utf8)).status == 204
-            )
+            #expect(try await alice.send("PUT", "/hers?policy", body: Array(policy.utf8)).status == 204)
             bob.store.gatewayTime.advance(milliseconds: milliseconds)
             await bob.store.releaseCopies()
             #expect(try await copy.status == status)
@@ -80,9 +76,7 @@ struct PolicyRequestTests {
     @Test("A policy for a service is stored, and matches no request")
     func service() async throws {
         let service = #""Principal": {"Service": "s3.amazonaws.com"}"#
-        try await Self.run(Self.statement("Allow", "*", principal: service)) {
-            alice,
-            bob async throws in
+        try await Self.run(Self.statement("Allow", "*", principal: service)) { alice, bob async throws in
             #expect(try await bob.send("GET", "/hers/o").status == 403)
             #expect(try await alice.send("GET", "/hers?policy").text.contains("s3.amazonaws.com"))
         }
@@ -103,9 +97,7 @@ struct PolicyRequestTests {
     @Test("Of a repeated header the effective value is evaluated")
     func repeatedHeaders() async throws {
         let condition = #"{"StringLike": {"s3:x-amz-acl": "public*"}}"#
-        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) {
-            alice,
-            _ async throws in
+        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) { alice, _ async throws in
             let acls = [("x-amz-acl", "public-read"), ("x-amz-acl", "private")]
             #expect(try await alice.send("PUT", "/hers/p", acls).status == 403)
             #expect(try await alice.send("PUT", "/hers/p", Array(acls.reversed())).status == 200)
@@ -116,9 +108,7 @@ struct PolicyRequestTests {
     func emptyHeader() async throws {
         let header = "x-amz-server-side-encryption"
         let condition = #"{"Null": {"s3:\#(header)": "true"}}"#
-        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) {
-            alice,
-            _ async throws in
+        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) { alice, _ async throws in
             #expect(try await alice.send("PUT", "/hers/p").status == 403)
             #expect(try await alice.send("PUT", "/hers/p", [header: ""]).status == 403)
         }
@@ -127,9 +117,7 @@ struct PolicyRequestTests {
     @Test("Headers in the query of a presigned URL are evaluated")
     func presignedHeaders() async throws {
         let condition = #"{"StringLike": {"s3:x-amz-acl": "public*"}}"#
-        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) {
-            alice,
-            _ async throws in
+        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) { alice, _ async throws in
             for (acl, status) in [("public-read", 403), ("private", 200)] {
                 let target = try alice.presigned("PUT", "/hers/p?X-Amz-Acl=\(acl)")
                 #expect(try await alice.as(nil).send("PUT", target).status == status, "\(acl)")
@@ -158,9 +146,7 @@ struct PolicyRequestTests {
     @Test("A list without max-keys is evaluated with 1,000")
     func maxKeys() async throws {
         let condition = #"{"NumericGreaterThan": {"s3:max-keys": 10}}"#
-        try await Self.run(Self.statement("Deny", "ListBucket", condition: condition)) {
-            alice,
-            _ async throws in
+        try await Self.run(Self.statement("Deny", "ListBucket", condition: condition)) { alice, _ async throws in
             for (query, status) in [("", 403), ("?max-keys=", 403), ("?max-keys=10", 200)] {
                 #expect(try await alice.send("GET", "/hers\(query)").status == status, "\(query)")
             }
@@ -170,9 +156,7 @@ struct PolicyRequestTests {
     @Test("The source of a copy is evaluated in any encoding")
     func copySource() async throws {
         let condition = #"{"StringLike": {"s3:x-amz-copy-source": "/hers/o*"}}"#
-        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) {
-            alice,
-            _ async throws in
+        try await Self.run(Self.statement("Deny", "PutObject", condition: condition)) { alice, _ async throws in
             for source in ["hers/o", "/hers/o", "hers%2F%6F"] {
                 #expect(try await alice.copy(source, "/hers/copy").status == 403, "\(source)")
             }
@@ -185,9 +169,9 @@ struct PolicyRequestTests {
     func versions() async throws {
         let version = String(repeating: "a", count: 32)
         let condition = #"{"StringEquals": {"s3:VersionId": "\#(version)"}}"#
-        try await Self.run(
-            Self.statement("Deny", "DeleteObjectVersion", condition: condition)
-        ) { alice, _ async throws in
+        try await Self.run(Self.statement("Deny", "DeleteObjectVersion", condition: condition)) {
+            alice,
+            _ async throws in
             func delete(_ version: String) async throws -> String {
                 let list = """
                     <Delete><Object><Key>o</Key><VersionId>\(version)</VersionId></Object></Delete>
@@ -203,9 +187,7 @@ struct PolicyRequestTests {
     @Test("The tags in the body of a PutObjectTagging are evaluated, and no others")
     func requestTags() async throws {
         let condition = #"{"ForAllValues:StringEquals": {"s3:RequestObjectTagKeys": "color"}}"#
-        try await Self.run(
-            Self.statement("Allow", "PutObjectTagging", condition: condition)
-        ) { _, bob async throws in
+        try await Self.run(Self.statement("Allow", "PutObjectTagging", condition: condition)) { _, bob async throws in
             for (key, status) in [("color", 200), ("secret", 403)] {
                 let tags = """
                     <Tagging><TagSet><Tag><Key>\(key)</Key><Value>1</Value></Tag></TagSet></Tagging>
@@ -234,9 +216,7 @@ struct PolicyRequestTests {
             for method in ["PUT", "GET"] {
                 let target = try alice.presigned(method, "/hers/o")
                 let head = "\(method) \(target) HTTP/1.1\r\nhost: \(alice.host)\r\n"
-                let response = try await alice.exchange(
-                    Array("\(head)content-length: 0\r\n\r\n".utf8)
-                )
+                let response = try await alice.exchange(Array("\(head)content-length: 0\r\n\r\n".utf8))
                 #expect(response.status == 403 && response.code == "AccessDenied", "\(method)")
                 // An unsigned hash does not count as a signed body.
                 let hash = ["x-amz-content-sha256": PayloadHash.empty.text] as KeyValuePairs
@@ -258,18 +238,12 @@ struct PolicyRequestTests {
             ]
         )
         for (users, status) in [(credentials, 200), (TestServer.users, 403)] {
-            try await Self.run(Self.statement("Allow", "*"), credentials: users) {
-                alice,
-                bob async throws in
+            try await Self.run(Self.statement("Allow", "*"), credentials: users) { alice, bob async throws in
                 let block = """
                     <PublicAccessBlockConfiguration><RestrictPublicBuckets>true\
                     </RestrictPublicBuckets></PublicAccessBlockConfiguration>
                     """
-                let set = try await alice.send(
-                    "PUT",
-                    "/hers?publicAccessBlock",
-                    body: Array(block.utf8)
-                )
+                let set = try await alice.send("PUT", "/hers?publicAccessBlock", body: Array(block.utf8))
                 #expect(set.status == 200)
                 #expect(try await bob.send("GET", "/hers/o").status == status)
                 #expect(try await alice.as(nil).send("GET", "/hers/o").status == 403)

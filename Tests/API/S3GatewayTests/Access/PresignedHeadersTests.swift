@@ -22,8 +22,7 @@ struct PresignedHeadersTests {
     func headers() async throws {
         try await TestServer.run { server async throws in
             let storageClass = "x-amz-storage-class=REDUCED_REDUNDANCY"
-            let query =
-                "x-amz-acl=public-read&x-amz-meta-owner=ann&X-Amz-Tagging=k%3Dv&\(storageClass)"
+            let query = "x-amz-acl=public-read&x-amz-meta-owner=ann&X-Amz-Tagging=k%3Dv&\(storageClass)"
             let put = try await self.send(server, "PUT", "/src/p?\(query)", body: [1])
             #expect(put.status == 200, "\(put.text)")
             #expect(try await server.as(nil).send("GET", "/src/p").body == [1])
@@ -56,9 +55,7 @@ struct PresignedHeadersTests {
         try await TestServer.run { server async throws in
             let target = "/src/n?If-None-Match=%2A"
             #expect(try await self.send(server, "PUT", target, body: [1]).status == 200)
-            for headers in [[:], ["If-None-Match": ""], ["If-Match": "\"x\""]]
-                as [KeyValuePairs<String, String>]
-            {
+            for headers in [[:], ["If-None-Match": ""], ["If-Match": "\"x\""]] as [KeyValuePairs<String, String>] {
                 let response = try await self.send(server, "PUT", target, headers, body: [2])
                 #expect(response.status == (headers.first?.key == "If-Match" ? 501 : 412))
             }
@@ -70,15 +67,8 @@ struct PresignedHeadersTests {
     func unsigned() async throws {
         try await TestServer.run { server async throws in
             for target in ["/src/p", "/src/p?x-amz-acl=private"] {
-                let response = try await self.send(
-                    server,
-                    "PUT",
-                    target,
-                    ["x-amz-acl": "public-read"]
-                )
-                #expect(
-                    response.status == 403 && response.element("HeadersNotSigned") == "x-amz-acl"
-                )
+                let response = try await self.send(server, "PUT", target, ["x-amz-acl": "public-read"])
+                #expect(response.status == 403 && response.element("HeadersNotSigned") == "x-amz-acl")
             }
             let added = try server.presigned("PUT", "/src/p") + "&x-amz-acl=public-read"
             #expect(try await server.as(nil).send("PUT", added).code == "SignatureDoesNotMatch")
@@ -102,8 +92,7 @@ struct PresignedHeadersTests {
         try await TestServer.run { server async throws in
             let right = PayloadHash(of: TestServer.hello).text
             for (text, code) in [
-                ("UNSIGNED-PAYLOAD", nil), (right, nil),
-                (PayloadHash.empty.text, "XAmzContentSHA256Mismatch"),
+                ("UNSIGNED-PAYLOAD", nil), (right, nil), (PayloadHash.empty.text, "XAmzContentSHA256Mismatch"),
                 ("STREAMING-UNSIGNED-PAYLOAD-TRAILER", "NotImplemented"), ("x", "InvalidArgument"),
             ] as [(String, String?)] {
                 let response = try await self.send(

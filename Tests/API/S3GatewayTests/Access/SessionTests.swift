@@ -39,24 +39,14 @@ struct SessionTests {
     private func issue(seconds: Int64 = 3_600) async throws -> TemporaryKey {
         let node = self.test.node()
         let parent = try #require(try await node.credential(for: "PARENT"))
-        return node.issue(
-            to: .key("PARENT"),
-            as: parent,
-            seconds: seconds,
-            policy: StoredPolicy.readWrite.text
-        )
+        return node.issue(to: .key("PARENT"), as: parent, seconds: seconds, policy: StoredPolicy.readWrite.text)
     }
 
-    private func refusal(of key: TemporaryKey, after seconds: Int64 = 0) async throws -> S3Error
-        .Code?
-    {
+    private func refusal(of key: TemporaryKey, after seconds: Int64 = 0) async throws -> S3Error.Code? {
         self.test.time.advance(milliseconds: UInt64(seconds) * 1_000 + 1)
-        guard
-            let credential = try await self.checker.session(
-                of: key.accessKey,
-                token: key.token.revealed
-            )
-        else { return .invalidToken }
+        guard let credential = try await self.checker.session(of: key.accessKey, token: key.token.revealed) else {
+            return .invalidToken
+        }
         #expect(credential.secret == SecretKey(key.secret.revealed))
         return credential.refusal(at: self.test.time.calendarTime)?.code
     }
@@ -72,10 +62,7 @@ struct SessionTests {
         #expect(try await self.refusal(of: key, after: 1) == .expiredToken)
     }
 
-    @Test(
-        "A node that gets no notice ends a session 5 s after its parent has changed",
-        arguments: 0..<5
-    )
+    @Test("A node that gets no notice ends a session 5 s after its parent has changed", arguments: 0..<5)
     func revocation(change: Int) async throws {
         let key = try await self.issue()
         #expect(try await self.refusal(of: key) == nil)
@@ -112,9 +99,7 @@ struct SessionTests {
             let text = Base64.urlText(altered)
             let accessKey = SecurityToken(parsing: text)?.claims.accessKey ?? key.accessKey
             #expect(try await self.checker.session(of: accessKey, token: text) == nil)
-            #expect(
-                try await self.checker.session(of: key.accessKey, token: key.token.revealed) != nil
-            )
+            #expect(try await self.checker.session(of: key.accessKey, token: key.token.revealed) != nil)
         }
         #expect(try await self.checker.session(of: "ASIAOTHER", token: key.token.revealed) == nil)
         #expect(self.test.store.reads == 2, "Each node has read the keys once.")

@@ -51,8 +51,7 @@ struct BucketTests {
             let shown = try await server.send("GET", "/fresh?location")
             #expect(
                 shown.text.hasSuffix(
-                    "<LocationConstraint xmlns=\"\(XMLWriter.namespace)\">"
-                        + "local</LocationConstraint>"
+                    "<LocationConstraint xmlns=\"\(XMLWriter.namespace)\">" + "local</LocationConstraint>"
                 )
             )
             let rubbish = try await server.send("PUT", "/fresh", body: Array("<!DOCTYPE a>".utf8))
@@ -89,11 +88,7 @@ struct BucketTests {
     @Test("Virtual-hosted-style requests name the bucket in the host")
     func virtualHost() async throws {
         try await TestServer.run { server in
-            let signer = RequestSigner(
-                accessKey: TestServer.accessKey,
-                secret: TestServer.secret,
-                region: "us-east-1"
-            )
+            let signer = RequestSigner(accessKey: TestServer.accessKey, secret: TestServer.secret, region: "us-east-1")
             let signed = signer.signed(
                 method: "GET",
                 target: try RequestTarget(parsing: "/o"),
@@ -140,9 +135,7 @@ struct BucketTests {
                 #expect(shown.element("Permission") == "FULL_CONTROL")
                 #expect(shown.elements("ID") == ["owner-id", "owner-id"])
                 #expect(try await server.send("PUT", target, body: shown.body).status == 200)
-                #expect(
-                    try await server.send("PUT", target, ["x-amz-acl": "private"]).status == 200
-                )
+                #expect(try await server.send("PUT", target, ["x-amz-acl": "private"]).status == 200)
                 let wrong = try await server.send("PUT", target, ["x-amz-acl": "open"])
                 #expect(wrong.code == "InvalidArgument")
                 let other = Array(shown.text.replacing("owner-id", with: "other").utf8)

@@ -18,10 +18,7 @@ struct LifecycleTests {
 
     private static let days = "<Expiration><Days>1</Days></Expiration>"
 
-    private static func set(
-        _ server: TestServer,
-        _ rules: String...
-    ) async throws -> RawResponse {
+    private static func set(_ server: TestServer, _ rules: String...) async throws -> RawResponse {
         let list = rules.map { "<Rule>\($0)</Rule>" }.joined()
         return try await server.send(
             "PUT",
@@ -37,21 +34,17 @@ struct LifecycleTests {
             "<Prefix></Prefix><Status>Disabled</Status>\(days)",
             "<Filter></Filter><Status>Enabled</Status>\(days)",
             "<Filter><Prefix>a&amp;b</Prefix></Filter><Status>Enabled</Status>\(days)",
-            "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter><Status>Enabled</Status>"
-                + days,
-            "<Filter><ObjectSizeGreaterThan>5</ObjectSizeGreaterThan></Filter>"
-                + "<Status>Enabled</Status>\(days)",
+            "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter><Status>Enabled</Status>" + days,
+            "<Filter><ObjectSizeGreaterThan>5</ObjectSizeGreaterThan></Filter>" + "<Status>Enabled</Status>\(days)",
             "<Filter><And><Prefix>p</Prefix><Tag><Key>k</Key><Value>v</Value></Tag>"
                 + "<ObjectSizeGreaterThan>0</ObjectSizeGreaterThan>"
-                + "<ObjectSizeLessThan>10</ObjectSizeLessThan></And></Filter>"
-                + "<Status>Enabled</Status>\(days)",
+                + "<ObjectSizeLessThan>10</ObjectSizeLessThan></And></Filter>" + "<Status>Enabled</Status>\(days)",
             "<Filter></Filter><Status>Enabled</Status>"
                 + "<Expiration><Date>2030-01-02T00:00:00.000Z</Date></Expiration>",
             "<Filter></Filter><Status>Enabled</Status><Expiration>"
                 + "<ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"
                 + "<NoncurrentVersionExpiration><NoncurrentDays>3</NoncurrentDays>"
-                + "<NewerNoncurrentVersions>2</NewerNoncurrentVersions>"
-                + "</NoncurrentVersionExpiration>",
+                + "<NewerNoncurrentVersions>2</NewerNoncurrentVersions>" + "</NoncurrentVersionExpiration>",
             "<Filter><Prefix>up/</Prefix></Filter><Status>Enabled</Status>"
                 + "<AbortIncompleteMultipartUpload><DaysAfterInitiation>7</DaysAfterInitiation>"
                 + "</AbortIncompleteMultipartUpload>",
@@ -121,33 +114,22 @@ struct LifecycleTests {
             (rule("<Expiration><Days>3000000000</Days></Expiration>"), 400, "InvalidArgument"),
             (rule("<Expiration><Days>x</Days></Expiration>"), 400, "MalformedXML"),
             (rule("<Expiration><Date>20200101</Date></Expiration>"), 400, "MalformedXML"),
-            (
-                rule("<Expiration><Date>2030-01-02T00:00:01Z</Date></Expiration>"), 400,
-                "InvalidArgument"
-            ),
-            (
-                rule("<Expiration><Days>1</Days><Date>2030-01-02</Date></Expiration>"), 400,
-                "MalformedXML"
-            ),
+            (rule("<Expiration><Date>2030-01-02T00:00:01Z</Date></Expiration>"), 400, "InvalidArgument"),
+            (rule("<Expiration><Days>1</Days><Date>2030-01-02</Date></Expiration>"), 400, "MalformedXML"),
             (
                 rule(
-                    "<NoncurrentVersionExpiration><NoncurrentDays>0</NoncurrentDays>"
-                        + "</NoncurrentVersionExpiration>"
+                    "<NoncurrentVersionExpiration><NoncurrentDays>0</NoncurrentDays>" + "</NoncurrentVersionExpiration>"
                 ), 400, "InvalidArgument"
             ),
             (
                 rule(
                     "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays>"
-                        + "<NewerNoncurrentVersions>101</NewerNoncurrentVersions>"
-                        + "</NoncurrentVersionExpiration>"
+                        + "<NewerNoncurrentVersions>101</NewerNoncurrentVersions>" + "</NoncurrentVersionExpiration>"
                 ), 400, "InvalidArgument"
             ),
             (
-                rule(
-                    days,
-                    filter: "<Filter><Prefix>a</Prefix><Tag><Key>k</Key><Value>v</Value></Tag>"
-                        + "</Filter>"
-                ), 400, "MalformedXML"
+                rule(days, filter: "<Filter><Prefix>a</Prefix><Tag><Key>k</Key><Value>v</Value></Tag>" + "</Filter>"),
+                400, "MalformedXML"
             ),
             (
                 rule(
@@ -165,19 +147,15 @@ struct LifecycleTests {
             ),
             (
                 rule(
-                    "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker>"
-                        + "</Expiration>",
+                    "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker>" + "</Expiration>",
                     filter: "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"
                 ), 400, "InvalidRequest"
             ),
             (
-                rule("<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>"),
-                501, "NotImplemented"
+                rule("<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>"), 501,
+                "NotImplemented"
             ),
-            (
-                "<ID>\(String(repeating: "x", count: 256))</ID>\(rule(days))", 400,
-                "InvalidArgument"
-            ),
+            ("<ID>\(String(repeating: "x", count: 256))</ID>\(rule(days))", 400, "InvalidArgument"),
         ]
     )
     func refused(rule: String, status: Int, code: String) async throws {
@@ -209,11 +187,7 @@ struct LifecycleTests {
             let long: (Int) -> String = { "\($0)" + String(repeating: "x", count: 200) }
             let big = try await server.send("PUT", "/src?lifecycle", body: many(500, long))
             #expect(big.status == 400 && big.code == "MaxMessageLengthExceeded")
-            let empty = try await server.send(
-                "PUT",
-                "/src?lifecycle",
-                body: Array("<LifecycleConfiguration/>".utf8)
-            )
+            let empty = try await server.send("PUT", "/src?lifecycle", body: Array("<LifecycleConfiguration/>".utf8))
             #expect(empty.code == "MalformedXML")
         }
     }
@@ -225,8 +199,7 @@ struct LifecycleTests {
             let deferred = "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"
             let set = try await Self.set(
                 server,
-                "<ID>all of it</ID>"
-                    + Self.rule("<Expiration><Days>3</Days></Expiration>"),
+                "<ID>all of it</ID>" + Self.rule("<Expiration><Days>3</Days></Expiration>"),
                 "<ID>t</ID>" + Self.rule(Self.days, filter: deferred)
             )
             #expect(set.status == 200)
@@ -253,12 +226,7 @@ struct LifecycleTests {
             let body = Self.document(Self.rule(Self.days))
             let plain = try await server.send("PUT", "/src?lifecycle", body: body)
             #expect(plain.header(name) == "all_storage_classes_128K")
-            let varying = try await server.send(
-                "PUT",
-                "/src?lifecycle",
-                [name: "varies_by_storage_class"],
-                body: body
-            )
+            let varying = try await server.send("PUT", "/src?lifecycle", [name: "varies_by_storage_class"], body: body)
             #expect(varying.status == 200)
             let shown = try await server.send("GET", "/src?lifecycle")
             #expect(shown.header(name) == "varies_by_storage_class")

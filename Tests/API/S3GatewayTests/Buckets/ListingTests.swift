@@ -20,17 +20,11 @@ struct ListingTests {
     func all() async throws {
         try await self.run { server in
             let response = try await server.send("GET", "/dst?list-type=2")
-            #expect(
-                response.elements("Key") == ["a", "b/1", "b/2", "c/x/1", "d e+f", "z&amp;&lt;"]
-            )
-            #expect(
-                response.element("KeyCount") == "6" && response.element("IsTruncated") == "false"
-            )
+            #expect(response.elements("Key") == ["a", "b/1", "b/2", "c/x/1", "d e+f", "z&amp;&lt;"])
+            #expect(response.element("KeyCount") == "6" && response.element("IsTruncated") == "false")
             #expect(response.element("ETag") == "&quot;0cc175b9c0f1b6a831c399e269772661&quot;")
             #expect(response.element("LastModified") == "2023-11-14T22:13:20.000Z")
-            #expect(
-                response.element("Size") == "1" && response.element("StorageClass") == "STANDARD"
-            )
+            #expect(response.element("Size") == "1" && response.element("StorageClass") == "STANDARD")
             #expect(response.element("Owner") == nil)
             let owned = try await server.send("GET", "/dst?list-type=2&fetch-owner=true")
             #expect(owned.element("ID") == "owner-id")
@@ -44,10 +38,8 @@ struct ListingTests {
             var token: String?
             var pages = 0
             repeat {
-                let more =
-                    token.map { "&continuation-token=\(PercentEncoding.encode($0.utf8))" } ?? ""
-                let target =
-                    "/dst?list-type=2&delimiter=%2F&encoding-type=url&max-keys=\(size)\(more)"
+                let more = token.map { "&continuation-token=\(PercentEncoding.encode($0.utf8))" } ?? ""
+                let target = "/dst?list-type=2&delimiter=%2F&encoding-type=url&max-keys=\(size)\(more)"
                 let response = try await server.send("GET", target)
                 #expect(response.element("EncodingType") == "url")
                 #expect(response.element("MaxKeys") == "\(size)")
@@ -90,10 +82,7 @@ struct ListingTests {
         }
     }
 
-    @Test(
-        "A page without entries has a marker if all keys so far are deleted",
-        arguments: ["", "&delimiter=/"]
-    )
+    @Test("A page without entries has a marker if all keys so far are deleted", arguments: ["", "&delimiter=/"])
     func deletedKeys(query: String) async throws {
         try await self.run { server in
             var faults = MemoryStore.Faults()
@@ -122,16 +111,10 @@ struct ListingTests {
             for version in ["", "list-type=2&"] {
                 let plain = try await server.send("GET", "/dst?\(version)prefix=q")
                 #expect(plain.element("Key") == "q&#x0;&#x1;&#xA;")
-                let encoded = try await server.send(
-                    "GET",
-                    "/dst?\(version)prefix=q&encoding-type=url"
-                )
+                let encoded = try await server.send("GET", "/dst?\(version)prefix=q&encoding-type=url")
                 #expect(encoded.element("Key") == "q%00%01%0A")
                 // Values of the request are encoded, too.
-                let prefix = try await server.send(
-                    "GET",
-                    "/dst?\(version)prefix=q%00&encoding-type=url"
-                )
+                let prefix = try await server.send("GET", "/dst?\(version)prefix=q%00&encoding-type=url")
                 #expect(prefix.element("Prefix") == "q%00")
             }
             let missing = try await server.send("GET", "/dst/q%00%01%0A%EF%BF%BF")

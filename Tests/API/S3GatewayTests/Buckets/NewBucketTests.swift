@@ -47,9 +47,7 @@ struct NewBucketTests {
         }
     }
 
-    @Test(
-        "Creating one's own bucket again fails if the request has tags: the bucket may have others"
-    )
+    @Test("Creating one's own bucket again fails if the request has tags: the bucket may have others")
     func again() async throws {
         try await TestServer.run { server async throws in
             let first = try await server.send("PUT", "/fresh", body: Self.deferred([("a", "b")]))

@@ -13,11 +13,7 @@ struct SettingsTests {
     @Test("Tags of an object are stored, counted, replaced and removed")
     func objectTags() async throws {
         try await TestServer.run { server async throws in
-            let put = try await server.send(
-                "PUT",
-                "/src/t",
-                ["x-amz-tagging": "kind=cat&where=on%20the+mat"]
-            )
+            let put = try await server.send("PUT", "/src/t", ["x-amz-tagging": "kind=cat&where=on%20the+mat"])
             #expect(put.status == 200)
             let head = try await server.send("HEAD", "/src/t")
             #expect(head.header("x-amz-tagging-count") == "2")
@@ -25,11 +21,7 @@ struct SettingsTests {
             #expect(shown.contains("<Tag><Key>kind</Key><Value>cat</Value></Tag>"))
             #expect(shown.contains("<Tag><Key>where</Key><Value>on the mat</Value></Tag>"))
             let etag = head.header("etag")
-            let set = try await server.send(
-                "PUT",
-                "/src/t?tagging",
-                body: Self.tagging([("a", "b")])
-            )
+            let set = try await server.send("PUT", "/src/t?tagging", body: Self.tagging([("a", "b")]))
             #expect(set.status == 200)
             let after = try await server.send("HEAD", "/src/t")
             #expect(after.header("x-amz-tagging-count") == "1" && after.header("etag") == etag)
@@ -61,38 +53,22 @@ struct SettingsTests {
         try await TestServer.run { server async throws in
             let many = (0..<11).map { ("k\($0)", "v") }
             let long = String(repeating: "x", count: 129)
-            let excess = try await server.send(
-                "PUT",
-                "/src/o?tagging",
-                body: Self.tagging(many)
-            )
+            let excess = try await server.send("PUT", "/src/o?tagging", body: Self.tagging(many))
             #expect(excess.status == 400 && excess.code == "BadRequest")
             for tags in [
-                [(long, "v")], [("k", long + long)], [("", "v")], [("a", "b"), ("a", "c")],
-                [("aws:x", "v")], [("a{", "v")],
+                [(long, "v")], [("k", long + long)], [("", "v")], [("a", "b"), ("a", "c")], [("aws:x", "v")],
+                [("a{", "v")],
             ] {
-                let response = try await server.send(
-                    "PUT",
-                    "/src/o?tagging",
-                    body: Self.tagging(tags)
-                )
+                let response = try await server.send("PUT", "/src/o?tagging", body: Self.tagging(tags))
                 #expect(response.status == 400 && response.code == "InvalidTag", "\(tags)")
             }
             let most = (0..<10).map { ("k\($0)", "v") }
-            #expect(
-                try await server.send("PUT", "/src/o?tagging", body: Self.tagging(most)).status
-                    == 200
-            )
-            let wrong = try await server.send(
-                "PUT",
-                "/src/o?tagging",
-                body: Array("<Other/>".utf8)
-            )
+            #expect(try await server.send("PUT", "/src/o?tagging", body: Self.tagging(most)).status == 200)
+            let wrong = try await server.send("PUT", "/src/o?tagging", body: Array("<Other/>".utf8))
             #expect(wrong.code == "MalformedXML")
             for (tags, code) in [
-                ("a=b&a=c", "InvalidArgument"), ("k1=v1,k2=v2", "InvalidArgument"),
-                ("a=%ZZ", "InvalidArgument"), ("a=%00", "InvalidTag"),
-                (many.map { "\($0.0)=v" }.joined(separator: "&"), "BadRequest"),
+                ("a=b&a=c", "InvalidArgument"), ("k1=v1,k2=v2", "InvalidArgument"), ("a=%ZZ", "InvalidArgument"),
+                ("a=%00", "InvalidTag"), (many.map { "\($0.0)=v" }.joined(separator: "&"), "BadRequest"),
             ] {
                 let header = try await server.send("PUT", "/src/p", ["x-amz-tagging": tags])
                 #expect(header.status == 400 && header.code == code, "\(tags)")
@@ -159,12 +135,7 @@ struct SettingsTests {
             #expect(try await server.send("PUT", "/src?cors", body: Self.cors).status == 200)
             let shown = try await server.send("GET", "/src?cors").text
             #expect(shown.contains("<AllowedOrigin>https://*.example.com</AllowedOrigin>"))
-            let response = try await Self.preflight(
-                server,
-                "/src/o",
-                origin: page,
-                headers: "X-Amz-Date, x-amz-meta-a"
-            )
+            let response = try await Self.preflight(server, "/src/o", origin: page, headers: "X-Amz-Date, x-amz-meta-a")
             #expect(response.status == 200 && response.body.isEmpty)
             #expect(response.header("access-control-allow-origin") == page)
             #expect(response.header("access-control-allow-methods") == "GET, PUT")
@@ -181,9 +152,7 @@ struct SettingsTests {
                 #expect(refused.header("access-control-allow-origin") == nil)
             }
             #expect(try await Self.preflight(server, "/src/o", origin: nil).status == 400)
-            #expect(
-                try await Self.preflight(server, "/src/o", origin: page, method: nil).status == 400
-            )
+            #expect(try await Self.preflight(server, "/src/o", origin: page, method: nil).status == 400)
         }
     }
 

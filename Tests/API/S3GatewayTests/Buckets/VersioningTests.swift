@@ -8,15 +8,12 @@ import Testing
 struct VersioningTests {
     private static func configuration(_ inner: String) -> [UInt8] {
         Array(
-            ("<VersioningConfiguration xmlns=\"\(XMLWriter.namespace)\">"
-                + "\(inner)</VersioningConfiguration>").utf8
+            ("<VersioningConfiguration xmlns=\"\(XMLWriter.namespace)\">" + "\(inner)</VersioningConfiguration>").utf8
         )
     }
 
     /// Runs `body` with a server whose bucket `src` has versioning; `src/o` is its null version.
-    private static func run(
-        _ body: (TestServer) async throws -> Void
-    ) async throws {
+    private static func run(_ body: (TestServer) async throws -> Void) async throws {
         try await TestServer.run { server in
             try await Self.set("Enabled", server)
             try await body(server)
@@ -45,8 +42,7 @@ struct VersioningTests {
             let unset = try await server.send("GET", "/src?versioning")
             #expect(
                 unset.text.hasSuffix(
-                    "<VersioningConfiguration xmlns=\"\(XMLWriter.namespace)\">"
-                        + "</VersioningConfiguration>"
+                    "<VersioningConfiguration xmlns=\"\(XMLWriter.namespace)\">" + "</VersioningConfiguration>"
                 )
             )
             for status in ["Enabled", "Suspended", "Enabled"] {
@@ -65,26 +61,13 @@ struct VersioningTests {
                 #expect(response.code == code, "\(inner)")
             }
             let mfa = "<Status>Suspended</Status><MfaDelete>Disabled</MfaDelete>"
-            #expect(
-                try await server.send(
-                    "PUT",
-                    "/src?versioning",
-                    body: Self.configuration(mfa)
-                ).status == 200
-            )
+            #expect(try await server.send("PUT", "/src?versioning", body: Self.configuration(mfa)).status == 200)
             let other = Array("<Versioning/>".utf8)
-            #expect(
-                try await server.send("PUT", "/src?versioning", body: other).code
-                    == "MalformedXML"
-            )
-            #expect(
-                try await server.send("PUT", "/src?versioning").code == "MissingRequestBodyError"
-            )
+            #expect(try await server.send("PUT", "/src?versioning", body: other).code == "MalformedXML")
+            #expect(try await server.send("PUT", "/src?versioning").code == "MissingRequestBodyError")
             #expect(try await server.send("GET", "/none?versioning").code == "NoSuchBucket")
             let set = Self.configuration("<Status>Enabled</Status>")
-            #expect(
-                try await server.send("PUT", "/none?versioning", body: set).code == "NoSuchBucket"
-            )
+            #expect(try await server.send("PUT", "/none?versioning", body: set).code == "NoSuchBucket")
         }
     }
 
@@ -105,10 +88,7 @@ struct VersioningTests {
             #expect(listed.elements("Key") == ["k", "o"])
             #expect(listed.elements("VersionId") == ["null", "null"])
             #expect(listed.elements("IsLatest") == ["true", "true"])
-            let deleted = try await Self.delete(
-                server,
-                "<Object><Key>k</Key><VersionId>null</VersionId></Object>"
-            )
+            let deleted = try await Self.delete(server, "<Object><Key>k</Key><VersionId>null</VersionId></Object>")
             #expect(deleted.element("VersionId") == "null")
             #expect(deleted.element("DeleteMarker") == nil)
             let gone = try await server.send("DELETE", "/src/o?versionId=null")
@@ -125,8 +105,7 @@ struct VersioningTests {
             #expect(first != second && VersionName(first) != nil)
             for (query, text, id) in [
                 ("", "second!", second), ("?versionId=\(first)", "first", first),
-                ("?versionId=\(second)", "second!", second),
-                ("?versionId=null", "hello world", "null"),
+                ("?versionId=\(second)", "second!", second), ("?versionId=null", "hello world", "null"),
             ] {
                 let shown = try await server.send("GET", "/src/o\(query)")
                 #expect(shown.text == text && shown.header("x-amz-version-id") == id)
@@ -200,8 +179,7 @@ struct VersioningTests {
             let copied = try await server.copy("src/o?versionId=\(marker)", "/dst/c")
             #expect(copied.status == 400 && copied.code == "InvalidRequest")
             #expect(
-                copied.element("Message")
-                    == "The source of a copy request may not specifically refer to a delete "
+                copied.element("Message") == "The source of a copy request may not specifically refer to a delete "
                     + "marker by version id."
             )
             #expect(try await server.send("GET", "/src").elements("Key").isEmpty)
@@ -278,10 +256,7 @@ struct VersioningTests {
                 }
             } while !query.isEmpty
             #expect(ids == all.elements("VersionId"))
-            let grouped = try await server.send(
-                "GET",
-                "/src?versions&delimiter=/&encoding-type=url&prefix="
-            )
+            let grouped = try await server.send("GET", "/src?versions&delimiter=/&encoding-type=url&prefix=")
             #expect(grouped.elements("CommonPrefixes") == ["<Prefix>d/</Prefix>"])
             #expect(grouped.element("EncodingType") == "url")
             let encoded = try await server.send("GET", "/src?versions&encoding-type=url")
@@ -306,9 +281,7 @@ struct VersioningTests {
             let deleted = response.elements("Deleted")
             #expect(deleted.count == 3)
             #expect(deleted[0].contains("<VersionId>\(marker)</VersionId>"))
-            #expect(
-                deleted[0].contains("<DeleteMarkerVersionId>\(marker)</DeleteMarkerVersionId>")
-            )
+            #expect(deleted[0].contains("<DeleteMarkerVersionId>\(marker)</DeleteMarkerVersionId>"))
             #expect(deleted[1].contains(first) && !deleted[1].contains("DeleteMarker"))
             #expect(deleted[2].contains("<VersionId>null</VersionId>"))
             #expect(response.elements("Error").count == 1 && response.code == "NoSuchVersion")
@@ -329,9 +302,7 @@ struct VersioningTests {
             }
             let response = try await Self.delete(server, objects)
             #expect(response.elements("VersionId") == versions)
-            #expect(
-                response.elements("Key") == ["o", "other 1", "o", "other 2", "o", "other 3"]
-            )
+            #expect(response.elements("Key") == ["o", "other 1", "o", "other 2", "o", "other 3"])
             #expect(await server.store.deletions == [6])
         }
     }
@@ -355,9 +326,7 @@ struct VersioningTests {
         try await Self.run { server in
             let first = try await Self.put(server, "1")
             let second = try await Self.put(server, "2")
-            let tags = Array(
-                "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>".utf8
-            )
+            let tags = Array("<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>".utf8)
             let target = "/src/o?tagging&versionId=\(first)"
             let set = try await server.send("PUT", target, body: tags)
             #expect(set.status == 200 && set.header("x-amz-version-id") == first)
@@ -368,9 +337,7 @@ struct VersioningTests {
             #expect(other.header("x-amz-version-id") == second)
             let deleted = try await server.send("DELETE", "/src/o")
             let marker = try #require(deleted.header("x-amz-version-id"))
-            #expect(
-                try await server.send("GET", "/src/o?acl&versionId=\(marker)").status == 405
-            )
+            #expect(try await server.send("GET", "/src/o?acl&versionId=\(marker)").status == 405)
             #expect(try await server.send("GET", "/src/o?tagging").status == 405)
         }
     }
@@ -382,20 +349,13 @@ struct VersioningTests {
             _ = try await Self.put(server, "new")
             let begun = try await server.send("POST", "/src/o?uploads")
             let upload = try #require(begun.element("UploadId"))
-            let part = try await server.copy(
-                "src/o?versionId=\(first)",
-                "/src/o?partNumber=1&uploadId=\(upload)"
-            )
+            let part = try await server.copy("src/o?versionId=\(first)", "/src/o?partNumber=1&uploadId=\(upload)")
             #expect(part.header("x-amz-copy-source-version-id") == first)
             let etag = try #require(part.element("ETag"))
             let list =
                 "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>\(etag)</ETag>"
                 + "</Part></CompleteMultipartUpload>"
-            let done = try await server.send(
-                "POST",
-                "/src/o?uploadId=\(upload)",
-                body: Array(list.utf8)
-            )
+            let done = try await server.send("POST", "/src/o?uploadId=\(upload)", body: Array(list.utf8))
             let made = try #require(done.header("x-amz-version-id"))
             #expect(try await server.send("GET", "/src/o?versionId=\(made)").text == "old")
         }

@@ -27,10 +27,7 @@ struct BodySoakTests {
         }
     }
 
-    @Test(
-        "Input that arrives during a response is not read without limit",
-        arguments: ["keep-alive", "upgrade"]
-    )
+    @Test("Input that arrives during a response is not read without limit", arguments: ["keep-alive", "upgrade"])
     func earlyRequests(option: String) async throws {
         var settings = S3Settings()
         settings.limits.lingerTimeout = .milliseconds(50)
@@ -50,9 +47,7 @@ struct BodySoakTests {
             let sent = try await RawConnection.with(port: server.port) { connection in
                 try await connection.send(copy)
                 try await server.store.waitForCopies(1)
-                try await connection.send(
-                    "PUT /dst/p HTTP/1.1\r\nHost: h\r\nContent-Length: \(128 << 20)\r\n\r\n"
-                )
+                try await connection.send("PUT /dst/p HTTP/1.1\r\nHost: h\r\nContent-Length: \(128 << 20)\r\n\r\n")
                 let (sender, sent) = (connection.sender, SentBytes())
                 let sending = Task {
                     for _ in 0..<128 {

@@ -25,10 +25,7 @@ struct ConnectionHandlerTests {
             let channel = EmbeddedChannel(handlers: [reads, handler])
             handler.read(head: true, reader)
             #expect(throws: Never.self) {
-                channel.connect(
-                    to: try SocketAddress(ipAddress: "127.0.0.1", port: 1),
-                    promise: nil
-                )
+                channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
             }
             #expect(reads.count == 1)
             // Resumes the reader.

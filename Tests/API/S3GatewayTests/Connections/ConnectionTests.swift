@@ -74,12 +74,7 @@ struct ConnectionTests {
             let one = try server.head("GET", "/src/o")
             let two = try server.head("HEAD", "/src/o")
             let three = try server.head("GET", "/src/none")
-            let put = try server.head(
-                "PUT",
-                "/src/p",
-                payload: PayloadHash(of: TestServer.hello),
-                length: 11
-            )
+            let put = try server.head("PUT", "/src/p", payload: PayloadHash(of: TestServer.hello), length: 11)
             try await RawConnection.with(port: server.port) { connection in
                 try await connection.send(one + two + three + put + "hello world" + one)
                 #expect(try await connection.response().body == TestServer.hello)
@@ -109,11 +104,10 @@ struct ConnectionTests {
         arguments: [
             "rubbish\r\n\r\n", "GET / HTTP/1.1\r\nHost : x\r\n\r\n", "GET /\u{0} HTTP/1.1\r\n\r\n",
             "PUT /src/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n",
-            "PUT /src/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nTransfer-Encoding: "
-                + "chunked\r\n\r\n",
+            "PUT /src/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nTransfer-Encoding: " + "chunked\r\n\r\n",
             "PUT /src/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: x\r\n\r\n",
-            "GET / HTTP/1.1\r\nHost: a\r\nX-A: b\r\n folded\r\n\r\n",
-            "GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "GET / HTTP/1.1\r\n\r\n",
+            "GET / HTTP/1.1\r\nHost: a\r\nX-A: b\r\n folded\r\n\r\n", "GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n",
+            "GET / HTTP/1.1\r\n\r\n",
         ]
     )
     func malformed(bytes: String) async throws {

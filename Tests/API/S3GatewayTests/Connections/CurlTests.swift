@@ -31,9 +31,8 @@ struct CurlTests {
             \(PayloadHash(of: signed).text)
             """
         let digest = PayloadHash(of: Array(canonical.utf8)).text
-        let signature = SigningKey(TestServer.secret, scope)
-            .sign("AWS4-HMAC-SHA256\n\(time)\n\(scope)\n\(digest)")
-            .map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        let signature = SigningKey(TestServer.secret, scope).sign("AWS4-HMAC-SHA256\n\(time)\n\(scope)\n\(digest)").map
+        { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
         let head = """
             \(method) \(path) HTTP/1.1\r
             Host: \(server.host)\r
@@ -86,17 +85,9 @@ struct CurlTests {
     func longBody() async throws {
         try await TestServer.run { server async throws in
             let body = [UInt8](repeating: 1, count: 4 << 20)
-            #expect(
-                try await self.send(server, "PUT", "/src/c", body: body, signed: body).status == 200
-            )
+            #expect(try await self.send(server, "PUT", "/src/c", body: body, signed: body).status == 200)
             let longer = body + [1]
-            let response = try await self.send(
-                server,
-                "PUT",
-                "/src/d",
-                body: longer,
-                signed: longer
-            )
+            let response = try await self.send(server, "PUT", "/src/d", body: longer, signed: longer)
             #expect(response.status == 400 && response.code == "InvalidRequest")
             #expect(try await server.send("GET", "/src/d").status == 404)
         }

@@ -5,8 +5,8 @@ import Testing
 
 /// Request framing: a body of ambiguous length is never read as the next request.
 ///
-/// Each request has a signed DELETE as its body, and the object that it names must survive.
-/// Source: RFC 9112, sections 6 and 11.2.
+/// Each request has a signed DELETE as its body, and the object that it names must survive. Source: RFC 9112, sections
+/// 6 and 11.2.
 @Suite(.sockets)
 struct FramingTests {
     /// A request for `target`, with its own headers after the signed ones.
@@ -33,32 +33,10 @@ struct FramingTests {
         Sent(lines: ["Content-Length: #", "Connection: close"], status: 200),
         // Rejected while the body is still arriving.
         Sent(target: "/none/k", lines: ["Content-Length: #"], status: 404, staysOpen: true),
-        Sent(
-            target: "/none/k",
-            lines: ["Content-Length: #", "Expect: 100-continue"],
-            status: 404
-        ),
-        Sent(
-            method: "GET",
-            target: "/src/o",
-            lines: ["Content-Length: #"],
-            status: 200,
-            staysOpen: true
-        ),
-        Sent(
-            method: "HEAD",
-            target: "/src/none",
-            lines: ["Content-Length: #"],
-            status: 404,
-            staysOpen: true
-        ),
-        Sent(
-            method: "DELETE",
-            target: "/src/none",
-            lines: ["Content-Length: #"],
-            status: 204,
-            staysOpen: true
-        ),
+        Sent(target: "/none/k", lines: ["Content-Length: #", "Expect: 100-continue"], status: 404),
+        Sent(method: "GET", target: "/src/o", lines: ["Content-Length: #"], status: 200, staysOpen: true),
+        Sent(method: "HEAD", target: "/src/none", lines: ["Content-Length: #"], status: 404, staysOpen: true),
+        Sent(method: "DELETE", target: "/src/none", lines: ["Content-Length: #"], status: 204, staysOpen: true),
     ]
 
     /// Requests without a length, whose clients send a body nevertheless.
@@ -79,32 +57,23 @@ struct FramingTests {
         Sent(method: "POST", target: "/src/m?uploads", lines: [], status: 200),
         Sent(method: "PATCH", target: "/src/o", lines: [], status: 405),
         // No request follows an upgrade.
-        Sent(
-            method: "GET",
-            target: "/src/o",
-            lines: ["Connection: upgrade", "Upgrade: h2c"],
-            status: 200
-        ),
+        Sent(method: "GET", target: "/src/o", lines: ["Connection: upgrade", "Upgrade: h2c"], status: 200),
     ]
 
     /// Length headers that two parsers could interpret differently.
     private static let unclear: [[String]] = [
         ["Content-Length: #", "Content-Length: #"], ["Content-Length: #", "Content-Length: 0"],
-        ["Content-Length: #, #"], ["Content-Length: +#"], ["Content-Length: -#"],
-        ["Content-Length: 0x#"], ["Content-Length: # 0"], ["Content-Length: #\u{B}"],
-        ["Content-Length:"], ["Content-Length : #"], ["Content-Length:\r\n #"],
-        ["Content-Length: 0\r\n #"], ["Content-Length: 18446744073709551616"],
+        ["Content-Length: #, #"], ["Content-Length: +#"], ["Content-Length: -#"], ["Content-Length: 0x#"],
+        ["Content-Length: # 0"], ["Content-Length: #\u{B}"], ["Content-Length:"], ["Content-Length : #"],
+        ["Content-Length:\r\n #"], ["Content-Length: 0\r\n #"], ["Content-Length: 18446744073709551616"],
         ["Content-Length: 18446744073709551615"], ["Content-Length: #", "Transfer-Encoding:"],
-        ["Content-Length: #", "Transfer-Encoding: chunked"],
-        ["Transfer-Encoding: chunked", "Content-Length: #"], ["Transfer-Encoding:"],
-        ["Transfer-Encoding: chunked", "Transfer-Encoding: chunked"],
+        ["Content-Length: #", "Transfer-Encoding: chunked"], ["Transfer-Encoding: chunked", "Content-Length: #"],
+        ["Transfer-Encoding:"], ["Transfer-Encoding: chunked", "Transfer-Encoding: chunked"],
         ["Transfer-Encoding: chunked, identity"], ["Transfer-Encoding: chunked, chunked"],
-        ["Transfer-Encoding: chunked;q=1"], ["Transfer-Encoding: chunked,"],
-        ["Transfer-Encoding: identity, chunked"], ["Transfer-Encoding: gzip, chunked"],
-        ["Transfer-Encoding: , chunked"], ["Transfer-Encoding: xchunked"],
-        ["Transfer-Encoding: \u{B}chunked"], ["Transfer-Encoding: \"chunked\""],
-        ["Transfer-Encoding: identity"], ["X-A: b\nContent-Length: #"],
-        ["X-A: b\rContent-Length: #"], ["X-A: \0", "Content-Length: #"],
+        ["Transfer-Encoding: chunked;q=1"], ["Transfer-Encoding: chunked,"], ["Transfer-Encoding: identity, chunked"],
+        ["Transfer-Encoding: gzip, chunked"], ["Transfer-Encoding: , chunked"], ["Transfer-Encoding: xchunked"],
+        ["Transfer-Encoding: \u{B}chunked"], ["Transfer-Encoding: \"chunked\""], ["Transfer-Encoding: identity"],
+        ["X-A: b\nContent-Length: #"], ["X-A: b\rContent-Length: #"], ["X-A: \0", "Content-Length: #"],
         ["X-\0: b", "Content-Length: #"],
     ]
 
@@ -141,12 +110,7 @@ struct FramingTests {
         }
     }
 
-    private static func head(
-        _ sent: Sent,
-        _ server: TestServer,
-        upload: String,
-        length: Int
-    ) throws -> String {
+    private static func head(_ sent: Sent, _ server: TestServer, upload: String, length: Int) throws -> String {
         let source = sent.lines.first { $0.hasPrefix("x-amz-copy-source: ") }
         let head = try server.head(
             sent.method,
@@ -154,8 +118,7 @@ struct FramingTests {
             source.map { ["x-amz-copy-source": String($0.dropFirst(19))] } ?? [:],
             payload: .unsigned
         )
-        let lines = sent.lines.filter { $0 != source }
-            .map { $0.replacing("#", with: "\(length)") + "\r\n" }
+        let lines = sent.lines.filter { $0 != source }.map { $0.replacing("#", with: "\(length)") + "\r\n" }
         // Swift treats CRLF as one character.
         return head.replacing("HTTP/1.1", with: sent.version).dropLast() + lines.joined() + "\r\n"
     }

@@ -27,10 +27,7 @@ struct HTTPConnectionStateTests {
     }
 
     /// A connection whose task answers a request, of which the head has arrived.
-    private static func answering(
-        _ head: HTTPRequestHead,
-        _ limits: HTTPLimits = HTTPLimits()
-    ) -> State {
+    private static func answering(_ head: HTTPRequestHead, _ limits: HTTPLimits = HTTPLimits()) -> State {
         var state = Self.state(limits)
         _ = state.next(head: true, now: Self.time(0))
         _ = state.receive(.head(head), now: Self.time(0))

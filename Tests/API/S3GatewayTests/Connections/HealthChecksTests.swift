@@ -30,8 +30,8 @@ struct HealthChecksTests {
         let lines = self.lines
         return HealthChecks(
             [
-                "/minio/health/live": .live, "/minio/health/ready": .ready,
-                "/minio/health/cluster": .ready, "/minio/health/cluster/read": .ready,
+                "/minio/health/live": .live, "/minio/health/ready": .ready, "/minio/health/cluster": .ready,
+                "/minio/health/cluster/read": .ready,
             ],
             environment: Environment(
                 time: self.time,
@@ -82,8 +82,8 @@ struct HealthChecksTests {
     func otherRequests() async {
         let checks = self.checks { true }
         for head in [
-            Self.head("/minio/health/live", .PUT), Self.head("/minio/health/other"),
-            Self.head("/minio/health"), Self.head("/photos/minio/health/live"),
+            Self.head("/minio/health/live", .PUT), Self.head("/minio/health/other"), Self.head("/minio/health"),
+            Self.head("/photos/minio/health/live"),
             Self.head("/minio/health/live", .GET, ["Authorization": "AWS4-HMAC-SHA256 ..."]),
             Self.head("/minio/health/live?X-Amz-Signature=0"),
         ] {

@@ -24,9 +24,7 @@ struct KeepAliveResponseTests {
             let declaration = XMLWriter.declaration
             #expect(response.text.hasPrefix(declaration + " "))
             let rest = response.text.dropFirst(declaration.count).drop { $0 == " " }
-            #expect(
-                rest.hasPrefix("<CopyObjectResult xmlns=") && rest.hasSuffix("CopyObjectResult>")
-            )
+            #expect(rest.hasPrefix("<CopyObjectResult xmlns=") && rest.hasSuffix("CopyObjectResult>"))
             #expect(try await server.send("GET", "/dst/c").body == TestServer.hello)
         }
     }
@@ -58,9 +56,7 @@ struct KeepAliveResponseTests {
                 await server.store.inject(.init(copyFailure: code))
                 let response = try await server.copy("src/o", "/dst/c")
                 #expect(response.status >= 400 && response.code != nil, "\(code)")
-                #expect(
-                    (response.status == 503) == (response.header("retry-after") != nil)
-                )
+                #expect((response.status == 503) == (response.header("retry-after") != nil))
             }
         }
     }
@@ -71,15 +67,10 @@ struct KeepAliveResponseTests {
             let upload = try await server.create("/dst/m")
             let tag = try await server.part("/dst/m", upload, 1, "x").header("etag")
             await server.store.inject(
-                .init(
-                    copyDelay: .untilKeptAlive,
-                    copyFailure: .quorumUnavailable,
-                    openFailure: .quorumUnavailable
-                )
+                .init(copyDelay: .untilKeptAlive, copyFailure: .quorumUnavailable, openFailure: .quorumUnavailable)
             )
             for response in [
-                try await server.copy("src/o", "/dst/c"),
-                try await server.complete("/dst/m", upload, [(1, tag)]),
+                try await server.copy("src/o", "/dst/c"), try await server.complete("/dst/m", upload, [(1, tag)]),
             ] {
                 #expect(response.status == 503 && response.code == "ServiceUnavailable")
                 #expect(response.header("retry-after") == "1")
@@ -90,9 +81,7 @@ struct KeepAliveResponseTests {
     @Test("A response begins when a majority answers again")
     func majorityIsBack() async throws {
         try await TestServer.run(self.soon) { server in
-            await server.store.inject(
-                .init(copyDelay: .untilReleased, openFailure: .quorumUnavailable)
-            )
+            await server.store.inject(.init(copyDelay: .untilReleased, openFailure: .quorumUnavailable))
             async let copy = server.copy("src/o", "/dst/c")
             try await server.store.waitForCopies(1)
             try await server.store.waitForKeepAlive()

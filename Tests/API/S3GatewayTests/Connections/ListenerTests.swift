@@ -40,10 +40,7 @@ struct ListenerTests {
     }
 
     /// Runs a listener that `body` shuts down.
-    private func withService(
-        _ channel: HTTPChannel,
-        _ body: (Int, ServiceGroup) async throws -> Void
-    ) async throws {
+    private func withService(_ channel: HTTPChannel, _ body: (Int, ServiceGroup) async throws -> Void) async throws {
         struct Server: Service {
             let channel: HTTPChannel
             let listening: @Sendable (Int) async -> Void
@@ -109,10 +106,7 @@ struct ListenerTests {
         }
     }
 
-    @Test(
-        "A process out of file descriptors accepts connections again later",
-        arguments: [EMFILE, ENFILE]
-    )
+    @Test("A process out of file descriptors accepts connections again later", arguments: [EMFILE, ENFILE])
     func noDescriptors(code: Int32) async throws {
         let channel = Self.channel()
         let socket = try await Self.listener.bind(channel)

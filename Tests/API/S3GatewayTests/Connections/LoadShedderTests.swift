@@ -41,8 +41,8 @@ struct LoadShedderTests {
     @Test("A prompt error ends the overload only if it comes from the store")
     func refusals() {
         for (status, error, isProof) in [
-            (400, S3Error.Code.invalidArgument, false), (403, .accessDenied, false),
-            (503, .slowDown, false), (404, .noSuchKey, true), (412, .preconditionFailed, true),
+            (400, S3Error.Code.invalidArgument, false), (403, .accessDenied, false), (503, .slowDown, false),
+            (404, .noSuchKey, true), (412, .preconditionFailed, true),
         ] {
             let shedder = self.overloaded()
             var fields = RequestRecord.Fields()

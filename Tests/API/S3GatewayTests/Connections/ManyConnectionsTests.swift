@@ -21,10 +21,7 @@ struct ManyConnectionsTests {
     }
 
     /// Opens connections that send nothing.
-    private static func openSilent(
-        _ count: Int,
-        _ server: TestServer
-    ) async throws -> [any Channel] {
+    private static func openSilent(_ count: Int, _ server: TestServer) async throws -> [any Channel] {
         var silent: [any Channel] = []
         for _ in 0..<count { silent.append(try await RawConnection.silent(port: server.port)) }
         return silent
@@ -93,8 +90,7 @@ struct ManyConnectionsTests {
         }
         try await TestServer.run(settings) { server in
             let silent = try await Self.openSilent(7, server)
-            // The last ones accepted, which need not be the last ones opened; others have ten
-            // minutes.
+            // The last ones accepted, which need not be the last ones opened; others have ten minutes.
             #expect(try await eventually { silent.count(where: \.isActive) <= 5 })
             #expect(silent.contains { $0.isActive })
             await Self.close(silent)

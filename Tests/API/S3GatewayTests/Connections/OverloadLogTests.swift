@@ -8,17 +8,12 @@ struct OverloadLogTests {
     private let log: OverloadLog
 
     init() {
-        self.log = OverloadLog(
-            requestsMax: 10,
-            logger: Logger(label: "test") { [lines] _ in lines }
-        )
+        self.log = OverloadLog(requestsMax: 10, logger: Logger(label: "test") { [lines] _ in lines })
     }
 
     @Test("A reached request limit is logged once, and again only after half of it was free")
     func requestLimit() {
-        for (inFlight, count) in [
-            (10, 0), (11, 1), (12, 1), (6, 1), (11, 1), (5, 2), (10, 2), (11, 3),
-        ] {
+        for (inFlight, count) in [(10, 0), (11, 1), (12, 1), (6, 1), (11, 1), (5, 2), (10, 2), (11, 3)] {
             self.log.update(inFlight: inFlight)
             #expect(self.lines.all.count == count)
         }

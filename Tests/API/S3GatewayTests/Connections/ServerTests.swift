@@ -19,10 +19,9 @@ struct ServerTests {
             #expect(copies.count == 1)
             let copy = try #require(copies.first)
             for (name, value) in [
-                ("op", "CopyObject"), ("code", "200"), ("bucket", "dst"), ("key", "c%0Ad"),
-                ("source", "src/o"), ("copy_mode", "reference"), ("chunks_pulled", "0"),
-                ("access_key", TestServer.accessKey), ("user_agent", "tester"), ("bytes_in", "0"),
-                ("bytes_out", "\(response.body.count)"),
+                ("op", "CopyObject"), ("code", "200"), ("bucket", "dst"), ("key", "c%0Ad"), ("source", "src/o"),
+                ("copy_mode", "reference"), ("chunks_pulled", "0"), ("access_key", TestServer.accessKey),
+                ("user_agent", "tester"), ("bytes_in", "0"), ("bytes_out", "\(response.body.count)"),
                 ("request_id", try #require(response.header("x-amz-request-id"))),
             ] {
                 #expect(copy[name]?.description == value, "\(name)")

@@ -7,8 +7,7 @@ import Testing
 
 /// Slow clients over real sockets, with short timeouts.
 ///
-/// No test measures time: without a timeout each client would continue for ever, or very much
-/// longer.
+/// No test measures time: without a timeout each client would continue for ever, or very much longer.
 @Suite(.sockets)
 struct SlowClientTests {
     /// More bytes than a slow client can send before it is disconnected.
@@ -16,9 +15,7 @@ struct SlowClientTests {
     /// Sufficient for other requests while the machine is busy with other tests.
     private static let silence = Duration.seconds(4)
 
-    private static func settings(
-        _ change: (inout HTTPLimits) -> Void
-    ) -> S3Settings {
+    private static func settings(_ change: (inout HTTPLimits) -> Void) -> S3Settings {
         var settings = S3Settings()
         settings.limits.lingerTimeout = .milliseconds(50)
         change(&settings.limits)
@@ -117,10 +114,7 @@ struct SlowClientTests {
         }
     }
 
-    @Test(
-        "A client that does not read its response is disconnected, and no buffer remains",
-        .timeLimit(.minutes(3))
-    )
+    @Test("A client that does not read its response is disconnected, and no buffer remains", .timeLimit(.minutes(3)))
     func reader() async throws {
         let settings = Self.settings { $0.idleTimeout = Self.silence }
         try await TestServer.run(settings) { server in

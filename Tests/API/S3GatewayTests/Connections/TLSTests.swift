@@ -19,28 +19,17 @@ struct TLSTests {
             #expect(try await server.send("GET", "/dst/large").body == body)
             let begun = try await server.send("POST", "/src/parts?uploads")
             let id = try #require(begun.element("UploadId"))
-            let part = try await server.send(
-                "PUT",
-                "/src/parts?partNumber=1&uploadId=\(id)",
-                body: body
-            )
+            let part = try await server.send("PUT", "/src/parts?partNumber=1&uploadId=\(id)", body: body)
             let list = """
                 <CompleteMultipartUpload><Part><PartNumber>1</PartNumber>\
                 <ETag>\(try #require(part.header("ETag")))</ETag></Part></CompleteMultipartUpload>
                 """
-            let done = try await server.send(
-                "POST",
-                "/src/parts?uploadId=\(id)",
-                body: Array(list.utf8)
-            )
+            let done = try await server.send("POST", "/src/parts?uploadId=\(id)", body: Array(list.utf8))
             #expect(done.element("Location")?.hasPrefix("https://") == true)
         }
     }
 
-    @Test(
-        "A policy can require TLS",
-        arguments: [true, false]
-    )
+    @Test("A policy can require TLS", arguments: [true, false])
     func policy(isSecure: Bool) async throws {
         try await TestServer.run(tls: isSecure ? TestCertificate() : nil) { server async throws in
             let policy = """
@@ -89,14 +78,8 @@ struct TestCertificate: Sendable {
 
     init() throws {
         let server = TLSConfiguration.makeServerConfiguration(
-            certificateChain: [
-                .certificate(
-                    try NIOSSLCertificate(bytes: Array(Self.certificate.utf8), format: .pem)
-                )
-            ],
-            privateKey: .privateKey(
-                try NIOSSLPrivateKey(bytes: Array(Self.key.utf8), format: .pem)
-            )
+            certificateChain: [.certificate(try NIOSSLCertificate(bytes: Array(Self.certificate.utf8), format: .pem))],
+            privateKey: .privateKey(try NIOSSLPrivateKey(bytes: Array(Self.key.utf8), format: .pem))
         )
         let context = try NIOSSLContext(configuration: server)
         self.server = { NIOSSLServerHandler(context: context) }

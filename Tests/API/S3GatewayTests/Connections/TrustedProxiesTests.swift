@@ -101,12 +101,10 @@ struct TrustedProxiesTests {
     @Test(
         "Other bytes are refused",
         arguments: [
-            "GET", "PROXY \n", "PROXY TCP4 192.0.2.7 192.0.2.1 4711 7330\n",
-            "PROXY TCP4 ::1 ::1 1 1\r\n", "PROXY TCP4 localhost 192.0.2.1 1 1\r\n",
-            "PROXY TCP4 192.0.2.7 192.0.2.1 65536 1\r\n", "PROXY TCP4 192.0.2.7 192.0.2.1 1\r\n",
-            "PROXY UNKNOWN " + String(repeating: "x", count: 93),
-        ].map { Array($0.utf8) }
-            + [Self.binary(0x31, 0x11, []), Self.binary(0x21, 0x11, [192, 0, 2, 7])]
+            "GET", "PROXY \n", "PROXY TCP4 192.0.2.7 192.0.2.1 4711 7330\n", "PROXY TCP4 ::1 ::1 1 1\r\n",
+            "PROXY TCP4 localhost 192.0.2.1 1 1\r\n", "PROXY TCP4 192.0.2.7 192.0.2.1 65536 1\r\n",
+            "PROXY TCP4 192.0.2.7 192.0.2.1 1\r\n", "PROXY UNKNOWN " + String(repeating: "x", count: 93),
+        ].map { Array($0.utf8) } + [Self.binary(0x31, 0x11, []), Self.binary(0x21, 0x11, [192, 0, 2, 7])]
     )
     func invalidHeaders(bytes: [UInt8]) {
         var buffer = ByteBuffer(bytes: bytes)
@@ -116,10 +114,7 @@ struct TrustedProxiesTests {
     // MARK: Over sockets
 
     /// Runs `body` with a server whose object only 192.0.2.7 may read without a signature.
-    private static func run(
-        _ header: TrustedProxies.Header,
-        _ body: (TestServer) async throws -> Void
-    ) async throws {
+    private static func run(_ header: TrustedProxies.Header, _ body: (TestServer) async throws -> Void) async throws {
         var settings = S3Settings()
         settings.proxies = Self.proxies(header)
         settings.limits.connectionsPerClient = 2
@@ -177,8 +172,7 @@ struct TrustedProxiesTests {
         }
     }
 
-    /// Opens one connection of the proxy for each client, and returns which ones are still served
-    /// afterwards.
+    /// Opens one connection of the proxy for each client, and returns which ones are still served afterwards.
     private static func survivors(
         _ clients: ArraySlice<String>,
         _ header: TrustedProxies.Header,

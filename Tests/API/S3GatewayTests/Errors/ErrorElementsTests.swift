@@ -11,10 +11,9 @@ struct ErrorElementsTests {
 
     /// The elements in docs/reference/errors.md, by code.
     private static func listed() throws -> [String: [String]] {
-        let page = URL(filePath: #filePath).resolvingSymlinksInPath()
+        let page = URL(filePath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "docs/reference/errors.md")
+            .deletingLastPathComponent().appending(path: "docs/reference/errors.md")
         var elements: [String: [String]] = [:]
         for line in try String(contentsOf: page, encoding: .utf8).split(separator: "\n") {
             let cells = line.split(separator: "|")
@@ -82,10 +81,7 @@ struct ErrorElementsTests {
             }
             for (code, elements, name, value) in [
                 ("InvalidDigest", ["Content-MD5"], "Content-MD5", "x"),
-                (
-                    "BadDigest", ["ExpectedDigest", "CalculatedDigest"], "Content-MD5",
-                    "XrY7u+Ae7tCTyyK7j1rNww=="
-                ),
+                ("BadDigest", ["ExpectedDigest", "CalculatedDigest"], "Content-MD5", "XrY7u+Ae7tCTyyK7j1rNww=="),
                 ("InvalidStorageClass", ["StorageClassRequested"], "x-amz-storage-class", "NONE"),
                 ("PreconditionFailed", ["Condition"], "If-None-Match", "*"),
                 ("NotImplemented", ["Header"], "x-amz-object-lock-event-hold", "ON"),

@@ -8,17 +8,15 @@ import Testing
 /// docs/reference/errors.md agrees with the code.
 struct ErrorTableTests {
     private func rows() throws -> [[String]] {
-        let page = URL(filePath: #filePath).resolvingSymlinksInPath()
+        let page = URL(filePath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "docs/reference/errors.md")
-        return try String(contentsOf: page, encoding: .utf8).split(separator: "\n")
-            .filter { $0.hasPrefix("| `") }
-            .map { line in
-                line.split(separator: "|").map {
-                    String($0).trimmingCharacters(in: CharacterSet(charactersIn: " `"))
-                }
+            .deletingLastPathComponent().appending(path: "docs/reference/errors.md")
+        return try String(contentsOf: page, encoding: .utf8).split(separator: "\n").filter { $0.hasPrefix("| `") }.map {
+            line in
+            line.split(separator: "|").map {
+                String($0).trimmingCharacters(in: CharacterSet(charactersIn: " `"))
             }
+        }
     }
 
     @Test("The page lists exactly the error codes of the gateway, with their status")
@@ -43,9 +41,8 @@ struct ErrorTableTests {
         for code in ClusterError.Code.allCases {
             let error = S3Error(ClusterError(code, "test"), about: ErrorSubject())
             let isRetryable = [
-                .busy, .quorumUnavailable, .notReady, .storageFull, .cancelled, .versionGone,
-                .tooManyVersions, .timeUnconfirmed, .olderRelease, .keyUnavailable,
-                .snapshotUnavailable, .forkInProgress, .needsUpstream,
+                .busy, .quorumUnavailable, .notReady, .storageFull, .cancelled, .versionGone, .tooManyVersions,
+                .timeUnconfirmed, .olderRelease, .keyUnavailable, .snapshotUnavailable, .forkInProgress, .needsUpstream,
             ].contains(code)
             #expect(error.isOverload == isRetryable, "\(code)")
         }

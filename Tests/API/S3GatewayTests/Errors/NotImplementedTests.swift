@@ -39,8 +39,8 @@ struct NotImplementedTests {
         "A header that is not implemented is rejected for every operation, and named",
         arguments: [
             ("PUT", "/src/n"), ("GET", "/src/o"), ("HEAD", "/src/o"), ("POST", "/src/n?uploads"),
-            ("PUT", "/src/n?partNumber=1&uploadId=x"), ("POST", "/src/n?uploadId=x"),
-            ("GET", "/src/o?attributes"), ("PUT", "/new-bucket"),
+            ("PUT", "/src/n?partNumber=1&uploadId=x"), ("POST", "/src/n?uploadId=x"), ("GET", "/src/o?attributes"),
+            ("PUT", "/new-bucket"),
         ]
     )
     func headers(method: String, target: String) async throws {

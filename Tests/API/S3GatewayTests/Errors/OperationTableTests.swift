@@ -17,11 +17,9 @@ struct OperationTableTests {
     func documents() {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
-                .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification,
-                .replication, .comparison, .acceptedSource, .pointTarget, .rounds,
-            ])
-            .map(\.rawValue).sorted()
-                == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
+                .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification, .replication, .comparison,
+                .acceptedSource, .pointTarget, .rounds,
+            ]).map(\.rawValue).sorted() == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }
 }

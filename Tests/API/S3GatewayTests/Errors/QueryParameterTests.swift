@@ -47,16 +47,13 @@ struct QueryParameterTests {
     func operations() async throws {
         try await TestServer.run { server async throws in
             for name in [
-                "abac", "accelerate", "acl", "analytics", "annotation", "annotationName=a",
-                "attributes", "cors", "default-storage-class", "delete", "encryption",
-                "intelligent-tiering", "inventory", "legal-hold", "lifecycle", "location",
-                "logging", "metadataAnnotationTable", "metadataConfiguration",
-                "metadataInventoryTable", "metadataJournalTable", "metadataTable", "metrics",
-                "notification", "object-lock", "ownershipControls", "part", "policy",
-                "policyStatus", "publicAccessBlock", "renameObject", "replication",
-                "requestPayment", "restore", "retention", "select", "session", "tagging",
-                "torrent", "uploadId=x", "uploads", "versioning", "versions", "website",
-                "new-thing",
+                "abac", "accelerate", "acl", "analytics", "annotation", "annotationName=a", "attributes", "cors",
+                "default-storage-class", "delete", "encryption", "intelligent-tiering", "inventory", "legal-hold",
+                "lifecycle", "location", "logging", "metadataAnnotationTable", "metadataConfiguration",
+                "metadataInventoryTable", "metadataJournalTable", "metadataTable", "metrics", "notification",
+                "object-lock", "ownershipControls", "part", "policy", "policyStatus", "publicAccessBlock",
+                "renameObject", "replication", "requestPayment", "restore", "retention", "select", "session", "tagging",
+                "torrent", "uploadId=x", "uploads", "versioning", "versions", "website", "new-thing",
             ] {
                 let put = try await server.send("PUT", "/src/n?\(name)", body: [1])
                 #expect((400...501).contains(put.status), "PUT \(name)")

@@ -12,11 +12,7 @@ struct CRC64NVMETests {
         }
     }()
 
-    private static func checksum(
-        _ range: Range<Int>,
-        from start: UInt64 = 0,
-        byTables: Bool = false
-    ) -> UInt64 {
+    private static func checksum(_ range: Range<Int>, from start: UInt64 = 0, byTables: Bool = false) -> UInt64 {
         unsafe Self.bytes[range].withUnsafeBufferPointer { piece in
             unsafe byTables
                 ? triolet_crc64nvme_table(start, piece.baseAddress, piece.count)

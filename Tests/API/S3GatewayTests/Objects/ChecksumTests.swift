@@ -77,8 +77,7 @@ struct ChecksumTests {
         arguments: [
             (
                 Checksum.Algorithm.sha512,
-                "MJ7MSJwS1utMxA9QyQLytNDtd+5RGnx6m808qG1M2G+"
-                    + "YndNbxf9JlnDaNCVbRbDP2DDoH2Bdz33FVC6TrpzXbw=="
+                "MJ7MSJwS1utMxA9QyQLytNDtd+5RGnx6m808qG1M2G+" + "YndNbxf9JlnDaNCVbRbDP2DDoH2Bdz33FVC6TrpzXbw=="
             ),
             (.md5, "XrY7u+Ae7tCTyyK7j1rNww=="), (.xxhash64, "RatnNLIeaWg="),
             (.xxhash3, "1Eex6kDmmIs="), (.xxhash128, "340J6T+HSQCpm4d1zBW2xw=="),
@@ -95,11 +94,7 @@ struct ChecksumTests {
             let other = Array("other".utf8)
             let wrong = try await server.send("PUT", "/dst/b", [name: value], body: other)
             #expect(wrong.code == "BadDigest")
-            let copy = try await server.copy(
-                "src/o",
-                "/dst/c",
-                ["x-amz-checksum-algorithm": algorithm.name]
-            )
+            let copy = try await server.copy("src/o", "/dst/c", ["x-amz-checksum-algorithm": algorithm.name])
             #expect(copy.element("Checksum\(algorithm.name)") == value)
         }
     }
@@ -116,9 +111,7 @@ struct ChecksumTests {
             #expect(refused.code == "InvalidRequest")
             let upload = try await server.create("/dst/m", [asked.0: asked.1])
             let digest = ComposedChecksum.composite(algorithm, of: [Array("x".utf8)])
-            let sum: KeyValuePairs = [
-                "x-amz-checksum-\(algorithm.headerSuffix)": Base64.text(digest)
-            ]
+            let sum: KeyValuePairs = ["x-amz-checksum-\(algorithm.headerSuffix)": Base64.text(digest)]
             let part = try await server.part("/dst/m", upload, 1, "x", sum)
             let element = "Checksum\(algorithm.name)"
             let page = try await server.send("GET", "/dst/m?uploadId=\(upload)")

@@ -12,16 +12,10 @@ struct ChunkedUploadTests {
         length: String = "11",
         to path: String = "/src/chunked"
     ) async throws -> RawResponse {
-        var headers = [
-            ("content-encoding", "aws-chunked"), ("x-amz-decoded-content-length", length),
-        ]
+        var headers = [("content-encoding", "aws-chunked"), ("x-amz-decoded-content-length", length)]
         if let trailer { headers.append(("x-amz-trailer", trailer)) }
         let pairs = headers.map { HeaderField($0.0, $0.1) } + [HeaderField("host", server.host)]
-        let signer = RequestSigner(
-            accessKey: TestServer.accessKey,
-            secret: TestServer.secret,
-            region: "us-east-1"
-        )
+        let signer = RequestSigner(accessKey: TestServer.accessKey, secret: TestServer.secret, region: "us-east-1")
         let signed = signer.signed(
             method: "PUT",
             target: try RequestTarget(parsing: path),
@@ -29,9 +23,7 @@ struct ChunkedUploadTests {
             payload: .unsignedChunks,
             at: server.now
         )
-        let lines =
-            ["PUT \(path) HTTP/1.1"] + signed.map { "\($0.name): \($0.value)" }
-            + ["transfer-encoding: chunked"]
+        let lines = ["PUT \(path) HTTP/1.1"] + signed.map { "\($0.name): \($0.value)" } + ["transfer-encoding: chunked"]
         let head = lines.joined(separator: "\r\n") + "\r\n\r\n"
         let size = String(body.utf8.count, radix: 16)
         return try await server.exchange(Array("\(head)\(size)\r\n\(body)\r\n0\r\n\r\n".utf8))
@@ -55,11 +47,7 @@ struct ChunkedUploadTests {
             let response = try await self.upload(server, body, trailer: name)
             #expect(response.status == 200, "\(response.text)")
             #expect(response.header(name) == value)
-            let stored = try await server.send(
-                "GET",
-                "/src/chunked",
-                ["x-amz-checksum-mode": "ENABLED"]
-            )
+            let stored = try await server.send("GET", "/src/chunked", ["x-amz-checksum-mode": "ENABLED"])
             #expect(stored.header(name) == value)
             #expect(stored.body == TestServer.hello)
             #expect(stored.header("content-encoding") == nil)
@@ -69,10 +57,7 @@ struct ChunkedUploadTests {
     @Test("A part is uploaded in chunks with a checksum trailer, too")
     func part() async throws {
         try await TestServer.run { server in
-            let upload = try await server.create(
-                "/src/chunked",
-                ["x-amz-checksum-algorithm": "CRC32"]
-            )
+            let upload = try await server.create("/src/chunked", ["x-amz-checksum-algorithm": "CRC32"])
             let path = "/src/chunked?partNumber=1&uploadId=\(upload)"
             let wrong = "b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n"
             #expect(try await self.upload(server, wrong, to: path).code == "BadDigest")
@@ -88,8 +73,8 @@ struct ChunkedUploadTests {
     @Test(
         "As in S3 the last empty line is optional, and commas may follow a trailer's name",
         arguments: [
-            ("x-amz-checksum-crc32", ""), ("x-amz-checksum-crc32", "\r\n\r\n\r\n"),
-            ("x-amz-checksum-crc32,", "\r\n"), ("x-amz-checksum-crc32,", ""),
+            ("x-amz-checksum-crc32", ""), ("x-amz-checksum-crc32", "\r\n\r\n\r\n"), ("x-amz-checksum-crc32,", "\r\n"),
+            ("x-amz-checksum-crc32,", ""),
         ]
     )
     func grammar(trailer: String, end: String) async throws {
@@ -123,14 +108,8 @@ struct ChunkedUploadTests {
             ("b\r\nhello world\r\n0\r\n\r\n", "11", "MalformedTrailerError"),
             ("b\r\nhello world\r\n", "11", "IncompleteBody"),
             ("5\r\nhello\r\n0\r\nx-amz-checksum-crc32:NhCmhg==\r\n\r\n", "11", "IncompleteBody"),
-            (
-                "b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n", "9",
-                "InvalidRequest"
-            ),
-            (
-                "b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n", "x",
-                "InvalidArgument"
-            ),
+            ("b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n", "9", "InvalidRequest"),
+            ("b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n", "x", "InvalidArgument"),
         ]
     )
     func wrong(body: String, length: String, code: String) async throws {
@@ -140,10 +119,7 @@ struct ChunkedUploadTests {
         }
     }
 
-    @Test(
-        "Amazon's example of signed chunks is stored, and rejected if one byte differs",
-        arguments: [false, true]
-    )
+    @Test("Amazon's example of signed chunks is stored, and rejected if one byte differs", arguments: [false, true])
     func signed(isDamaged: Bool) async throws {
         try await TestServer.run(at: 1_369_353_600) { server in
             let signatures = [
@@ -155,15 +131,14 @@ struct ChunkedUploadTests {
                 "content-encoding;content-length;host;x-amz-content-sha256;x-amz-date;"
                 + "x-amz-decoded-content-length;x-amz-storage-class"
             let head = [
-                "PUT /examplebucket/chunkObject.txt HTTP/1.1", "Host: s3.amazonaws.com",
-                "x-amz-date: 20130524T000000Z", "x-amz-storage-class: REDUCED_REDUNDANCY",
+                "PUT /examplebucket/chunkObject.txt HTTP/1.1", "Host: s3.amazonaws.com", "x-amz-date: 20130524T000000Z",
+                "x-amz-storage-class: REDUCED_REDUNDANCY",
                 "Authorization: AWS4-HMAC-SHA256 "
                     + "Credential=\(TestServer.accessKey)/20130524/us-east-1/s3/aws4_request,"
                     + "SignedHeaders=\(names),"
                     + "Signature=4f232c4386841ef735655705268965c44a0e4690baa4adea153f7db9fa80a0a9",
-                "x-amz-content-sha256: STREAMING-AWS4-HMAC-SHA256-PAYLOAD",
-                "Content-Encoding: aws-chunked", "x-amz-decoded-content-length: 66560",
-                "Content-Length: 66824", "", "",
+                "x-amz-content-sha256: STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "Content-Encoding: aws-chunked",
+                "x-amz-decoded-content-length: 66560", "Content-Length: 66824", "", "",
             ]
             var bytes = Array(head.joined(separator: "\r\n").utf8)
             for (size, signature) in zip([65_536, 1_024, 0], signatures) {
@@ -176,10 +151,7 @@ struct ChunkedUploadTests {
             let stored = try await server.send("GET", "/examplebucket/chunkObject.txt")
             #expect(stored.status == (isDamaged ? 404 : 200))
             #expect(isDamaged || stored.body == [UInt8](repeating: 0x61, count: 66_560))
-            #expect(
-                isDamaged
-                    || stored.header("x-amz-storage-class") == "REDUCED_REDUNDANCY"
-            )
+            #expect(isDamaged || stored.header("x-amz-storage-class") == "REDUCED_REDUNDANCY")
         }
     }
 }

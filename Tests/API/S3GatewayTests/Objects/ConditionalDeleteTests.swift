@@ -29,9 +29,7 @@ struct ConditionalDeleteTests {
         try await TestServer.run { server async throws in
             let later = CalendarTime(seconds: server.now.seconds + 1).httpDate
             let time = "x-amz-if-match-last-modified-time"
-            for (name, value) in [
-                ("If-Match", "\"x\""), ("x-amz-if-match-size", "12"), (time, later),
-            ] {
+            for (name, value) in [("If-Match", "\"x\""), ("x-amz-if-match-size", "12"), (time, later)] {
                 let response = try await server.send("DELETE", "/src/o", [(name): value])
                 #expect(response.status == 412 && response.element("Condition") == name, "\(name)")
             }
@@ -39,8 +37,7 @@ struct ConditionalDeleteTests {
             #expect(wrong.code == "InvalidArgument")
             #expect(try await self.isThere(server))
             let right =
-                ["If-Match": Self.etag, "x-amz-if-match-size": "11", time: server.now.httpDate]
-                as KeyValuePairs
+                ["If-Match": Self.etag, "x-amz-if-match-size": "11", time: server.now.httpDate] as KeyValuePairs
             #expect(try await server.send("DELETE", "/src/o", right).status == 204)
             #expect(try await !self.isThere(server))
         }
@@ -66,8 +63,7 @@ struct ConditionalDeleteTests {
             }
             let time = server.now.iso8601
             let right = try await delete(
-                "<ETag>\(Self.etag)</ETag><Size>11</Size>"
-                    + "<LastModifiedTime>\(time)</LastModifiedTime>"
+                "<ETag>\(Self.etag)</ETag><Size>11</Size>" + "<LastModifiedTime>\(time)</LastModifiedTime>"
             )
             #expect(right.elements("Deleted").count == 2 && right.code == nil)
             #expect(try await !self.isThere(server))

@@ -8,20 +8,12 @@ import Testing
 /// CopyObject: the numbered acceptance cases.
 @Suite(.sockets)
 struct CopyTests {
-    private func isRefused(
-        _ response: RawResponse,
-        _ status: Int,
-        _ code: String,
-        _ condition: String? = nil
-    ) -> Bool {
+    private func isRefused(_ response: RawResponse, _ status: Int, _ code: String, _ condition: String? = nil) -> Bool {
         response.status == status && response.code == code
             && (condition == nil || response.element("Condition") == condition)
     }
 
-    @Test(
-        "Cases 1, 2, 3, 5: a copy has the content and the metadata of its source",
-        arguments: ["/src/o", "src/o"]
-    )
+    @Test("Cases 1, 2, 3, 5: a copy has the content and the metadata of its source", arguments: ["/src/o", "src/o"])
     func basic(source: String) async throws {
         try await TestServer.run { server in
             await server.store.advance(seconds: 100)
@@ -38,9 +30,8 @@ struct CopyTests {
             let shown = try await server.send("GET", "/dst/c")
             #expect(shown.body == TestServer.hello)
             for (name, value) in [
-                ("content-type", "text/plain"), ("cache-control", "max-age=60"),
-                ("content-language", "en-US"), ("x-amz-meta-k1", "v1"),
-                ("last-modified", "Tue, 14 Nov 2023 22:15:00 GMT"),
+                ("content-type", "text/plain"), ("cache-control", "max-age=60"), ("content-language", "en-US"),
+                ("x-amz-meta-k1", "v1"), ("last-modified", "Tue, 14 Nov 2023 22:15:00 GMT"),
             ] {
                 #expect(shown.header(name) == value)
             }
@@ -62,9 +53,9 @@ struct CopyTests {
         "Cases 16 to 27: all encodings of a source select the intended key",
         arguments: [
             ("a%20b", "src/a+b"), ("a%2Bb", "src/a%2Bb"), ("a%252Bb", "src/a%252Bb"),
-            ("%C3%BC/%C3%A9", "src/%C3%BC/%C3%A9"), ("a%3FversionId=x", "src/a%3FversionId=x"),
-            ("x//y", "src/x//y"), ("tail/", "src/tail/"), ("/lead", "src//lead"),
-            ("a&b=c;d", "src/a&b=c;d"), ("file%252Fname", "src%2Ffile%252Fname"),
+            ("%C3%BC/%C3%A9", "src/%C3%BC/%C3%A9"), ("a%3FversionId=x", "src/a%3FversionId=x"), ("x//y", "src/x//y"),
+            ("tail/", "src/tail/"), ("/lead", "src//lead"), ("a&b=c;d", "src/a&b=c;d"),
+            ("file%252Fname", "src%2Ffile%252Fname"),
         ]
     )
     func sources(target: String, source: String) async throws {
@@ -95,10 +86,7 @@ struct CopyTests {
             }
             let get = try await server.send("GET", "/dst/c", [("x-amz-copy-source", "src/o")])
             #expect(self.isRefused(get, 400, "InvalidArgument"))
-            #expect(
-                get.element("Message")
-                    == "You can only specify a copy source header for copy requests."
-            )
+            #expect(get.element("Message") == "You can only specify a copy source header for copy requests.")
         }
     }
 
@@ -121,13 +109,7 @@ struct CopyTests {
         try await TestServer.run { server async throws in
             let key = String(repeating: "k", count: 1_024)
             #expect(try await server.copy("src/o", "/dst/\(key)").status == 200)
-            #expect(
-                self.isRefused(
-                    try await server.copy("src/o", "/dst/\(key)k"),
-                    400,
-                    "KeyTooLongError"
-                )
-            )
+            #expect(self.isRefused(try await server.copy("src/o", "/dst/\(key)k"), 400, "KeyTooLongError"))
         }
     }
 
@@ -149,8 +131,7 @@ struct CopyTests {
     func metadataReplaced() async throws {
         try await TestServer.run { server in
             let headers: KeyValuePairs = [
-                "x-amz-metadata-directive": "REPLACE", "x-amz-meta-k2": "v2",
-                "Content-Type": "image/jpg",
+                "x-amz-metadata-directive": "REPLACE", "x-amz-meta-k2": "v2", "Content-Type": "image/jpg",
             ]
             #expect(try await server.copy("src/o", "/dst/c", headers).status == 200)
             let shown = try await server.send("HEAD", "/dst/c")
@@ -159,11 +140,7 @@ struct CopyTests {
             for name in ["x-amz-meta-k1", "cache-control", "content-language"] {
                 #expect(shown.header(name) == nil)
             }
-            let bare = try await server.copy(
-                "src/o",
-                "/dst/d",
-                ["x-amz-metadata-directive": "REPLACE"]
-            )
+            let bare = try await server.copy("src/o", "/dst/d", ["x-amz-metadata-directive": "REPLACE"])
             #expect(bare.status == 200)
             let empty = try await server.send("HEAD", "/dst/d")
             #expect(empty.header("content-type") == "binary/octet-stream")
@@ -181,34 +158,22 @@ struct CopyTests {
                 ("x-amz-acl", "unknown", 400, "InvalidArgument"),
                 ("x-amz-website-redirect-location", "ftp:x", 400, "InvalidRedirectLocation"),
                 ("x-amz-checksum-algorithm", "FOO", 400, "InvalidRequest"),
-                (
-                    "x-amz-server-side-encryption-customer-algorithm", "AES256", 400,
-                    "InvalidArgument"
-                ),
+                ("x-amz-server-side-encryption-customer-algorithm", "AES256", 400, "InvalidArgument"),
                 ("x-triolet-copy-mode", "quick", 400, "InvalidArgument"),
             ] {
                 let response = try await server.copy("src/o", "/dst/c", [(name): value])
                 #expect(self.isRefused(response, status, code), "\(name)")
             }
-            let both = try await server.copy(
-                "src/o",
-                "/dst/c",
-                ["x-amz-acl": "private", "x-amz-grant-read": "id=1"]
-            )
+            let both = try await server.copy("src/o", "/dst/c", ["x-amz-acl": "private", "x-amz-grant-read": "id=1"])
             #expect(self.isRefused(both, 400, "InvalidRequest"))
             let large = try await server.copy(
                 "src/o",
                 "/dst/c",
-                [
-                    "x-amz-metadata-directive": "REPLACE",
-                    "x-amz-meta-a": String(repeating: "v", count: 2_048),
-                ]
+                ["x-amz-metadata-directive": "REPLACE", "x-amz-meta-a": String(repeating: "v", count: 2_048)]
             )
             #expect(self.isRefused(large, 400, "MetadataTooLarge"))
             #expect(try await server.send("GET", "/dst/c").status == 404)
-            #expect(
-                try await server.copy("src/o", "/dst/c", ["x-amz-acl": "private"]).status == 200
-            )
+            #expect(try await server.copy("src/o", "/dst/c", ["x-amz-acl": "private"]).status == 200)
         }
     }
 
@@ -221,9 +186,7 @@ struct CopyTests {
             #expect(reduced.header("x-triolet-copy-mode") == "independent")
             let shown = try await server.send("HEAD", "/dst/c")
             #expect(shown.header(name) == "REDUCED_REDUNDANCY")
-            #expect(
-                try await server.send("GET", "/dst").element("StorageClass") == "REDUCED_REDUNDANCY"
-            )
+            #expect(try await server.send("GET", "/dst").element("StorageClass") == "REDUCED_REDUNDANCY")
             #expect(try await server.send("HEAD", "/src/o").header(name) == nil)
             #expect(try await server.copy("dst/c", "/dst/d").header(name) == nil)
             #expect(try await server.send("HEAD", "/dst/d").header(name) == nil)
@@ -247,25 +210,17 @@ struct CopyTests {
     func checksum() async throws {
         try await TestServer.run { server in
             let sum: KeyValuePairs = ["x-amz-checksum-crc32": "DUoRhQ=="]
-            #expect(
-                try await server.send("PUT", "/src/s", sum, body: TestServer.hello).status == 200
-            )
+            #expect(try await server.send("PUT", "/src/s", sum, body: TestServer.hello).status == 200)
             let copied = try await server.copy("src/s", "/dst/s")
             #expect(copied.element("ChecksumCRC32") == "DUoRhQ==")
             #expect(copied.element("ChecksumType") == "FULL_OBJECT")
             let name = "x-amz-checksum-algorithm"
             #expect(try await server.copy("src/s", "/dst/s", [(name): "CRC32"]).status == 200)
             let other = try await server.copy("src/s", "/dst/s", [(name): "SHA256"])
-            #expect(
-                other.element("ChecksumSHA256") == "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek="
-            )
+            #expect(other.element("ChecksumSHA256") == "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek=")
             #expect(other.element("ChecksumType") == "FULL_OBJECT")
             #expect(other.element("ChecksumCRC32") == nil)
-            let head = try await server.send(
-                "HEAD",
-                "/dst/s",
-                ["x-amz-checksum-mode": "ENABLED"]
-            )
+            let head = try await server.send("HEAD", "/dst/s", ["x-amz-checksum-mode": "ENABLED"])
             #expect(head.header("x-amz-checksum-sha256") == other.element("ChecksumSHA256"))
         }
     }
@@ -273,9 +228,7 @@ struct CopyTests {
     @Test("Cases 51 and 52: a copy onto itself without changes is rejected")
     func selfCopy() async throws {
         try await TestServer.run { server in
-            for headers in [[:], ["x-amz-meta-k1": "v2"], ["x-amz-acl": "private"]]
-                as [KeyValuePairs<String, String>]
-            {
+            for headers in [[:], ["x-amz-meta-k1": "v2"], ["x-amz-acl": "private"]] as [KeyValuePairs<String, String>] {
                 let response = try await server.copy("src/o", "/src/o", headers)
                 #expect(self.isRefused(response, 400, "InvalidRequest"))
                 #expect(
@@ -306,10 +259,7 @@ struct CopyTests {
                 let after = try await server.send("GET", "/src/o")
                 #expect(after.body == TestServer.hello)
                 #expect(after.header("etag") == before.header("etag"))
-                #expect(
-                    after.header("last-modified")
-                        != before.header("last-modified")
-                )
+                #expect(after.header("last-modified") != before.header("last-modified"))
             }
         }
     }
@@ -322,11 +272,7 @@ struct CopyTests {
             let early = CalendarTime(seconds: server.now.seconds - 86_400).httpDate
             func copy(_ headers: [(String, String)]) async throws -> RawResponse {
                 let all = headers.map { ("x-amz-copy-source-if-\($0.0)", $0.1) }
-                return try await server.send(
-                    "PUT",
-                    "/dst/c",
-                    [("x-amz-copy-source", "src/o")] + all
-                )
+                return try await server.send("PUT", "/dst/c", [("x-amz-copy-source", "src/o")] + all)
             }
             for (headers, condition) in [
                 ([("match", "\"x\"")], "If-Match"), ([("none-match", etag)], "If-None-Match"),
@@ -340,8 +286,8 @@ struct CopyTests {
             }
             #expect(try await server.send("GET", "/dst/c").status == 404)
             for headers in [
-                [("match", "\"\(etag)\"")], [("match", etag)], [("match", "*")],
-                [("none-match", "x")], [("unmodified-since", date)], [("modified-since", early)],
+                [("match", "\"\(etag)\"")], [("match", etag)], [("match", "*")], [("none-match", "x")],
+                [("unmodified-since", date)], [("modified-since", early)],
                 [("match", etag), ("unmodified-since", early)],
             ] {
                 #expect(try await copy(headers).status == 200, "\(headers)")
@@ -393,8 +339,7 @@ struct CopyTests {
             #expect(
                 response.element("Message")
                     == "The specified copy source is larger than the maximum allowable size for a "
-                    + "copy source: 10. Copy it in parts (UploadPartCopy), or raise the setting "
-                    + "s3.copy_limit."
+                    + "copy source: 10. Copy it in parts (UploadPartCopy), or raise the setting " + "s3.copy_limit."
             )
         }
     }
@@ -402,11 +347,7 @@ struct CopyTests {
     @Test("The copy mode of the request reaches the store")
     func mode() async throws {
         try await TestServer.run { server in
-            let response = try await server.copy(
-                "src/o",
-                "/dst/c",
-                ["x-triolet-copy-mode": "independent"]
-            )
+            let response = try await server.copy("src/o", "/dst/c", ["x-triolet-copy-mode": "independent"])
             #expect(response.header("x-triolet-copy-bytes-moved") == "11")
             #expect(await server.store.copies.last?.mode == .independent)
             #expect(await server.store.copies.last?.sizeMax == 5 << 30)

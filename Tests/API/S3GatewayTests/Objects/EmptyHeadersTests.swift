@@ -9,8 +9,8 @@ struct EmptyHeadersTests {
     @Test(
         "An empty header counts as absent",
         arguments: [
-            "x-amz-acl", "x-amz-grant-read", "x-amz-tagging", "Content-Type", "Cache-Control",
-            "Content-Disposition", "Expires", "x-amz-server-side-encryption",
+            "x-amz-acl", "x-amz-grant-read", "x-amz-tagging", "Content-Type", "Cache-Control", "Content-Disposition",
+            "Expires", "x-amz-server-side-encryption",
         ]
     )
     func absent(name: String) async throws {

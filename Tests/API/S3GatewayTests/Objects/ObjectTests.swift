@@ -12,9 +12,8 @@ struct ObjectTests {
             #expect(response.body == TestServer.hello)
             for (name, value) in [
                 ("etag", "\"\(TestServer.helloETag)\""), ("content-type", "text/plain"),
-                ("cache-control", "max-age=60"), ("content-language", "en-US"),
-                ("x-amz-meta-k1", "v1"), ("accept-ranges", "bytes"), ("content-length", "11"),
-                ("last-modified", server.now.httpDate),
+                ("cache-control", "max-age=60"), ("content-language", "en-US"), ("x-amz-meta-k1", "v1"),
+                ("accept-ranges", "bytes"), ("content-length", "11"), ("last-modified", server.now.httpDate),
             ] {
                 #expect(response.header(name) == value, "\(name)")
             }
@@ -57,11 +56,7 @@ struct ObjectTests {
             #expect(beyond.status == 416 && beyond.code == "InvalidRange")
             #expect(beyond.element("ActualObjectSize") == "11")
             #expect(beyond.element("RangeRequested") == "bytes=11-")
-            let old = try await server.send(
-                "GET",
-                "/src/o",
-                ["Range": "bytes=0-1", "If-Range": "\"old\""]
-            )
+            let old = try await server.send("GET", "/src/o", ["Range": "bytes=0-1", "If-Range": "\"old\""])
             #expect(old.status == 200)
             #expect(try await server.send("GET", "/src/o?partNumber=2").code == "InvalidPartNumber")
         }
@@ -77,12 +72,8 @@ struct ObjectTests {
             let failed = try await server.send("GET", "/src/o", ["If-Match": "\"x\""])
             #expect(failed.status == 412 && failed.element("Condition") == "If-Match")
             let date = server.now.httpDate
-            #expect(
-                try await server.send("GET", "/src/o", ["If-Modified-Since": date]).status == 304
-            )
-            #expect(
-                try await server.send("GET", "/src/o", ["If-Unmodified-Since": date]).status == 200
-            )
+            #expect(try await server.send("GET", "/src/o", ["If-Modified-Since": date]).status == 304)
+            #expect(try await server.send("GET", "/src/o", ["If-Unmodified-Since": date]).status == 200)
         }
     }
 
@@ -135,24 +126,14 @@ struct ObjectTests {
     func checksums() async throws {
         try await TestServer.run { server in
             for (name, value) in [
-                ("crc32", "DUoRhQ=="), ("crc32c", "yZRlqg=="),
-                ("sha1", "Kq5sNclPz7QV2+lfQIuc6R7oRu0="),
+                ("crc32", "DUoRhQ=="), ("crc32c", "yZRlqg=="), ("sha1", "Kq5sNclPz7QV2+lfQIuc6R7oRu0="),
                 ("sha256", "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek="),
             ] {
                 let name = "x-amz-checksum-\(name)"
-                let put = try await server.send(
-                    "PUT",
-                    "/src/sum",
-                    [(name): value],
-                    body: TestServer.hello
-                )
+                let put = try await server.send("PUT", "/src/sum", [(name): value], body: TestServer.hello)
                 #expect(put.status == 200, "\(name)")
                 #expect(put.header(name) == value)
-                let shown = try await server.send(
-                    "GET",
-                    "/src/sum",
-                    ["x-amz-checksum-mode": "ENABLED"]
-                )
+                let shown = try await server.send("GET", "/src/sum", ["x-amz-checksum-mode": "ENABLED"])
                 #expect(shown.header(name) == value)
                 #expect(shown.header("x-amz-checksum-type") == "FULL_OBJECT")
                 #expect(try await server.send("GET", "/src/sum").header(name) == nil)
@@ -184,24 +165,12 @@ struct ObjectTests {
                         + "</GetObjectAttributesResponse>"
                 )
             )
-            let one = try await server.send(
-                "GET",
-                "/src/o?attributes",
-                ["x-amz-object-attributes": "ObjectSize"]
-            )
+            let one = try await server.send("GET", "/src/o?attributes", ["x-amz-object-attributes": "ObjectSize"])
             #expect(one.element("ObjectSize") == "11" && one.element("ETag") == nil)
-            let wrong = try await server.send(
-                "GET",
-                "/src/o?attributes",
-                ["x-amz-object-attributes": "Colour"]
-            )
+            let wrong = try await server.send("GET", "/src/o?attributes", ["x-amz-object-attributes": "Colour"])
             #expect(wrong.code == "InvalidArgument")
             #expect(try await server.send("GET", "/src/o?attributes").code == "InvalidRequest")
-            let missing = try await server.send(
-                "GET",
-                "/src/none?attributes",
-                ["x-amz-object-attributes": "ETag"]
-            )
+            let missing = try await server.send("GET", "/src/none?attributes", ["x-amz-object-attributes": "ETag"])
             #expect(missing.code == "NoSuchKey")
         }
     }
@@ -228,21 +197,10 @@ struct ObjectTests {
             let body = Array("<Delete>\(objects)</Delete>".utf8)
             let response = try await server.send("POST", "/src?delete", body: body)
             #expect(response.status == 200)
-            #expect(
-                response.elements("Deleted").map { $0.dropFirst(5).dropLast(6) }
-                    == keys.map { $0[...] }
-            )
-            #expect(
-                response.elements("Error").count == 1
-                    && response.element("Code") == "KeyTooLongError"
-            )
+            #expect(response.elements("Deleted").map { $0.dropFirst(5).dropLast(6) } == keys.map { $0[...] })
+            #expect(response.elements("Error").count == 1 && response.element("Code") == "KeyTooLongError")
             #expect(try await server.send("GET", "/src").elements("Key").isEmpty)
-            let unprotected = try await server.send(
-                "POST",
-                "/src?delete",
-                body: body,
-                payload: .unsigned
-            )
+            let unprotected = try await server.send("POST", "/src?delete", body: body, payload: .unsigned)
             #expect(unprotected.code == "InvalidRequest")
         }
     }

@@ -10,9 +10,7 @@ struct PostObjectTests {
     private typealias Fields = [(name: String, value: String)]
 
     /// Runs with a bucket `open` that is open for writing.
-    private static func run(
-        _ body: @Sendable (TestServer) async throws -> Void
-    ) async throws {
+    private static func run(_ body: @Sendable (TestServer) async throws -> Void) async throws {
         try await TestServer.run { server in
             let bucket = try await server.send("PUT", "/open", ["x-amz-acl": "public-read-write"])
             #expect(bucket.status == 200)
@@ -24,8 +22,7 @@ struct PostObjectTests {
         _ fields: Fields,
         _ file: [UInt8]? = TestServer.hello,
         name: String = "cat.jpg",
-        end: String =
-            "\r\n--XyZ\r\nContent-Disposition: form-data; name=\"submit\"\r\n\r\nx\r\n--XyZ--"
+        end: String = "\r\n--XyZ\r\nContent-Disposition: form-data; name=\"submit\"\r\n\r\nx\r\n--XyZ--"
     ) -> [UInt8] {
         var body = ""
         for field in fields {
@@ -68,22 +65,14 @@ struct PostObjectTests {
         expiration: String = "2030-01-01T00:00:00.000Z",
         policy: String? = nil
     ) -> Fields {
-        let signer = RequestSigner(
-            accessKey: server.user ?? "",
-            secret: TestServer.secret,
-            region: "us-east-1"
-        )
+        let signer = RequestSigner(accessKey: server.user ?? "", secret: TestServer.secret, region: "us-east-1")
         let names = ["x-amz-algorithm", "x-amz-credential", "x-amz-date"]
         let all =
-            names.map { "[\"starts-with\", \"$\($0)\", \"\"]" }
-            + [
-                conditions
-                    ?? fields.map { "{\"\($0.name)\": \"\($0.value)\"}" }.joined(separator: ",")
+            names.map { "[\"starts-with\", \"$\($0)\", \"\"]" } + [
+                conditions ?? fields.map { "{\"\($0.name)\": \"\($0.value)\"}" }.joined(separator: ",")
             ]
-        let text =
-            "{\"expiration\": \"\(expiration)\", \"conditions\": [\(all.joined(separator: ","))]}"
-        return fields
-            + signer.fields(policy: policy ?? text, at: server.now).map { ($0.name, $0.value) }
+        let text = "{\"expiration\": \"\(expiration)\", \"conditions\": [\(all.joined(separator: ","))]}"
+        return fields + signer.fields(policy: policy ?? text, at: server.now).map { ($0.name, $0.value) }
     }
 
     @Test("The file of a form is stored, in pieces of any size", arguments: [1, 7, Int.max])
@@ -92,14 +81,9 @@ struct PostObjectTests {
             let fields: Fields = [
                 ("KEY", "user/${filename}"), ("Content-Type", "text/html"),
                 ("x-amz-meta-Tag", "some"), ("acl", "public-read"),
-                (
-                    "tagging",
-                    "<Tagging><TagSet><Tag><Key>a b</Key><Value>c</Value></Tag></TagSet></Tagging>"
-                ),
+                ("tagging", "<Tagging><TagSet><Tag><Key>a b</Key><Value>c</Value></Tag></TagSet></Tagging>"),
             ]
-            let content = Array(
-                "hello\r\n--XyZ hello\r\n--Xy\r\r\n-".utf8.map { $0 == 0x5A ? 0x7A : $0 }
-            )
+            let content = Array("hello\r\n--XyZ hello\r\n--Xy\r\r\n-".utf8.map { $0 == 0x5A ? 0x7A : $0 })
             let body = Self.form(fields, content, name: "C:\\pictures\\cat.jpg")
             let response = try await Self.post(server, "open", body, piece: piece)
             #expect(response.status == 204 && response.body.isEmpty)
@@ -133,8 +117,7 @@ struct PostObjectTests {
             }
             let query = "bucket=open&key=a%26b&etag=%22\(TestServer.helloETag)%22"
             for (url, location) in [
-                ("http://x/y", "http://x/y?\(query)"),
-                ("https://x/?a=b#c", "https://x/?a=b&\(query)#c"),
+                ("http://x/y", "http://x/y?\(query)"), ("https://x/?a=b#c", "https://x/?a=b&\(query)#c"),
             ] {
                 let form = Self.form([("key", "a&b"), ("success_action_redirect", url)])
                 let response = try await Self.post(server, "open", form)
@@ -147,13 +130,10 @@ struct PostObjectTests {
     func relativeRedirects() async throws {
         try await Self.run { server async throws in
             for url in [
-                "/wrong/redirect/relative", "javascript:x", "http:///path", "//x/y",
-                "http://x/\r\nSet-Cookie: y", "http://x/\u{7F}", "",
+                "/wrong/redirect/relative", "javascript:x", "http:///path", "//x/y", "http://x/\r\nSet-Cookie: y",
+                "http://x/\u{7F}", "",
             ] {
-                let form = Self.form([
-                    ("key", "k"), ("success_action_redirect", url),
-                    ("success_action_status", "200"),
-                ])
+                let form = Self.form([("key", "k"), ("success_action_redirect", url), ("success_action_status", "200")])
                 let response = try await Self.post(server, "open", form)
                 #expect(response.status == 200, "\(url)")
                 #expect(response.header("location") == "http://\(server.host)/open/k")
@@ -168,8 +148,7 @@ struct PostObjectTests {
             let fields: Fields = [("key", "u/${filename}"), ("x-amz-meta-name", "${filename}!")]
             let named = Self.form(fields)
             let nameless = Array(
-                String(decoding: named, as: UTF8.self)
-                    .replacing("; filename=\"cat.jpg\"", with: "").utf8
+                String(decoding: named, as: UTF8.self).replacing("; filename=\"cat.jpg\"", with: "").utf8
             )
             for (form, key, name) in [
                 (named, "u/cat.jpg", "cat.jpg!"), (nameless, "u/%24%7Bfilename%7D", "${filename}!"),
@@ -180,10 +159,7 @@ struct PostObjectTests {
                 #expect(stored.status == 200 && stored.header("x-amz-meta-name") == name, "\(key)")
             }
             let many = String(repeating: "${filename}", count: 1_000)
-            let long = Self.form(
-                [("key", "k"), ("x-amz-meta-a", many)],
-                name: String(repeating: "n", count: 1_000)
-            )
+            let long = Self.form([("key", "k"), ("x-amz-meta-a", many)], name: String(repeating: "n", count: 1_000))
             let response = try await Self.post(server, "open", long)
             #expect(response.code == "MaxPostPreDataLengthExceeded")
         }
@@ -252,10 +228,7 @@ struct PostObjectTests {
             (#"{"key": "u/o"}, {"acl": "private"}, {"BUCKET": "src"}"#, nil),
             (#"{"key": "u/o"}, {"acl": "private"}, ["content-length-range", 11, "11"]"#, nil),
             (#"{"key": "u/o"}"#, "Extra input fields: acl"),
-            (
-                #"{"key": "u/o"}, {"acl": "public-read"}"#,
-                #"Policy Condition failed: ["eq", "$acl", "public-read"]"#
-            ),
+            (#"{"key": "u/o"}, {"acl": "public-read"}"#, #"Policy Condition failed: ["eq", "$acl", "public-read"]"#),
             (
                 #"["starts-with", "$key", "v/"], {"acl": "private"}"#,
                 #"Policy Condition failed: ["starts-with", "$key", "v/"]"#
@@ -273,8 +246,7 @@ struct PostObjectTests {
     func conditions(conditions: String, refusal: String?) async throws {
         try await Self.run { server async throws in
             let fields: Fields = [("key", "u/${filename}"), ("acl", "private")]
-            let signed =
-                Self.signed(server, fields, conditions: conditions) + [("x-ignore-me", "x")]
+            let signed = Self.signed(server, fields, conditions: conditions) + [("x-ignore-me", "x")]
             let response = try await Self.post(server, "src", Self.form(signed, name: "o"))
             let stored = try await server.send("HEAD", "/src/u/o").status
             if let refusal {
@@ -291,8 +263,7 @@ struct PostObjectTests {
     func limits() async throws {
         try await Self.run { server async throws in
             for (range, code) in [
-                ("0, 10", "EntityTooLarge"), ("12, 20", "EntityTooSmall"),
-                ("0, 0", "EntityTooLarge"),
+                ("0, 10", "EntityTooLarge"), ("12, 20", "EntityTooSmall"), ("0, 0", "EntityTooLarge"),
             ] {
                 let conditions = #"{"key": "k"}, ["content-length-range", \#(range)]"#
                 let form = Self.form(Self.signed(server, [("key", "k")], conditions: conditions))
@@ -316,19 +287,16 @@ struct PostObjectTests {
             #"{"expiration": "tomorrow or even later.Z", "conditions": []}"#,
         ]
             + [
-                "{}", #"{"a": "b", "c": "d"}"#, #"{"a": 1}"#, #"["eq", "key", "a"]"#,
-                #"["eq", "$key"]"#, #"["like", "$key", "a"]"#, #"["content-length-range", 1]"#,
-                #"["content-length-range", -1, 0]"#, #"["content-length-range", 2, 1]"#, #""key""#,
+                "{}", #"{"a": "b", "c": "d"}"#, #"{"a": 1}"#, #"["eq", "key", "a"]"#, #"["eq", "$key"]"#,
+                #"["like", "$key", "a"]"#, #"["content-length-range", 1]"#, #"["content-length-range", -1, 0]"#,
+                #"["content-length-range", 2, 1]"#, #""key""#,
             ].map { #"{"expiration": "2030-01-01T00:00:00Z", "conditions": [\#($0)]}"# }
     )
     func malformedPolicy(policy: String) async throws {
         try await Self.run { server async throws in
             let form = Self.form(Self.signed(server, [("key", "o")], policy: policy))
             let response = try await Self.post(server, "src", form)
-            #expect(
-                response.status == 400 && response.code == "InvalidPolicyDocument",
-                "\(response.text)"
-            )
+            #expect(response.status == 400 && response.code == "InvalidPolicyDocument", "\(response.text)")
         }
     }
 
@@ -337,23 +305,18 @@ struct PostObjectTests {
         try await Self.run { server async throws in
             for (name, value, code) in [
                 ("Content-MD5", "XrY7u+Ae7tCTyyK7j1rNww==", nil),
-                ("Content-MD5", "XrY7u+Ae7tCTyyK7j1rNwg==", "BadDigest"),
-                ("x-amz-checksum-crc32", "DUoRhQ==", nil),
+                ("Content-MD5", "XrY7u+Ae7tCTyyK7j1rNwg==", "BadDigest"), ("x-amz-checksum-crc32", "DUoRhQ==", nil),
                 ("x-amz-checksum-crc32", "DUoRhA==", "BadDigest"),
                 ("x-amz-storage-class", "NONE", "InvalidStorageClass"),
-                ("x-amz-server-side-encryption", "AES256", "NotImplemented"),
-                ("acl", "what", "InvalidArgument"), ("tagging", "a=b", "MalformedXML"),
-                ("Cache-Control", "b\r\nc", "InvalidArgument"),
+                ("x-amz-server-side-encryption", "AES256", "NotImplemented"), ("acl", "what", "InvalidArgument"),
+                ("tagging", "a=b", "MalformedXML"), ("Cache-Control", "b\r\nc", "InvalidArgument"),
                 ("x-amz-meta-a: b", "c", "InvalidArgument"),
                 // A name that is invalid in a response.
                 ("x-amz-meta-\u{E9}", "b", "InvalidArgument"),
             ] as [(String, String, String?)] {
                 let form = Self.form([("key", code ?? "good"), (name, value)])
                 let response = try await Self.post(server, "open", form)
-                #expect(
-                    response.code == code && (response.status == 204) == (code == nil),
-                    "\(name)"
-                )
+                #expect(response.code == code && (response.status == 204) == (code == nil), "\(name)")
                 if let code {
                     #expect(try await server.send("HEAD", "/open/\(code)").status == 404)
                 }
@@ -380,17 +343,14 @@ struct PostObjectTests {
     @Test("Uploaded files become versions, and responses have CORS headers")
     func versions() async throws {
         try await Self.run { server async throws in
-            let versioning =
-                "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+            let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
             let set = try await server.send("PUT", "/open?versioning", body: Array(versioning.utf8))
             #expect(set.status == 200)
             let rules = """
                 <CORSConfiguration><CORSRule><AllowedOrigin>http://page</AllowedOrigin>\
                 <AllowedMethod>POST</AllowedMethod></CORSRule></CORSConfiguration>
                 """
-            #expect(
-                try await server.send("PUT", "/open?cors", body: Array(rules.utf8)).status == 200
-            )
+            #expect(try await server.send("PUT", "/open?cors", body: Array(rules.utf8)).status == 200)
             var versions: Set<String?> = []
             for _ in 0..<2 {
                 let response = try await Self.post(
@@ -414,8 +374,7 @@ struct PostObjectTests {
             let noKey = try await Self.post(server, "open", Self.form([]))
             #expect(noKey.code == "InvalidArgument")
             #expect(
-                noKey.element("Message")
-                    == "Bucket POST must contain a field named 'key'.  If it is specified, please "
+                noKey.element("Message") == "Bucket POST must contain a field named 'key'.  If it is specified, please "
                     + "check the order of the fields."
             )
             let empty = try await Self.post(server, "open", Self.form([("key", "")]))
@@ -434,10 +393,7 @@ struct PostObjectTests {
             let many = (0..<1_000).map { ("f\($0)", "v") } as Fields
             for (body, type, code) in [
                 (Self.form([("key", "k")]), "multipart/form-data", "MalformedPOSTRequest"),
-                (
-                    Array((field + String(repeating: "x", count: 100_000)).utf8), nil,
-                    "MalformedPOSTRequest"
-                ),
+                (Array((field + String(repeating: "x", count: 100_000)).utf8), nil, "MalformedPOSTRequest"),
                 (Self.form(many), nil, "MaxPostPreDataLengthExceeded"),
                 (Self.form([("key", "k")], end: ""), nil, "IncompleteBody"),
                 (Self.form([("key", "k")], end: "\r\n--XyZ"), nil, "IncompleteBody"),

@@ -8,16 +8,8 @@ import Testing
 
 @Suite(.sockets)
 struct RenameTests {
-    private static func rename(
-        _ server: TestServer,
-        _ source: String,
-        to target: String
-    ) async throws -> RawResponse {
-        try await server.send(
-            "PUT",
-            "\(target)?renameObject",
-            ["x-amz-rename-source": source]
-        )
+    private static func rename(_ server: TestServer, _ source: String, to target: String) async throws -> RawResponse {
+        try await server.send("PUT", "\(target)?renameObject", ["x-amz-rename-source": source])
     }
 
     @Test(
@@ -57,12 +49,9 @@ struct RenameTests {
         "Objects that cannot be renamed are rejected by name",
         arguments: [
             ("", "/src/n", 400, "InvalidRequest"), ("/src/", "/src/n", 400, "InvalidArgument"),
-            ("/src/%", "/src/n", 400, "InvalidArgument"),
-            ("/dst/o", "/src/n", 400, "InvalidRequest"),
-            ("/src/d/", "/src/n", 400, "InvalidRequest"),
-            ("/src/o", "/src/d/", 400, "InvalidRequest"),
-            ("/src/missing", "/src/n", 404, "NoSuchKey"),
-            ("/absent/o", "/absent/n", 404, "NoSuchBucket"),
+            ("/src/%", "/src/n", 400, "InvalidArgument"), ("/dst/o", "/src/n", 400, "InvalidRequest"),
+            ("/src/d/", "/src/n", 400, "InvalidRequest"), ("/src/o", "/src/d/", 400, "InvalidRequest"),
+            ("/src/missing", "/src/n", 404, "NoSuchKey"), ("/absent/o", "/absent/n", 404, "NoSuchBucket"),
         ]
     )
     func refused(source: String, target: String, status: Int, code: String) async throws {
@@ -93,8 +82,7 @@ struct RenameTests {
             await server.store.advance(seconds: 10_000)
             for (name, value) in [
                 ("If-None-Match", "*"), ("If-Match", etag), ("If-Unmodified-Since", before),
-                ("x-amz-rename-source-if-match", "\"other\""),
-                ("x-amz-rename-source-if-none-match", etag),
+                ("x-amz-rename-source-if-match", "\"other\""), ("x-amz-rename-source-if-none-match", etag),
                 ("x-amz-rename-source-if-unmodified-since", before),
             ] {
                 let response = try await server.send(
@@ -115,10 +103,8 @@ struct RenameTests {
                 "PUT",
                 "/src/n?renameObject",
                 [
-                    "x-amz-rename-source": "o", "If-None-Match": "*",
-                    "x-amz-rename-source-if-match": etag,
-                    "x-amz-rename-source-if-unmodified-since": after,
-                    "x-amz-rename-source-if-modified-since": before,
+                    "x-amz-rename-source": "o", "If-None-Match": "*", "x-amz-rename-source-if-match": etag,
+                    "x-amz-rename-source-if-unmodified-since": after, "x-amz-rename-source-if-modified-since": before,
                 ]
             )
             #expect(fits.status == 200)

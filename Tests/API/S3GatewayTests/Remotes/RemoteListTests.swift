@@ -11,9 +11,7 @@ import Testing
 struct RemoteListTests {
     /// Has the tokens of MinIO, and returns nothing for a marker inside a folder below the prefix.
     private struct FaultyStore: RemoteTransport {
-        static let keys = [
-            "a-b/1", "a/", "a/1", "a/2", "a/3", "a/b/1", "a/b/2", "a/b0", "a/c", "a0", "a00", "z/1",
-        ]
+        static let keys = ["a-b/1", "a/", "a/1", "a/2", "a/3", "a/b/1", "a/b/2", "a/b0", "a/c", "a0", "a00", "z/1"]
 
         func send(_ request: RemoteRequest) -> RemoteResponse {
             let query = request.target
@@ -30,9 +28,7 @@ struct RemoteListTests {
             let page = rest.prefix(Int(query["max-keys"] ?? "") ?? 0)
             let next = (page.last ?? "") + "[minio_cache:v2,return:]"
             let hasVersions = query["versions"] != nil
-            let document = XMLWriter.document(
-                hasVersions ? "ListVersionsResult" : "ListBucketResult"
-            ) { writer in
+            let document = XMLWriter.document(hasVersions ? "ListVersionsResult" : "ListBucketResult") { writer in
                 writer.element("IsTruncated", "\(rest.count > page.count)")
                 writer.element("NextKeyMarker", next)
                 writer.element("NextContinuationToken", Base64.text(Array(next.utf8)))
@@ -52,12 +48,7 @@ struct RemoteListTests {
 
     @Test("Each key comes once, wherever the pages end", arguments: 1...7, [false, true])
     func pages(limit: Int, includesVersions: Bool) async throws {
-        let remote = RemoteRecord(
-            url: "http://old",
-            region: "r",
-            accessKey: "a",
-            secret: SecretText("password")
-        )
+        let remote = RemoteRecord(url: "http://old", region: "r", accessKey: "a", secret: SecretText("password"))
         let store = try S3Connector(time: TestTime(seconds: 0)) { _, _ in FaultyStore() }.store(
             "b",
             at: remote,

@@ -3,11 +3,7 @@ import StoreModel
 
 extension MemoryStore {
     /// Records the parts from which the newest version of an object was completed.
-    func keepParts(
-        _ parts: [PartSummary],
-        of upload: UploadName,
-        _ algorithm: Checksum.Algorithm?
-    ) {
+    func keepParts(_ parts: [PartSummary], of upload: UploadName, _ algorithm: Checksum.Algorithm?) {
         let list = parts.map { part in
             PartList.Part(
                 number: part.number,
@@ -19,19 +15,13 @@ extension MemoryStore {
         self.change(upload.object) { $0[0].upload = (upload.id, PartList(list)) }
     }
 
-    func openPart(
-        _ number: PartNumber,
-        of upload: UploadName
-    ) async throws(ClusterError) -> FoundPart {
+    func openPart(_ number: PartNumber, of upload: UploadName) async throws(ClusterError) -> FoundPart {
         _ = try self.objects(upload.object.bucket.name)
         if let open = self.uploads[upload.id], "\(open.object)" == "\(upload.object)" {
             let whole = FoundPart.Whole.upload(open.summary)
             guard let part = open.parts[number] else { return FoundPart(whole, .absent) }
             let summary = part.summary
-            return FoundPart(
-                whole,
-                .part(self.readable(summary.etag, part.content, summary.checksums))
-            )
+            return FoundPart(whole, .part(self.readable(summary.etag, part.content, summary.checksums)))
         }
         let versions = self.tree[upload.object.bucket.name]?[upload.object.key] ?? []
         guard let object = versions.first(where: { $0.upload?.id == upload.id }) else {
@@ -43,17 +33,10 @@ extension MemoryStore {
         let range = parts.range(at: index)
         let content = Array(object.content[Int(range.lowerBound)..<Int(range.upperBound)])
         let part = parts[index]
-        return FoundPart(
-            whole,
-            .part(self.readable(part.etag, content, part.checksum.map { [$0] } ?? []))
-        )
+        return FoundPart(whole, .part(self.readable(part.etag, content, part.checksum.map { [$0] } ?? [])))
     }
 
-    private func readable(
-        _ etag: String,
-        _ content: [UInt8],
-        _ checksums: [Checksum]
-    ) -> ReadablePart {
+    private func readable(_ etag: String, _ content: [UInt8], _ checksums: [Checksum]) -> ReadablePart {
         let summary = ObjectSummary(
             version: VersionID(high: 0, low: 0),
             etag: etag,
@@ -63,10 +46,7 @@ extension MemoryStore {
             metadata: ObjectMetadata(),
             checksums: checksums
         )
-        let object = OpenMemory(
-            object: Object(summary: summary, content: content),
-            reads: self.reads
-        )
+        let object = OpenMemory(object: Object(summary: summary, content: content), reads: self.reads)
         return ReadablePart(
             etag: etag,
             size: summary.size,

@@ -37,10 +37,7 @@ extension MemoryStore {
         return upload
     }
 
-    func putPart(
-        _ request: PutPartRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> PartSummary {
+    func putPart(_ request: PutPartRequest, body: any BodySource) async throws(ClusterError) -> PartSummary {
         _ = try self.open(request.upload)
         let content = try await self.read(body)
         while self.faults.keepsPartsWaiting {
@@ -108,12 +105,7 @@ extension MemoryStore {
         let reference = SourceRange(
             of: ManifestID(
                 partition: .system,
-                creationBallot: Ballot(
-                    round: source.summary.version.low,
-                    node: 1,
-                    incarnation: 1,
-                    sequence: 0
-                )
+                creationBallot: Ballot(round: source.summary.version.low, node: 1, incarnation: 1, sequence: 0)
             ),
             objectBytes: source.summary.size,
             offset: range.lowerBound,
@@ -135,9 +127,7 @@ extension MemoryStore {
         )
     }
 
-    func completeUpload(
-        _ request: CompleteUploadRequest
-    ) async throws(ClusterError) -> CompleteUploadOutcome {
+    func completeUpload(_ request: CompleteUploadRequest) async throws(ClusterError) -> CompleteUploadOutcome {
         if let done = self.completed[request.upload.id], done.parts == request.parts {
             return .completed(done.object)
         }
@@ -165,16 +155,14 @@ extension MemoryStore {
 
     private func refusal(of request: CompleteUploadRequest, _ upload: OpenUpload) -> PartRefusal? {
         if request.parts.isEmpty { return .noParts }
-        for (part, next) in zip(request.parts, request.parts.dropFirst())
-        where part.number >= next.number {
+        for (part, next) in zip(request.parts, request.parts.dropFirst()) where part.number >= next.number {
             return .notAscending
         }
         var size: UInt64 = 0
         for claim in request.parts {
             guard let part = upload.parts[claim.number]?.summary, part.etag == claim.etag,
                 claim.checksums.allSatisfy({ checksum in
-                    part.checksums.contains(checksum)
-                        || !part.checksums.contains { $0.algorithm == checksum.algorithm }
+                    part.checksums.contains(checksum) || !part.checksums.contains { $0.algorithm == checksum.algorithm }
                 })
             else { return .invalid(claim) }
             size += part.size
@@ -196,22 +184,20 @@ extension MemoryStore {
 
     func listParts(_ request: ListPartsRequest) async throws(ClusterError) -> PartPage {
         let upload = try self.open(request.upload)
-        let all = upload.parts.values.map(\.summary).sorted { $0.number < $1.number }
-            .filter { part in request.after.map { part.number > $0 } ?? true }
+        let all = upload.parts.values.map(\.summary).sorted { $0.number < $1.number }.filter { part in
+            request.after.map { part.number > $0 } ?? true
+        }
         let shown = Array(all.prefix(request.limit))
-        return PartPage(
-            upload: upload.summary,
-            parts: shown,
-            next: shown.count < all.count ? shown.last?.number : nil
-        )
+        return PartPage(upload: upload.summary, parts: shown, next: shown.count < all.count ? shown.last?.number : nil)
     }
 
     func listUploads(_ request: ListUploadsRequest) async throws(ClusterError) -> UploadPage {
         _ = try self.objects(request.bucket.name)
         var entries: [UploadPage.Entry] = []
         var last: ListUploadsRequest.Marker?
-        let uploads = self.uploads.values.filter { $0.object.bucket.name == request.bucket.name }
-            .sorted { ($0.object.key, $0.summary.id) < ($1.object.key, $1.summary.id) }
+        let uploads = self.uploads.values.filter { $0.object.bucket.name == request.bucket.name }.sorted {
+            ($0.object.key, $0.summary.id) < ($1.object.key, $1.summary.id)
+        }
         for upload in uploads where upload.object.key.bytes.starts(with: request.prefix) {
             let (entry, marker) = Self.entry(upload, request)
             if Self.isBefore(marker, request.after) || marker == last { continue }
@@ -230,8 +216,7 @@ extension MemoryStore {
     ) -> (UploadPage.Entry, ListUploadsRequest.Marker) {
         let key = upload.object.key
         let rest = key.bytes.dropFirst(request.prefix.count)
-        guard let delimiter = request.delimiter?.first, let end = rest.firstIndex(of: delimiter)
-        else {
+        guard let delimiter = request.delimiter?.first, let end = rest.firstIndex(of: delimiter) else {
             return (.upload(key, upload.summary), .init(key.bytes, upload: upload.summary.id))
         }
         let prefix = Array(key.bytes[...end])
@@ -239,10 +224,7 @@ extension MemoryStore {
     }
 
     /// Whether an entry precedes the start of the page.
-    private static func isBefore(
-        _ entry: ListUploadsRequest.Marker,
-        _ after: ListUploadsRequest.Marker?
-    ) -> Bool {
+    private static func isBefore(_ entry: ListUploadsRequest.Marker, _ after: ListUploadsRequest.Marker?) -> Bool {
         guard let after else { return false }
         if entry.name != after.name { return entry.name.lexicographicallyPrecedes(after.name) }
         guard let upload = after.upload, let own = entry.upload else { return true }

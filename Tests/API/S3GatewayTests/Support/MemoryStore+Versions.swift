@@ -3,10 +3,7 @@ import StoreModel
 
 extension MemoryStore {
     /// Creates a version, as the bucket's versioning requires.
-    func find(
-        _ name: ObjectName,
-        _ version: VersionName?
-    ) throws(ClusterError) -> Object {
+    func find(_ name: ObjectName, _ version: VersionName?) throws(ClusterError) -> Object {
         _ = try self.objects(name.bucket.name)
         let versions = self.tree[name.bucket.name]?[name.key] ?? []
         let found = version.map { wanted in versions.first { $0.name == wanted } }
@@ -18,18 +15,12 @@ extension MemoryStore {
             object.summary = object.summary.having(name: .some(isNameless ? nil : object.name))
             return object
         }
-        var error = ClusterError(
-            version == nil ? .objectNotFound : .versionIsMarker,
-            "find \(name)"
-        )
+        var error = ClusterError(version == nil ? .objectNotFound : .versionIsMarker, "find \(name)")
         error.marker = FoundMarker(name: object.name, modified: object.summary.modified)
         throw error
     }
 
-    func findSource(
-        _ name: ObjectName,
-        _ version: VersionName?
-    ) throws(ClusterError) -> Object {
+    func findSource(_ name: ObjectName, _ version: VersionName?) throws(ClusterError) -> Object {
         do throws(ClusterError) { return try self.find(name, version) } catch {
             switch error.code {
             case .bucketNotFound: throw ClusterError(.sourceBucketNotFound, "copy")
@@ -40,9 +31,7 @@ extension MemoryStore {
         }
     }
 
-    func delete(
-        _ requests: [DeleteRequest]
-    ) async -> [Result<DeleteResult, ClusterError>] {
+    func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {
         self.noteDeletions(requests.count)
         var results: [Result<DeleteResult, ClusterError>] = []
         for request in requests {
@@ -62,10 +51,7 @@ extension MemoryStore {
                 $0.name == name
             }
             self.change(request.name) { versions in versions.removeAll { $0.name == name } }
-            return DeleteResult(
-                version: versioning == .never ? nil : request.version,
-                isMarker: old?.isMarker == true
-            )
+            return DeleteResult(version: versioning == .never ? nil : request.version, isMarker: old?.isMarker == true)
         }
         let id = VersionID(high: 0, low: self.nextNumber())
         let name: VersionName = versioning == .enabled ? .id(id) : .null
@@ -92,17 +78,14 @@ extension MemoryStore {
         return DeleteResult(version: name, isMarker: true)
     }
 
-    func listVersions(
-        _ request: ListVersionsRequest
-    ) async throws(ClusterError) -> VersionPage {
+    func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
         _ = try self.objects(request.bucket.name)
         var entries: [VersionPage.Entry] = []
         var last: ListVersionsRequest.Marker?
         var isBehind = request.after == nil
         for (key, versions) in (self.tree[request.bucket.name] ?? [:]).sorted(by: {
             $0.key < $1.key
-        })
-        where key.bytes.starts(with: request.prefix) {
+        }) where key.bytes.starts(with: request.prefix) {
             for (index, version) in versions.enumerated() {
                 let (entry, marker) = Self.entry(key, version, isLatest: index == 0, request)
                 if let after = request.after, !isBehind {

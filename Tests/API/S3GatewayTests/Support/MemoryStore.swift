@@ -32,13 +32,11 @@ actor MemoryStore: ObjectStore {
         var copyFailure: ClusterError.Code?
         /// Number of bytes after which a read fails.
         var readFailsAfter: Int?
-        /// Number of opened objects that are overwritten, and their content deleted, before they
-        /// are read.
+        /// Number of opened objects that are overwritten, and their content deleted, before they are read.
         var overwritten = 0
         var listFailure: ClusterError.Code?
         var openFailure: ClusterError.Code?
-        /// The first page of each list ends after this key without entries: all keys before it are
-        /// deleted.
+        /// The first page of each list ends after this key without entries: all keys before it are deleted.
         var deletedUpTo: [UInt8]?
         /// Received parts are stored only after their clients have disconnected.
         var keepsPartsWaiting = false
@@ -149,17 +147,10 @@ actor MemoryStore: ObjectStore {
     }
 
     private func summary(_ name: BucketName) -> BucketSummary {
-        BucketSummary(
-            name: name,
-            created: self.time,
-            settings: self.settings[name] ?? BucketSettings()
-        )
+        BucketSummary(name: name, created: self.time, settings: self.settings[name] ?? BucketSettings())
     }
 
-    func createBucket(
-        _ bucket: some BucketSelector,
-        settings: BucketSettings
-    ) async throws(ClusterError) {
+    func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError) {
         let name = bucket.reference.name
         guard self.tree[name] == nil else { throw ClusterError(.bucketAlreadyOwned, "create") }
         self.tree[name] = [:]
@@ -188,19 +179,14 @@ actor MemoryStore: ObjectStore {
     func deleteBucket(_ bucket: some BucketSelector) async throws(ClusterError) {
         let name = bucket.reference.name
         _ = try self.objects(name)
-        guard
-            self.tree[name]?.isEmpty == true,
-            !self.uploads.values.contains(where: { $0.object.bucket.name == name })
+        guard self.tree[name]?.isEmpty == true, !self.uploads.values.contains(where: { $0.object.bucket.name == name })
         else {
             throw ClusterError(.bucketNotEmpty, "delete")
         }
         self.tree[name] = nil
     }
 
-    func put(
-        _ request: PutRequest,
-        body: any BodySource
-    ) async throws(ClusterError) -> ObjectSummary {
+    func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
         if let wanted = request.encryption { try await self.checkEncryption(wanted) }
         try self.check(request.condition, request.name)
         var content: [UInt8] = []
@@ -244,10 +230,7 @@ actor MemoryStore: ObjectStore {
         return edited.summary
     }
 
-    func open(
-        _ name: ObjectName,
-        version: VersionName?
-    ) async throws(ClusterError) -> any ObjectHandle {
+    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle {
         if let code = self.faults.openFailure { throw ClusterError(code, "open") }
         var object = try self.find(name, version)
         object.summary = object.summary.having(expiry: .some(self.expiry(of: object.summary, name)))
@@ -347,8 +330,7 @@ actor MemoryStore: ObjectStore {
         _ request: ListRequest
     ) -> (ListPage.Entry, name: [UInt8]) {
         let rest = key.bytes.dropFirst(request.prefix.count)
-        guard let delimiter = request.delimiter?.first, let end = rest.firstIndex(of: delimiter)
-        else {
+        guard let delimiter = request.delimiter?.first, let end = rest.firstIndex(of: delimiter) else {
             return (.object(key, object.summary), key.bytes)
         }
         let prefix = Array(key.bytes[...end])
@@ -460,12 +442,7 @@ private actor MemoryReader: BodyReader {
     private let failure: ClusterError.Code
     private let reads: MemoryStore.Reads
 
-    init(
-        content: ArraySlice<UInt8>,
-        failsAfter: Int?,
-        failure: ClusterError.Code,
-        reads: MemoryStore.Reads
-    ) {
+    init(content: ArraySlice<UInt8>, failsAfter: Int?, failure: ClusterError.Code, reads: MemoryStore.Reads) {
         self.content = content
         self.left = failsAfter
         self.failure = failure

@@ -6,10 +6,7 @@ extension TestServer {
     /// Creates an upload.
     ///
     /// - Returns: its id.
-    func create(
-        _ path: String,
-        _ headers: KeyValuePairs<String, String> = [:]
-    ) async throws -> String {
+    func create(_ path: String, _ headers: KeyValuePairs<String, String> = [:]) async throws -> String {
         let response = try await self.send("POST", "\(path)?uploads", headers)
         #expect(response.status == 200, "\(response.text)")
         return try #require(response.element("UploadId"))
@@ -25,12 +22,7 @@ extension TestServer {
         _ body: String,
         _ headers: KeyValuePairs<String, String> = [:]
     ) async throws -> RawResponse {
-        try await self.send(
-            "PUT",
-            "\(path)?partNumber=\(number)&uploadId=\(upload)",
-            headers,
-            body: Array(body.utf8)
-        )
+        try await self.send("PUT", "\(path)?partNumber=\(number)&uploadId=\(upload)", headers, body: Array(body.utf8))
     }
 
     /// Completes an upload of these parts, whose ETags are in quotes as in headers.
@@ -52,14 +44,7 @@ extension TestServer {
         list: String,
         _ headers: KeyValuePairs<String, String> = [:]
     ) async throws -> RawResponse {
-        let body =
-            "<CompleteMultipartUpload xmlns=\"\(XMLWriter.namespace)\">\(list)"
-            + "</CompleteMultipartUpload>"
-        return try await self.send(
-            "POST",
-            "\(path)?uploadId=\(upload)",
-            headers,
-            body: Array(body.utf8)
-        )
+        let body = "<CompleteMultipartUpload xmlns=\"\(XMLWriter.namespace)\">\(list)" + "</CompleteMultipartUpload>"
+        return try await self.send("POST", "\(path)?uploadId=\(upload)", headers, body: Array(body.utf8))
     }
 }

@@ -16,8 +16,7 @@ struct RawResponse {
 
     /// The text of the first element with this name, still escaped.
     func element(_ name: String) -> String? {
-        guard
-            let start = self.text.firstRange(of: "<\(name)>")?.upperBound,
+        guard let start = self.text.firstRange(of: "<\(name)>")?.upperBound,
             let end = self.text[start...].firstRange(of: "</\(name)>")?.lowerBound
         else { return nil }
         return String(self.text[start..<end])
@@ -37,9 +36,7 @@ extension String {
     fileprivate func components(after start: String, before end: String) -> [String] {
         var rest = self[...]
         var found: [String] = []
-        while let from = rest.firstRange(of: start)?.upperBound,
-            let to = rest[from...].firstRange(of: end)
-        {
+        while let from = rest.firstRange(of: start)?.upperBound, let to = rest[from...].firstRange(of: end) {
             found.append(String(rest[from..<to.lowerBound]))
             rest = rest[to.upperBound...]
         }
@@ -69,22 +66,20 @@ final class RawConnection {
         tls: TestCertificate? = nil,
         _ body: (RawConnection) async throws -> Value
     ) async throws -> Value {
-        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .bind(to: SocketAddress(ipAddress: address, port: 0))
-            .connect(host: "127.0.0.1", port: port) { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    if let tls {
-                        let handler = try NIOSSLClientHandler(
-                            context: NIOSSLContext(configuration: tls.client),
-                            serverHostname: nil
-                        )
-                        try channel.pipeline.syncOperations.addHandler(handler)
-                    }
-                    return try NIOAsyncChannel<ByteBuffer, ByteBuffer>(
-                        wrappingChannelSynchronously: channel
+        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).bind(
+            to: SocketAddress(ipAddress: address, port: 0)
+        ).connect(host: "127.0.0.1", port: port) { channel in
+            channel.eventLoop.makeCompletedFuture {
+                if let tls {
+                    let handler = try NIOSSLClientHandler(
+                        context: NIOSSLContext(configuration: tls.client),
+                        serverHostname: nil
                     )
+                    try channel.pipeline.syncOperations.addHandler(handler)
                 }
+                return try NIOAsyncChannel<ByteBuffer, ByteBuffer>(wrappingChannelSynchronously: channel)
             }
+        }
         return try await channel.executeThenClose { inbound, outbound in
             try await body(RawConnection(inbound, outbound))
         }
@@ -92,8 +87,8 @@ final class RawConnection {
 
     /// A connection on which nothing is sent.
     static func silent(port: Int) async throws -> any Channel {
-        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .connect(host: "127.0.0.1", port: port).get()
+        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(host: "127.0.0.1", port: port)
+            .get()
     }
 
     /// Sends bytes concurrently with other work.
@@ -170,9 +165,7 @@ final class RawConnection {
     }
 
     private func more() async throws {
-        guard var buffer = try await self.inbound.next(isolation: #isolation) else {
-            throw ConnectionClosed()
-        }
+        guard var buffer = try await self.inbound.next(isolation: #isolation) else { throw ConnectionClosed() }
         self.received.writeBuffer(&buffer)
     }
 }

@@ -125,8 +125,8 @@ struct TestServer: Sendable {
             "PUT",
             "/src/o",
             [
-                "Content-Type": "text/plain", "Cache-Control": "max-age=60",
-                "Content-Language": "en-US", "x-amz-meta-k1": "v1",
+                "Content-Type": "text/plain", "Cache-Control": "max-age=60", "Content-Language": "en-US",
+                "x-amz-meta-k1": "v1",
             ],
             body: Self.hello
         )
@@ -138,12 +138,10 @@ struct TestServer: Sendable {
         for loop in MultiThreadedEventLoopGroup.singleton.makeIterator() {
             // A loop can only learn by polling its sockets that it has accepted a connection.
             let accepted = loop.makePromise(of: Void.self)
-            let listener = try await ServerBootstrap(group: loop)
-                .childChannelInitializer { channel in
-                    loop.execute { accepted.succeed() }
-                    return channel.close()
-                }
-                .bind(host: "127.0.0.1", port: 0).get()
+            let listener = try await ServerBootstrap(group: loop).childChannelInitializer { channel in
+                loop.execute { accepted.succeed() }
+                return channel.close()
+            }.bind(host: "127.0.0.1", port: 0).get()
             _ = try await RawConnection.silent(port: listener.localAddress?.port ?? 0)
             try await accepted.futureResult.get()
             try await listener.close()
@@ -153,11 +151,7 @@ struct TestServer: Sendable {
     // MARK: Requests
 
     private var signer: RequestSigner {
-        RequestSigner(
-            accessKey: self.user ?? "",
-            secret: Self.secret,
-            region: "us-east-1"
-        )
+        RequestSigner(accessKey: self.user ?? "", secret: Self.secret, region: "us-east-1")
     }
 
     /// The same server with another user's requests.
@@ -236,11 +230,7 @@ struct TestServer: Sendable {
     }
 
     /// Sends a request with an array of headers.
-    func send(
-        _ method: String,
-        _ target: String,
-        _ headers: [(String, String)]
-    ) async throws -> RawResponse {
+    func send(_ method: String, _ target: String, _ headers: [(String, String)]) async throws -> RawResponse {
         let signed = self.signer.signed(
             method: method,
             target: try RequestTarget(parsing: target),
@@ -248,9 +238,7 @@ struct TestServer: Sendable {
             payload: .empty,
             at: self.now
         )
-        let lines =
-            ["\(method) \(target) HTTP/1.1"] + signed.map { "\($0.name): \($0.value)" }
-            + ["content-length: 0"]
+        let lines = ["\(method) \(target) HTTP/1.1"] + signed.map { "\($0.name): \($0.value)" } + ["content-length: 0"]
         return try await self.exchange(Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8))
     }
 

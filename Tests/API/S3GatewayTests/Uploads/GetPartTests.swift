@@ -88,8 +88,7 @@ struct GetPartTests {
             for (target, code) in [
                 (Self.target("/dst/o", upload, 0), "InvalidArgument"),
                 (Self.target("/dst/o", upload, 10_001), "InvalidArgument"),
-                (Self.target("/dst/o", none), "NoSuchUpload"),
-                (Self.target("/dst/other", upload), "NoSuchUpload"),
+                (Self.target("/dst/o", none), "NoSuchUpload"), (Self.target("/dst/other", upload), "NoSuchUpload"),
                 ("/dst/o?part&partNumber=1", "NoSuchUpload"),
             ] {
                 #expect(try await server.send("GET", target).code == code, "\(target)")
@@ -119,9 +118,7 @@ struct GetPartTests {
             let tags = [(1, part.header("etag"))]
             #expect(try await alice.complete("/hers/o", upload, tags).status == 200)
             #expect(try await bob.send("GET", target).text == "secret")
-            #expect(
-                try await alice.send("PUT", "/hers/o?acl", ["x-amz-acl": "private"]).status == 200
-            )
+            #expect(try await alice.send("PUT", "/hers/o?acl", ["x-amz-acl": "private"]).status == 200)
             #expect(try await bob.send("GET", target).status == 403)
         }
     }

@@ -35,11 +35,7 @@ struct MultipartChecksumTests {
             let value = ComposedChecksum.composite(.crc32, of: digests)
             #expect(done.element("ChecksumCRC32") == "\(Base64.text(value))-2", "\(done.text)")
             #expect(done.element("ChecksumType") == "COMPOSITE")
-            let head = try await server.send(
-                "HEAD",
-                "/dst/m",
-                ["x-amz-checksum-mode": "ENABLED"]
-            )
+            let head = try await server.send("HEAD", "/dst/m", ["x-amz-checksum-mode": "ENABLED"])
             #expect(head.header("x-amz-checksum-crc32") == "\(Base64.text(value))-2")
             #expect(head.header("x-amz-checksum-type") == "COMPOSITE")
             let copy = try await server.copy("dst/m", "/dst/copy")
@@ -65,28 +61,15 @@ struct MultipartChecksumTests {
             let second = try await server.part("/dst/m", upload, 2, "world")
             #expect(second.header("x-amz-checksum-crc32") == Self.crc32("world"))
             let parts = [(1, first.header("etag")), (2, second.header("etag"))]
-            let wrong = try await server.complete(
-                "/dst/m",
-                upload,
-                parts,
-                ["x-amz-checksum-crc32": "AAAAAA=="]
-            )
+            let wrong = try await server.complete("/dst/m", upload, parts, ["x-amz-checksum-crc32": "AAAAAA=="])
             #expect(wrong.status == 400 && wrong.code == "BadDigest")
-            let other = try await server.complete(
-                "/dst/m",
-                upload,
-                parts,
-                ["x-amz-checksum-type": "COMPOSITE"]
-            )
+            let other = try await server.complete("/dst/m", upload, parts, ["x-amz-checksum-type": "COMPOSITE"])
             #expect(other.code == "InvalidRequest")
             let done = try await server.complete(
                 "/dst/m",
                 upload,
                 parts,
-                [
-                    "x-amz-checksum-crc32": Self.crc32("hello world"),
-                    "x-amz-checksum-type": "FULL_OBJECT",
-                ]
+                ["x-amz-checksum-crc32": Self.crc32("hello world"), "x-amz-checksum-type": "FULL_OBJECT"]
             )
             #expect(done.element("ChecksumCRC32") == Self.crc32("hello world"), "\(done.text)")
             #expect(done.element("ChecksumType") == "FULL_OBJECT")
@@ -97,9 +80,9 @@ struct MultipartChecksumTests {
     func mismatch() async throws {
         try await TestServer.run { server in
             let upload = try await server.create("/dst/m", ["x-amz-checksum-algorithm": "CRC32C"])
-            for (headers, actual) in [
-                ([:], "null"), (["x-amz-checksum-crc32": Self.crc32("x")], "crc32"),
-            ] as [(KeyValuePairs<String, String>, String)] {
+            for (headers, actual) in [([:], "null"), (["x-amz-checksum-crc32": Self.crc32("x")], "crc32")]
+                as [(KeyValuePairs<String, String>, String)]
+            {
                 let response = try await server.part("/dst/m", upload, 1, "x", headers)
                 #expect(response.code == "InvalidRequest")
                 #expect(
@@ -109,13 +92,7 @@ struct MultipartChecksumTests {
             }
             // An upload without an algorithm accepts any.
             let free = try await server.create("/dst/n")
-            let part = try await server.part(
-                "/dst/n",
-                free,
-                1,
-                "x",
-                ["x-amz-checksum-crc32": Self.crc32("x")]
-            )
+            let part = try await server.part("/dst/n", free, 1, "x", ["x-amz-checksum-crc32": Self.crc32("x")])
             #expect(part.status == 200)
             let done = try await server.complete("/dst/n", free, [(1, part.header("etag"))])
             #expect(done.status == 200 && done.element("ChecksumCRC32") == nil)
@@ -126,13 +103,7 @@ struct MultipartChecksumTests {
     func claims() async throws {
         try await TestServer.run { server in
             let upload = try await server.create("/dst/m", ["x-amz-checksum-algorithm": "CRC32"])
-            let part = try await server.part(
-                "/dst/m",
-                upload,
-                1,
-                "x",
-                ["x-amz-checksum-crc32": Self.crc32("x")]
-            )
+            let part = try await server.part("/dst/m", upload, 1, "x", ["x-amz-checksum-crc32": Self.crc32("x")])
             let without = try await server.complete("/dst/m", upload, [(1, part.header("etag"))])
             #expect(without.code == "InvalidRequest")
             #expect(without.element("Message")?.hasSuffix("for part 1 in the request.") == true)
@@ -160,8 +131,7 @@ struct MultipartChecksumTests {
             let free = try await server.create("/dst/n")
             let plain = try await server.copy("src/o", "/dst/n?partNumber=1&uploadId=\(free)")
             #expect(plain.status == 200 && !plain.text.contains("Checksum"))
-            // With copy mode `reference` no byte is read, so neither part nor object has a
-            // checksum.
+            // With copy mode `reference` no byte is read, so neither part nor object has a checksum.
             let reference = try await server.copy(
                 "src/o",
                 "/dst/m?partNumber=1&uploadId=\(upload)",

@@ -14,10 +14,7 @@ struct MultipartTests {
     @Test("Parts become an object with the metadata of the upload")
     func life() async throws {
         try await TestServer.run { server in
-            let upload = try await server.create(
-                "/dst/m",
-                ["Content-Type": "text/plain", "x-amz-meta-k": "v"]
-            )
+            let upload = try await server.create("/dst/m", ["Content-Type": "text/plain", "x-amz-meta-k": "v"])
             let first = try await server.part("/dst/m", upload, 1, "hello ")
             let second = try await server.part("/dst/m", upload, 5, "world")
             #expect(first.header("etag") == "\"\(Self.md5("hello "))\"")
@@ -28,9 +25,7 @@ struct MultipartTests {
                 [(1, first.header("etag")), (5, second.header("etag"))]
             )
             #expect(done.status == 200, "\(done.text)")
-            let tag = try #require(
-                MultipartTag.text(of: [Self.md5("hello "), Self.md5("world")])
-            )
+            let tag = try #require(MultipartTag.text(of: [Self.md5("hello "), Self.md5("world")]))
             #expect(done.element("ETag") == "&quot;\(tag)&quot;")
             #expect(done.element("Bucket") == "dst" && done.element("Key") == "m")
             #expect(done.element("Location") == "http://\(server.host)/dst/m")
@@ -56,8 +51,7 @@ struct MultipartTests {
             let upload = try await server.create("/dst/m")
             for (path, id) in [("/dst/other", upload), ("/dst/m", "x"), ("/dst/m", "")] {
                 for response in [
-                    try await server.part(path, id, 1, "x"),
-                    try await server.complete(path, id, [(1, "\"a\"")]),
+                    try await server.part(path, id, 1, "x"), try await server.complete(path, id, [(1, "\"a\"")]),
                     try await server.send("GET", "\(path)?uploadId=\(id)"),
                     try await server.send("DELETE", "\(path)?uploadId=\(id)"),
                     try await server.copy("src/o", "\(path)?partNumber=1&uploadId=\(id)"),
@@ -92,16 +86,10 @@ struct MultipartTests {
         try await TestServer.run { server in
             let upload = try await server.create("/dst/m")
             let target = "/dst/m?partNumber=\(text)&uploadId=\(upload)"
-            for response in [
-                try await server.send("PUT", target, body: [1]),
-                try await server.copy("src/o", target),
-            ] {
+            for response in [try await server.send("PUT", target, body: [1]), try await server.copy("src/o", target)] {
                 #expect(response.status == 400 && response.code == "InvalidArgument")
                 #expect(response.element("ArgumentName") == "partNumber")
-                #expect(
-                    response.element("Message")
-                        == "Part number must be an integer between 1 and 10000, inclusive"
-                )
+                #expect(response.element("Message") == "Part number must be an integer between 1 and 10000, inclusive")
             }
         }
     }
@@ -146,22 +134,12 @@ struct MultipartTests {
             #expect(none.element("Message") == "You must specify at least one part")
             let empty = try await server.send("POST", "/dst/m?uploadId=\(upload)")
             #expect(empty.code == "InvalidRequest")
-            let size = try await server.complete(
-                "/dst/m",
-                upload,
-                [(2, large)],
-                ["x-amz-mp-object-size": "6"]
-            )
+            let size = try await server.complete("/dst/m", upload, [(2, large)], ["x-amz-mp-object-size": "6"])
             #expect(
                 size.element("Message") == "The provided 'x-amz-mp-object-size' header value 6 "
                     + "does not match what was computed: 5"
             )
-            let done = try await server.complete(
-                "/dst/m",
-                upload,
-                [(2, large)],
-                ["x-amz-mp-object-size": "5"]
-            )
+            let done = try await server.complete("/dst/m", upload, [(2, large)], ["x-amz-mp-object-size": "5"])
             #expect(done.status == 200, "\(done.text)")
         }
     }
@@ -198,19 +176,9 @@ struct MultipartTests {
             #expect(try await complete("If-Match", TestServer.helloETag).status == 200)
             let fresh = try await server.create("/dst/new")
             let part = try await server.part("/dst/new", fresh, 1, "x").header("etag")
-            let absent = try await server.complete(
-                "/dst/new",
-                fresh,
-                [(1, part)],
-                ["If-Match": "\"x\""]
-            )
+            let absent = try await server.complete("/dst/new", fresh, [(1, part)], ["If-Match": "\"x\""])
             #expect(absent.status == 404 && absent.code == "NoSuchKey")
-            let first = try await server.complete(
-                "/dst/new",
-                fresh,
-                [(1, part)],
-                ["If-None-Match": "*"]
-            )
+            let first = try await server.complete("/dst/new", fresh, [(1, part)], ["If-None-Match": "*"])
             #expect(first.status == 200)
         }
     }
@@ -227,12 +195,8 @@ struct MultipartTests {
             )
             #expect(conditional.status == 501)
             #expect(try await server.send("DELETE", "/dst/m?uploadId=\(upload)").status == 204)
-            #expect(
-                try await server.send("DELETE", "/dst/m?uploadId=\(upload)").code == "NoSuchUpload"
-            )
-            #expect(
-                try await server.complete("/dst/m", upload, [(1, tag)]).code == "NoSuchUpload"
-            )
+            #expect(try await server.send("DELETE", "/dst/m?uploadId=\(upload)").code == "NoSuchUpload")
+            #expect(try await server.complete("/dst/m", upload, [(1, tag)]).code == "NoSuchUpload")
             #expect(try await server.send("GET", "/dst/m").status == 404)
         }
     }
@@ -251,10 +215,7 @@ struct MultipartTests {
                 let response = try await server.send("POST", "/dst/m?uploads", headers)
                 #expect(response.code == code, "\(headers)")
             }
-            let reduced = try await server.create(
-                "/dst/m",
-                ["x-amz-storage-class": "REDUCED_REDUNDANCY"]
-            )
+            let reduced = try await server.create("/dst/m", ["x-amz-storage-class": "REDUCED_REDUNDANCY"])
             let tag = try await server.part("/dst/m", reduced, 1, "x").header("etag")
             _ = try await server.complete("/dst/m", reduced, [(1, tag)])
             let head = try await server.send("HEAD", "/dst/m")
@@ -299,8 +260,7 @@ struct MultipartTests {
             #expect(try await server.complete("/dst/m", upload, tags).status == 200)
             let etag = try await server.send("HEAD", "/dst/m").header("etag")
             for (number, text, range) in [
-                (1, "hello ", "bytes 0-5/12"), (2, "world", "bytes 6-10/12"),
-                (3, "!", "bytes 11-11/12"),
+                (1, "hello ", "bytes 0-5/12"), (2, "world", "bytes 6-10/12"), (3, "!", "bytes 11-11/12"),
             ] {
                 let part = try await server.send("GET", "/dst/m?partNumber=\(number)")
                 #expect(part.status == 206 && part.text == text)
@@ -314,11 +274,7 @@ struct MultipartTests {
             #expect(try await server.send("GET", "/dst/m").header("x-amz-mp-parts-count") == nil)
             let beyond = try await server.send("GET", "/dst/m?partNumber=4")
             #expect(beyond.status == 416 && beyond.code == "InvalidPartNumber")
-            let both = try await server.send(
-                "GET",
-                "/dst/m?partNumber=1",
-                ["Range": "bytes=0-1"]
-            )
+            let both = try await server.send("GET", "/dst/m?partNumber=1", ["Range": "bytes=0-1"])
             #expect(both.status == 400 && both.code == "InvalidRequest")
             #expect(try await server.copy("dst/m", "/dst/copy").status == 200)
             #expect(try await server.send("HEAD", "/dst/copy").header("etag") == etag)
@@ -368,10 +324,9 @@ struct MultipartTests {
             #expect(all.elements("ChecksumCRC32").count == 4)
             #expect(all.elements("ETag").first == "&quot;\(Self.md5("part 1"))&quot;")
             for (name, value) in [
-                ("Bucket", "dst"), ("Key", "m"), ("UploadId", upload), ("MaxParts", "1000"),
-                ("IsTruncated", "false"), ("PartNumberMarker", "0"), ("StorageClass", "STANDARD"),
-                ("NextPartNumberMarker", "20"), ("ChecksumAlgorithm", "CRC32"),
-                ("ChecksumType", "FULL_OBJECT"), ("ID", "owner-id"),
+                ("Bucket", "dst"), ("Key", "m"), ("UploadId", upload), ("MaxParts", "1000"), ("IsTruncated", "false"),
+                ("PartNumberMarker", "0"), ("StorageClass", "STANDARD"), ("NextPartNumberMarker", "20"),
+                ("ChecksumAlgorithm", "CRC32"), ("ChecksumType", "FULL_OBJECT"), ("ID", "owner-id"),
             ] {
                 #expect(all.element(name) == value, "\(name)")
             }
@@ -379,18 +334,12 @@ struct MultipartTests {
             #expect(first.elements("PartNumber") == ["1", "3", "7"])
             #expect(first.element("IsTruncated") == "true")
             #expect(first.element("NextPartNumberMarker") == "7")
-            let second = try await server.send(
-                "GET",
-                "/dst/m?uploadId=\(upload)&max-parts=3&part-number-marker=7"
-            )
+            let second = try await server.send("GET", "/dst/m?uploadId=\(upload)&max-parts=3&part-number-marker=7")
             #expect(second.elements("PartNumber") == ["20"])
             #expect(second.element("IsTruncated") == "false")
             let none = try await server.send("GET", "/dst/m?uploadId=\(upload)&max-parts=0")
             #expect(none.elements("PartNumber").isEmpty && none.element("IsTruncated") == "true")
-            let beyond = try await server.send(
-                "GET",
-                "/dst/m?uploadId=\(upload)&part-number-marker=2147483647"
-            )
+            let beyond = try await server.send("GET", "/dst/m?uploadId=\(upload)&part-number-marker=2147483647")
             #expect(beyond.status == 200 && beyond.elements("PartNumber").isEmpty)
             #expect(beyond.element("NextPartNumberMarker") == "0")
             for query in ["max-parts=-1", "max-parts=x", "part-number-marker=-1"] {
@@ -432,9 +381,7 @@ struct MultipartTests {
                 seen += page.elements("UploadId")
                 guard page.element("IsTruncated") == "true" else { break }
                 let key = PercentEncoding.encode(Array((page.element("NextKeyMarker") ?? "").utf8))
-                query =
-                    "&key-marker=\(key)&upload-id-marker="
-                    + (page.element("NextUploadIdMarker") ?? "")
+                query = "&key-marker=\(key)&upload-id-marker=" + (page.element("NextUploadIdMarker") ?? "")
             }
             #expect(seen == all.elements("UploadId") && seen.count == 5)
             let behind = try await server.send("GET", "/dst?uploads&key-marker=b")

@@ -43,8 +43,7 @@ struct ObjectPartsTests {
                 text,
                 type == .composite ? ["x-amz-checksum-sha256": checksum] : [:]
             )
-            list +=
-                "<Part><PartNumber>\(number)</PartNumber><ETag>\(part.header("etag") ?? "")</ETag>"
+            list += "<Part><PartNumber>\(number)</PartNumber><ETag>\(part.header("etag") ?? "")</ETag>"
             if type == .composite { list += "<ChecksumSHA256>\(checksum)</ChecksumSHA256>" }
             list += "</Part>"
         }
@@ -58,11 +57,7 @@ struct ObjectPartsTests {
         at server: TestServer
     ) async throws -> RawResponse {
         let wanted = [("x-amz-object-attributes", "Checksum,ObjectParts")]
-        return try await server.send(
-            "GET",
-            "\(path)?attributes",
-            wanted + headers.map { ($0.key, $0.value) }
-        )
+        return try await server.send("GET", "\(path)?attributes", wanted + headers.map { ($0.key, $0.value) })
     }
 
     @Test("Each part is readable with its range and its checksum")
@@ -101,8 +96,7 @@ struct ObjectPartsTests {
             #expect(all.element("PartsCount") == "3" && all.element("MaxParts") == "1000")
             #expect(all.element("IsTruncated") == "false")
             for (marker, numbers, next, isTruncated) in [
-                ("0", ["2", "5"], "5", "true"), ("4", ["5", "6"], "6", "false"),
-                ("10000", [], "0", "false"),
+                ("0", ["2", "5"], "5", "true"), ("4", ["5", "6"], "6", "false"), ("10000", [], "0", "false"),
             ] as [(String, [String], String, String)] {
                 let page = try await Self.attributes(
                     "/dst/o",

@@ -76,12 +76,7 @@ struct PartCopyTests {
                 ("bytes=100-200", "InvalidRequest", "invalid for the source object size"),
                 ("bytes=0-18446744073709551615", "InvalidArgument", "of size: 11"),
             ] {
-                let response = try await self.copy(
-                    server,
-                    upload,
-                    1,
-                    ["x-amz-copy-source-range": range]
-                )
+                let response = try await self.copy(server, upload, 1, ["x-amz-copy-source-range": range])
                 #expect(response.status == 400 && response.code == code, "\(range)")
                 #expect(response.element("Message")?.contains(message) == true, "\(response.text)")
                 if code == "InvalidArgument" {
@@ -97,16 +92,10 @@ struct PartCopyTests {
             let upload = try await server.create("/dst/m")
             _ = try await server.part("/dst/m", upload, 7, "stays")
             for (name, value, condition) in [
-                ("if-match", "\"x\"", "If-Match"),
-                ("if-none-match", "\"\(TestServer.helloETag)\"", "If-None-Match"),
+                ("if-match", "\"x\"", "If-Match"), ("if-none-match", "\"\(TestServer.helloETag)\"", "If-None-Match"),
                 ("if-modified-since", server.now.httpDate, "If-Modified-Since"),
             ] {
-                let response = try await self.copy(
-                    server,
-                    upload,
-                    1,
-                    ["x-amz-copy-source-\(name)": value]
-                )
+                let response = try await self.copy(server, upload, 1, ["x-amz-copy-source-\(name)": value])
                 #expect(response.status == 412 && response.code == "PreconditionFailed")
                 #expect(response.element("Condition") == "x-amz-copy-source-\(condition)")
             }
@@ -144,8 +133,7 @@ struct PartCopyTests {
         try await TestServer.run { server in
             let upload = try await server.create("/dst/m")
             for (asked, made, moved) in [
-                ("independent", "independent", "11"), ("reference", "reference", "0"),
-                ("automatic", "reference", "0"),
+                ("independent", "independent", "11"), ("reference", "reference", "0"), ("automatic", "reference", "0"),
             ] {
                 let part = try await self.copy(server, upload, 1, ["x-triolet-copy-mode": asked])
                 #expect(part.status == 200)
@@ -215,12 +203,9 @@ struct PartCopyTests {
         try await TestServer.run(self.soon) { server in
             let upload = try await server.create("/dst/m")
             let tag = try await server.part("/dst/m", upload, 1, "x").header("etag")
-            await server.store.inject(
-                .init(copyDelay: .untilKeptAlive, copyFailure: .quorumUnavailable)
-            )
+            await server.store.inject(.init(copyDelay: .untilKeptAlive, copyFailure: .quorumUnavailable))
             for response in [
-                try await self.copy(server, upload),
-                try await server.complete("/dst/m", upload, [(1, tag)]),
+                try await self.copy(server, upload), try await server.complete("/dst/m", upload, [(1, tag)]),
             ] {
                 let rest = self.rest(response)
                 #expect(!response.isWhole)
@@ -239,8 +224,7 @@ struct PartCopyTests {
             for code in ClusterError.Code.allCases {
                 await server.store.inject(.init(copyFailure: code))
                 for response in [
-                    try await self.copy(server, upload),
-                    try await server.complete("/dst/m", upload, [(1, tag)]),
+                    try await self.copy(server, upload), try await server.complete("/dst/m", upload, [(1, tag)]),
                 ] {
                     #expect(response.status >= 400 && response.code != nil, "\(code)")
                 }

@@ -13,9 +13,7 @@ struct UploadChecksumTests {
     }
 
     /// An upload of `hello world` in two parts with a CRC32 each.
-    private func upload(
-        _ server: TestServer
-    ) async throws -> (id: String, parts: [(number: Int, etag: String?)]) {
+    private func upload(_ server: TestServer) async throws -> (id: String, parts: [(number: Int, etag: String?)]) {
         let id = try await server.create("/dst/m")
         var parts: [(number: Int, etag: String?)] = []
         for (number, text) in [(1, "hello "), (2, "world")] {
@@ -113,11 +111,7 @@ struct UploadChecksumTests {
             for ranges in [["0-5"], ["6-10", "0-5"], ["0-5", "7-10"], ["0-5", "6-9"], ["1-10"]] {
                 let done = try await self.copy(server, ranges)
                 #expect(done.status == 200 && !done.text.contains("Checksum"), "\(ranges)")
-                let head = try await server.send(
-                    "HEAD",
-                    "/dst/m",
-                    ["x-amz-checksum-mode": "ENABLED"]
-                )
+                let head = try await server.send("HEAD", "/dst/m", ["x-amz-checksum-mode": "ENABLED"])
                 #expect(head.header("x-amz-checksum-type") == nil)
             }
         }
@@ -131,10 +125,7 @@ struct UploadChecksumTests {
             let upload = try await server.create("/dst/m")
             let first = try await server.part("/dst/m", upload, 1, "hello ")
             #expect(first.header("x-amz-checksum-crc64nvme") == nil)
-            let second = try await server.copy(
-                "src/world",
-                "/dst/m?partNumber=2&uploadId=\(upload)"
-            )
+            let second = try await server.copy("src/world", "/dst/m?partNumber=2&uploadId=\(upload)")
             let parts = [(1, first.header("etag")), (2, second.element("ETag"))]
             let done = try await server.complete("/dst/m", upload, parts)
             #expect(done.element("ChecksumCRC64NVME") == Self.hello, "\(done.text)")

@@ -20,10 +20,7 @@ struct ChildManifestTests {
     }
 
     /// The manifest that an object names.
-    private static func manifest(
-        of name: String,
-        _ cluster: TestCluster
-    ) async throws -> ManifestID {
+    private static func manifest(of name: String, _ cluster: TestCluster) async throws -> ManifestID {
         let key = try await cluster.register(object(name)).key
         let state = try await cluster[0].metadata.read(key)
         let version = try #require(try ObjectRecord(state.value).current)
@@ -33,10 +30,7 @@ struct ChildManifestTests {
         return manifest
     }
 
-    private static func record(
-        _ manifest: ManifestID,
-        _ cluster: TestCluster
-    ) async throws -> ManifestRecord? {
+    private static func record(_ manifest: ManifestID, _ cluster: TestCluster) async throws -> ManifestRecord? {
         try await cluster[0].metadata.read(.manifest(manifest)).body.map {
             try ManifestRecord(decoding: $0)
         }
@@ -75,9 +69,7 @@ struct ChildManifestTests {
             try await cluster[0].delete(object("d3"))
             await cluster.collectAll()
             #expect(cluster.chunks == 3)
-            #expect(
-                try await Self.record(root, cluster)?.references.map(\.owner) == [.manifest(child)]
-            )
+            #expect(try await Self.record(root, cluster)?.references.map(\.owner) == [.manifest(child)])
             #expect(try await Self.record(other, cluster) == nil, "A tombstone.")
             #expect(try await cluster[1].get(object("d2")) == body)
             try await cluster[1].delete(object("d1"))
@@ -209,10 +201,7 @@ struct ChildManifestTests {
 
 extension TestCluster {
     /// Runs `body` with manifests that have room for so many versions.
-    static func run(
-        versionReferences: Int,
-        _ body: @escaping @Sendable (TestCluster) async throws -> Void
-    ) throws {
+    static func run(versionReferences: Int, _ body: @escaping @Sendable (TestCluster) async throws -> Void) throws {
         try Self.run(settings: { $0.manifests.versionReferences = versionReferences }, body)
     }
 }
@@ -230,8 +219,7 @@ extension TestCluster {
         for index in self.nodes.indices {
             for key in self.keys(at: index) {
                 guard case .manifest(let manifest) = key,
-                    case .row(_, let value)? = await self.ask(index, .read, about: key),
-                    value?.body != nil
+                    case .row(_, let value)? = await self.ask(index, .read, about: key), value?.body != nil
                 else { continue }
                 left.insert(manifest)
             }

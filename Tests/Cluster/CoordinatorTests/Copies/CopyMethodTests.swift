@@ -39,9 +39,7 @@ struct CopyMethodTests {
     private func request(
         mode: CopyRequest.Mode = .automatic,
         to storageClass: StorageClass = .standard
-    )
-        throws -> CopyRequest
-    {
+    ) throws -> CopyRequest {
         let name = ObjectName(try #require(BucketName("photos")), try #require(ObjectKey("a")))
         return CopyRequest(source: name, target: name, mode: mode, storageClass: storageClass)
     }
@@ -51,8 +49,7 @@ struct CopyMethodTests {
         arguments: [
             (.automatic, .standard, .reference), (.reference, .standard, .reference),
             (.independent, .standard, .pullChunks), (.automatic, .reducedRedundancy, .pullChunks),
-            (.reference, .reducedRedundancy, .pullChunks),
-            (.independent, .reducedRedundancy, .pullChunks),
+            (.reference, .reducedRedundancy, .pullChunks), (.independent, .reducedRedundancy, .pullChunks),
         ] as [(CopyRequest.Mode, StorageClass, CopyMethod)]
     )
     func chunks(mode: CopyRequest.Mode, storageClass: StorageClass, method: CopyMethod) throws {
@@ -66,10 +63,9 @@ struct CopyMethodTests {
     @Test(
         "Content is rewritten exactly if some of it changes between plain and encrypted",
         arguments: [
-            (.plain, false, false), (.plain, true, true),
-            (.partlyPlain, false, false), (.partlyPlain, true, true),
-            (.clusterKey, false, false), (.clusterKey, true, false),
-            (.customerKey, false, true), (.customerKey, true, false),
+            (.plain, false, false), (.plain, true, true), (.partlyPlain, false, false), (.partlyPlain, true, true),
+            (.clusterKey, false, false), (.clusterKey, true, false), (.customerKey, false, true),
+            (.customerKey, true, false),
         ] as [(Source, Bool, Bool)]
     )
     func encryption(source: Source, isWanted: Bool, isRewritten: Bool) throws {
@@ -83,10 +79,7 @@ struct CopyMethodTests {
         }
     }
 
-    @Test(
-        "Jobs leave a customer's key alone, and restores of snapshots every key",
-        arguments: Source.allCases
-    )
+    @Test("Jobs leave a customer's key alone, and restores of snapshots every key", arguments: Source.allCases)
     func jobs(source: Source) throws {
         let version = try self.version(source, isInline: false)
         func keepsKey(_ request: CopyRequest) -> Bool {
@@ -108,9 +101,7 @@ struct CopyMethodTests {
             (.automatic, false, false, .rewrite), (.independent, false, false, .rewrite),
         ] as [(CopyRequest.Mode, Bool, Bool, CopyMethod)]
     )
-    func parts(mode: CopyRequest.Mode, keepsChunks: Bool, lacksChecksum: Bool, method: CopyMethod)
-        throws
-    {
+    func parts(mode: CopyRequest.Mode, keepsChunks: Bool, lacksChecksum: Bool, method: CopyMethod) throws {
         for isInline in [false, true] {
             let found = CopyMethod(
                 partOf: try self.version(.plain, isInline: isInline),

@@ -56,9 +56,7 @@ struct CopyTests {
                 #expect(cluster.chunks == stored)
                 #expect(try await cluster[2].get(object("d")) == bytes)
                 // Copied unchanged.
-                let carried = try await cluster[1].copy(
-                    Self.request("d", "e") { $0.checksums.required = .crc32 }
-                )
+                let carried = try await cluster[1].copy(Self.request("d", "e") { $0.checksums.required = .crc32 })
                 #expect(carried.summary.checksums == result.summary.checksums)
             }
         }
@@ -108,9 +106,7 @@ struct CopyTests {
             let body = content(Limit.chunkBytes + 5)
             try await cluster[0].put(object("s"), body)
             await cluster.wait()
-            let result = try await cluster[1].copy(
-                Self.request("s", "d") { $0.storageClass = .reducedRedundancy }
-            )
+            let result = try await cluster[1].copy(Self.request("s", "d") { $0.storageClass = .reducedRedundancy })
             #expect(result.mode == .independent)
             #expect(result.chunksPulled == 2)
             #expect(result.summary.storageClass == .reducedRedundancy)
@@ -130,9 +126,7 @@ struct CopyTests {
         try TestCluster.run { cluster in
             let body = content(100_000)
             try await cluster[0].put(object("s"), body)
-            let result = try await cluster[0].copy(
-                Self.request("s", "d") { $0.mode = .independent }
-            )
+            let result = try await cluster[0].copy(Self.request("s", "d") { $0.mode = .independent })
             #expect(result.mode == .independent)
             #expect(try await cluster[2].get(object("d")) == body)
             await cluster.wait()
@@ -145,9 +139,7 @@ struct CopyTests {
         try TestCluster.run { cluster in
             let body = content(Limit.inlineBytes)
             try await cluster[0].put(object("s"), body)
-            let result = try await cluster[1].copy(
-                Self.request("s", "d") { $0.storageClass = .reducedRedundancy }
-            )
+            let result = try await cluster[1].copy(Self.request("s", "d") { $0.storageClass = .reducedRedundancy })
             #expect(result.chunksPulled == 0)
             try await cluster[0].delete(object("s"))
             #expect(try await cluster[2].get(object("d")) == body)
@@ -166,9 +158,7 @@ struct CopyTests {
             )
             let kept = try await cluster[1].copy(Self.request("s", "d"))
             #expect(kept.summary.metadata == metadata)
-            let replaced = try await cluster[1].copy(
-                Self.request("s", "e") { $0.metadata = ObjectMetadata() }
-            )
+            let replaced = try await cluster[1].copy(Self.request("s", "e") { $0.metadata = ObjectMetadata() })
             #expect(replaced.summary.metadata == ObjectMetadata())
         }
     }
@@ -183,22 +173,15 @@ struct CopyTests {
             }
             #expect(await refusal(Self.request("none", "d")) == .sourceNotFound)
             #expect(
-                await refusal(
-                    CopyRequest(source: object("s", in: bucket("none")), target: object("d"))
-                ) == .sourceBucketNotFound
+                await refusal(CopyRequest(source: object("s", in: bucket("none")), target: object("d")))
+                    == .sourceBucketNotFound
             )
             #expect(
-                await refusal(
-                    CopyRequest(source: object("s"), target: object("d", in: bucket("none")))
-                ) == .bucketNotFound
+                await refusal(CopyRequest(source: object("s"), target: object("d", in: bucket("none"))))
+                    == .bucketNotFound
             )
-            #expect(
-                await refusal(Self.request("s", "d") { $0.condition = .absent })
-                    == .preconditionFailed
-            )
-            #expect(
-                await refusal(Self.request("s", "d") { $0.sizeMax = 19_999 }) == .entityTooLarge
-            )
+            #expect(await refusal(Self.request("s", "d") { $0.condition = .absent }) == .preconditionFailed)
+            #expect(await refusal(Self.request("s", "d") { $0.sizeMax = 19_999 }) == .entityTooLarge)
             let check = Self.request("s", "d") {
                 $0.sourceCheck = { summary throws(ClusterError) in
                     #expect(summary.size == 20_000)
@@ -214,10 +197,7 @@ struct CopyTests {
         }
     }
 
-    @Test(
-        "Concurrent copies, overwrites and deletes neither lose nor leak content",
-        arguments: UInt64(0)..<6
-    )
+    @Test("Concurrent copies, overwrites and deletes neither lose nor leak content", arguments: UInt64(0)..<6)
     func concurrent(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             try await cluster[0].put(object("0"), content(20_000))
@@ -234,8 +214,7 @@ struct CopyTests {
             await cluster.collectAll()
             var live: Set<ByteBuffer> = []
             for name in 0..<3 {
-                guard await code({ _ = try await cluster[0].open(object("\(name)")) }) == nil
-                else { continue }
+                guard await code({ _ = try await cluster[0].open(object("\(name)")) }) == nil else { continue }
                 live.insert(try await cluster[1].get(object("\(name)")))
             }
             // Each content once on each node, however many objects name it.
@@ -243,10 +222,7 @@ struct CopyTests {
         }
     }
 
-    private static func operation(
-        on coordinator: Coordinator,
-        _ random: inout SplitMix64
-    ) async {
+    private static func operation(on coordinator: Coordinator, _ random: inout SplitMix64) async {
         let (source, target) = ("\(random.next() % 3)", "\(random.next() % 3)")
         let (kind, seed) = (random.next() % 4, random.next())
         let code = await code {

@@ -16,9 +16,7 @@ struct HotSourceTests {
             try await withThrowingTaskGroup(of: CopyResult.self) { group in
                 for number in 0..<64 {
                     group.addTask {
-                        try await cluster[0].copy(
-                            CopyRequest(source: object("s"), target: object("d\(number)"))
-                        )
+                        try await cluster[0].copy(CopyRequest(source: object("s"), target: object("d\(number)")))
                     }
                 }
                 for try await result in group { #expect(result.mode == .reference) }

@@ -16,14 +16,8 @@ struct IndependentCopyTests {
     private static let chunkCount = 4
     private static let body = content(chunkCount * Limit.chunkBytes - 1_000)
 
-    private static func request(
-        _ change: (inout CopyRequest) -> Void = { _ in }
-    ) -> CopyRequest {
-        var request = CopyRequest(
-            source: object("s"),
-            target: object("d"),
-            mode: .independent
-        )
+    private static func request(_ change: (inout CopyRequest) -> Void = { _ in }) -> CopyRequest {
+        var request = CopyRequest(source: object("s"), target: object("d"), mode: .independent)
         change(&request)
         return request
     }
@@ -153,9 +147,7 @@ struct IndependentCopyTests {
             try await cluster[0].put(object("s"), Self.body)
             await cluster.wait()
             cluster.nodes[full].machine.disk.adjust { $0.sizeBytes = 0 }
-            let result = try await cluster[0].copy(
-                Self.request { $0.storageClass = .reducedRedundancy }
-            )
+            let result = try await cluster[0].copy(Self.request { $0.storageClass = .reducedRedundancy })
             #expect(result.summary.storageClass == .reducedRedundancy)
             let report = try #require(cluster[0].copyReports.first)
             #expect(!report.shares.contains { $0.node == cluster.nodes[full].storage.id })
@@ -223,10 +215,7 @@ struct IndependentCopyTests {
         }
     }
 
-    @Test(
-        "A copy stops when its client disconnects, and leaves nothing",
-        arguments: [0, 1, 2]
-    )
+    @Test("A copy stops when its client disconnects, and leaves nothing", arguments: [0, 1, 2])
     func cancelled(chunks: Int) throws {
         try TestCluster.run(settings: Self.slow) { cluster in
             try await cluster[0].put(object("s"), Self.body)
@@ -258,10 +247,7 @@ struct IndependentCopyTests {
         }
     }
 
-    @Test(
-        "Whenever the client disconnects, the target is complete or unchanged",
-        arguments: UInt64(0)..<24
-    )
+    @Test("Whenever the client disconnects, the target is complete or unchanged", arguments: UInt64(0)..<24)
     func anyTime(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             let (old, new) = (content(20_000), content(100_000, seed: 2))
@@ -324,11 +310,7 @@ struct IndependentCopyTests {
             #expect(cluster[0].copyReports.isEmpty)
             for number in 0..<(CopyTable.endedMax + 3) {
                 _ = try await cluster[0].copy(
-                    CopyRequest(
-                        source: object("s"),
-                        target: object("\(number)"),
-                        mode: .independent
-                    )
+                    CopyRequest(source: object("s"), target: object("\(number)"), mode: .independent)
                 )
             }
             let reports = cluster[0].copyReports

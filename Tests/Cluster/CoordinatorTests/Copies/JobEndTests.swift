@@ -21,9 +21,7 @@ struct JobEndTests {
             let needed = try cluster.places(of: .jobs).prefix(3) + [0]
             let absent = cluster.nodes.indices.filter { !needed.contains($0) }
             for index in absent { cluster.isolate(index) }
-            #expect(
-                await code { _ = try await cluster[0].list(ListRequest(bucket: photos)) } != nil
-            )
+            #expect(await code { _ = try await cluster[0].list(ListRequest(bucket: photos)) } != nil)
 
             cluster.startRunner()
             await cluster.wait(.seconds(60))
@@ -37,8 +35,7 @@ struct JobEndTests {
     @Test(
         "A damaged key in an interrupted page does not keep its job from ending",
         arguments: [
-            (JobDefinition.Operation.copy, "b/k"), (.move, "a/k"), (.move, "b/k"),
-            (.delete, "a/k"), (.rollback, "a/k"),
+            (JobDefinition.Operation.copy, "b/k"), (.move, "a/k"), (.move, "b/k"), (.delete, "a/k"), (.rollback, "a/k"),
         ]
     )
     func passesDamage(operation: JobDefinition.Operation, damaged: String) throws {

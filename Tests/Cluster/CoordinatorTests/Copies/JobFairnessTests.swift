@@ -21,9 +21,11 @@ struct JobFairnessTests {
 
         func accepts(_ sender: JobSender) -> Bool { true }
 
-        func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
-            any JobRights, JobProblem
-        > { .success(self) }
+        func rights(
+            of job: JobRecord,
+            source: BucketSummary,
+            target: BucketSummary
+        ) -> Result<any JobRights, JobProblem> { .success(self) }
         func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList { list }
         func takePause() -> Duration { .seconds(1) }
         func mayCopy(_: ObjectSummary?, of: ObjectKey, to: ObjectKey) -> Bool { true }
@@ -33,9 +35,7 @@ struct JobFairnessTests {
 
     private static let bobs = bucket("bobs")
 
-    private static func create(_ name: BucketName, of owner: String, in cluster: TestCluster)
-        async throws
-    {
+    private static func create(_ name: BucketName, of owner: String, in cluster: TestCluster) async throws {
         let settings = BucketSettings(access: AccessList(owner: owner))
         try await cluster[0].createBucket(name, settings: settings)
     }
@@ -65,8 +65,7 @@ struct JobFairnessTests {
             var definition = JobDefinition(.copy, source, to: KeyPrefix("b/", in: Self.bobs))
             definition.storageClass = .reducedRedundancy
             let bob = try #require(JobSender(accessKey: "key", user: "bob"))
-            _ = try await cluster[0].jobs.start(definition, in: definition.source.bucket, for: bob)
-                .get()
+            _ = try await cluster[0].jobs.start(definition, in: definition.source.bucket, for: bob).get()
             await cluster.wait()
 
             _ = await cluster[0].delete(["lost", "absent"].map { DeleteRequest(name: object($0)) })
@@ -74,9 +73,7 @@ struct JobFairnessTests {
             await cluster.wait()
             #expect(try await cluster[0].jobs.jobs().map(\.state) == [.running, .done])
             #expect(try await cluster[0].get(object("lost")) == content(1))
-            let copies = try await cluster[0].list(
-                ListRequest(bucket: Self.bobs, prefix: Array("b/".utf8))
-            )
+            let copies = try await cluster[0].list(ListRequest(bucket: Self.bobs, prefix: Array("b/".utf8)))
             #expect(copies.entries.count <= (burden == .content ? 0 : 20))
         }
     }
@@ -93,14 +90,8 @@ struct JobFairnessTests {
             cluster.nodes[0].machine.setFailpointHandler {
                 if $0 == .snapshot { await cluster.wait(.milliseconds(100)) }
             }
-            async let forks = cluster.simulator.environment().background.map(Array(0..<8), width: 8)
-            { number in
-                _ = try? await cluster[0].snapshots.fork(
-                    Self.bobs,
-                    at: nil,
-                    as: bucket("fork-\(number)"),
-                    for: bob
-                )
+            async let forks = cluster.simulator.environment().background.map(Array(0..<8), width: 8) { number in
+                _ = try? await cluster[0].snapshots.fork(Self.bobs, at: nil, as: bucket("fork-\(number)"), for: bob)
                 answered.withLock { $0 += 1 }
             }
             await cluster.wait(.milliseconds(50))
@@ -115,14 +106,10 @@ struct JobFairnessTests {
         let bob = JobSender.Party.user("bob")
         let all = [.administrator, bob, bob, bob, bob]
         let shares = [
-            JobShare(of: bob, among: [bob]), JobShare(of: .administrator, among: all),
-            JobShare(of: bob, among: all),
+            JobShare(of: bob, among: [bob]), JobShare(of: .administrator, among: all), JobShare(of: bob, among: all),
         ]
         #expect(shares.map(\.batchKeys) == [128, 128, 32])
         #expect(shares.map(\.longKeys) == [4, 4, 1])
-        #expect(
-            shares.map { $0.pause(after: .milliseconds(1)) }
-                == [3, 7, 31].map { .milliseconds($0) }
-        )
+        #expect(shares.map { $0.pause(after: .milliseconds(1)) } == [3, 7, 31].map { .milliseconds($0) })
     }
 }

@@ -41,10 +41,7 @@ struct JobTests {
     func copy() throws {
         try Self.run { cluster in
             for number in 0..<25 {
-                try await cluster[number].put(
-                    object("a/\(number)"),
-                    content(number * 2_000, seed: UInt64(number))
-                )
+                try await cluster[number].put(object("a/\(number)"), content(number * 2_000, seed: UInt64(number)))
             }
             for key in ["a/", "a", "ab"] { try await cluster[0].put(object(key), ByteBuffer()) }
             await cluster.wait()
@@ -78,24 +75,17 @@ struct JobTests {
     )
     func existing(existing: JobDefinition.Existing, left: [String]) throws {
         try Self.run { cluster in
-            for (key, bytes) in [
-                ("a/new", 1), ("a/same", 2), ("b/same", 2), ("a/other", 3), ("b/other", 4),
-            ] {
+            for (key, bytes) in [("a/new", 1), ("a/same", 2), ("b/same", 2), ("a/other", 3), ("b/other", 4)] {
                 try await cluster[0].put(object(key), content(bytes))
             }
             let job = try await cluster.finish(Self.definition(.move) { $0.existing = existing })
             #expect(try await cluster.keys("a/") == left)
             #expect(job.progress.report.map(\.key.description) == left)
-            #expect(
-                try await cluster[0].get(object("b/other")) == content(existing == .keep ? 4 : 3)
-            )
+            #expect(try await cluster[0].get(object("b/other")) == content(existing == .keep ? 4 : 3))
         }
     }
 
-    @Test(
-        "A source that changes between its copy and its deletion stays",
-        arguments: [false, true]
-    )
+    @Test("A source that changes between its copy and its deletion stays", arguments: [false, true])
     func sourceChanged(onlyTags: Bool) throws {
         try Self.run { cluster in
             try await cluster[0].put(object("a/k"), content(50_000))
@@ -103,12 +93,7 @@ struct JobTests {
             let id = try await cluster.start(Self.definition(.move))
             try await cluster.waitFor("b/k")
             if onlyTags {
-                _ = try await cluster[1].edit(
-                    object("a/k"),
-                    nil,
-                    .tags([Tag(key: "a", value: "b")]),
-                    ifStill: nil
-                )
+                _ = try await cluster[1].edit(object("a/k"), nil, .tags([Tag(key: "a", value: "b")]), ifStill: nil)
             } else {
                 try await cluster[1].put(object("a/k"), content(50_000))
             }
@@ -135,11 +120,7 @@ struct JobTests {
 
             let job = try await cluster.finish(id)
             #expect(job.progress.report.map(\.problem) == [.targetChanged, .targetChanged])
-            #expect(
-                try await cluster.keys("") == [
-                    "a/deleted", "a/overwritten", "b/overwritten", "b/untouched",
-                ]
-            )
+            #expect(try await cluster.keys("") == ["a/deleted", "a/overwritten", "b/overwritten", "b/untouched"])
             #expect(try await cluster[1].get(object("b/overwritten")) == content(7))
             #expect(try await cluster[1].open(object("b/untouched")).summary.version == copy)
         }
@@ -154,9 +135,7 @@ struct JobTests {
                 if number % 500 == 0 { try await cluster[0].delete(object("a/k")) }
             }
             let before = try await cluster.versionSizes("a/")
-            let job = try await cluster.finish(
-                Self.definition(.move) { $0.includesVersions = true }
-            )
+            let job = try await cluster.finish(Self.definition(.move) { $0.includesVersions = true })
             #expect(job.progress.done == KeyCount(keys: 1, bytes: 1_100 * 1_101 / 2))
             #expect(try await cluster.versionSizes("b/") == before)
             #expect(try await cluster.versionSizes("a/").isEmpty)
@@ -198,11 +177,7 @@ struct JobTests {
             try await cluster[0].put(object("a/k"), content(2))
             try await cluster[0].createBucket(bucket("target"))
             let id = try await cluster.start(
-                JobDefinition(
-                    .move,
-                    try #require(KeyPrefix("", in: photos)),
-                    to: KeyPrefix("", in: bucket("target"))
-                )
+                JobDefinition(.move, try #require(KeyPrefix("", in: photos)), to: KeyPrefix("", in: bucket("target")))
             )
             try await cluster[0].deleteBucket(bucket("target"))
             try await cluster[0].createBucket(bucket("target"))
@@ -249,8 +224,7 @@ extension TestCluster {
 
     fileprivate func start(_ definition: JobDefinition) async throws -> JobID {
         let sender = try #require(JobSender(accessKey: "root", user: ""))
-        return try await self[0].jobs.start(definition, in: definition.source.bucket, for: sender)
-            .get().id
+        return try await self[0].jobs.start(definition, in: definition.source.bucket, for: sender).get().id
     }
 
     @discardableResult
@@ -276,10 +250,9 @@ extension TestCluster {
     }
 
     fileprivate func keys(_ prefix: String) async throws -> [String] {
-        try await self[1].list(ListRequest(bucket: photos, prefix: Array(prefix.utf8))).entries
-            .compactMap {
-                if case .object(let key, _) = $0 { key.description } else { nil }
-            }
+        try await self[1].list(ListRequest(bucket: photos, prefix: Array(prefix.utf8))).entries.compactMap {
+            if case .object(let key, _) = $0 { key.description } else { nil }
+        }
     }
 
     /// The sizes of all versions below a prefix, newest first; nil for a delete marker.

@@ -20,15 +20,12 @@ struct KeptTimeTests {
         )
         definition.includesVersions = withVersions
         try await cluster.end(
-            of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: .administrator)
-                .get()
+            of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: .administrator).get()
         )
     }
 
     /// Lists one version a page, so that each marker is used.
-    private static func versions(of key: String, in cluster: TestCluster) async throws
-        -> [ListedVersion]
-    {
+    private static func versions(of key: String, in cluster: TestCluster) async throws -> [ListedVersion] {
         var request = ListVersionsRequest(bucket: photos, prefix: Array(key.utf8), limit: 1)
         var versions: [ListedVersion] = []
         repeat {
@@ -64,18 +61,14 @@ struct KeptTimeTests {
             if versioning != .never {
                 try await cluster[0].set(.versioning(versioning), of: photos)
             }
-            try await cluster.put([
-                "b/older": 1, "a/older": 2, "a/newer": 3, "a/hidden": 4, "b/newer": 5,
-            ])
+            try await cluster.put(["b/older": 1, "a/older": 2, "a/newer": 3, "a/hidden": 4, "b/newer": 5])
             try await cluster[0].delete(object("b/hidden"))
             let kept = try await Self.time(of: "a/older", in: cluster)
             let last = try await Self.time(of: "b/newer", in: cluster)
             try await Self.move(cluster)
             #expect(try await Self.time(of: "b/older", in: cluster) == kept)
             #expect(try await Self.time(of: "b/newer", in: cluster) > last)
-            #expect(
-                try await (Self.time(of: "b/hidden", in: cluster) > last) == (versioning != .never)
-            )
+            #expect(try await (Self.time(of: "b/hidden", in: cluster) > last) == (versioning != .never))
         }
     }
 

@@ -45,11 +45,7 @@ struct ManyCopiesTests {
         }
     }
 
-    @Test(
-        "The same holds for fifty copies, deleted in random order while nodes crash",
-        .slow,
-        arguments: UInt64(1)...3
-    )
+    @Test("The same holds for fifty copies, deleted in random order while nodes crash", .slow, arguments: UInt64(1)...3)
     func crashes(seed: UInt64) throws {
         try TestCluster.run(
             seed: seed,

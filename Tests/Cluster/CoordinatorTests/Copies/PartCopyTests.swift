@@ -35,8 +35,8 @@ struct PartCopyTests {
             try await cluster[0].put(object("s"), body)
             let upload = try await cluster[0].createUpload(object("d"))
             let ranges: [Range<UInt64>] = [
-                0..<size, 0..<(2 * chunk), chunk..<size, 100..<size, 100..<(2 * chunk + 9),
-                0..<1, 77..<78, (chunk - 1)..<(chunk + 1), 5..<5,
+                0..<size, 0..<(2 * chunk), chunk..<size, 100..<size, 100..<(2 * chunk + 9), 0..<1, 77..<78,
+                (chunk - 1)..<(chunk + 1), 5..<5,
             ]
             var parts: [PartSummary] = []
             for (index, range) in ranges.enumerated() {
@@ -81,12 +81,7 @@ struct PartCopyTests {
             #expect(cluster.chunks == 9)
             let upload = try await cluster[0].createUpload(object("d"))
             let copied = try await cluster[1].copyPart(
-                CopyPartRequest(
-                    source: object("s"),
-                    upload: upload,
-                    number: part(1),
-                    range: 0..<(2 * Self.chunk)
-                )
+                CopyPartRequest(source: object("s"), upload: upload, number: part(1), range: 0..<(2 * Self.chunk))
             )
             #expect(copied.mode == .reference)
             #expect(copied.bytesMoved == 0)
@@ -95,9 +90,7 @@ struct PartCopyTests {
             #expect(cluster.chunks == 9, "An open upload keeps its references.")
             _ = try await cluster[0].complete(upload, [copied.part])
             await cluster.collectAll()
-            #expect(
-                try await cluster[1].get(object("d")) == Self.slice(body, 0..<(2 * Self.chunk))
-            )
+            #expect(try await cluster[1].get(object("d")) == Self.slice(body, 0..<(2 * Self.chunk)))
             try await cluster[0].delete(object("d"))
             await cluster.collectAll()
             await cluster.collectAll()
@@ -133,9 +126,7 @@ struct PartCopyTests {
             let body = content(2 * Limit.chunkBytes)
             try await cluster[0].put(object("s"), body)
             let upload = try await cluster[0].createUpload(object("d"))
-            _ = try await cluster[0].copyPart(
-                CopyPartRequest(source: object("s"), upload: upload, number: part(1))
-            )
+            _ = try await cluster[0].copyPart(CopyPartRequest(source: object("s"), upload: upload, number: part(1)))
             try await cluster[1].abortUpload(upload)
             await cluster.collectAll()
             #expect(try await cluster[2].get(object("s")) == body)
@@ -156,12 +147,7 @@ struct PartCopyTests {
             let upload = try await cluster[0].createUpload(object("d"))
             let range = Self.chunk..<(3 * Self.chunk)
             let copied = try await cluster[1].copyPart(
-                CopyPartRequest(
-                    source: object("s"),
-                    upload: upload,
-                    number: part(1),
-                    range: range
-                )
+                CopyPartRequest(source: object("s"), upload: upload, number: part(1), range: range)
             )
             #expect(copied.mode == .reference)
             #expect(cluster.chunks == 27, "The completion determines the object's references.")
@@ -184,8 +170,8 @@ struct PartCopyTests {
             await cluster.wait()
             let upload = try await cluster[1].createUpload(object("d"))
             let ranges: [Range<UInt64>] = [
-                (chunk - 9)..<(2 * chunk - 9), 5..<6, 100..<(4 * chunk - 100),
-                100..<(2 * chunk + 50), 100..<(2 * chunk - 100),
+                (chunk - 9)..<(2 * chunk - 9), 5..<6, 100..<(4 * chunk - 100), 100..<(2 * chunk + 50),
+                100..<(2 * chunk - 100),
             ]
             var parts: [PartSummary] = []
             var wanted = ByteBuffer()
@@ -227,12 +213,7 @@ struct PartCopyTests {
             await cluster.wait()
             let upload = try await cluster[0].createUpload(object("d"))
             let copied = try await cluster[1].copyPart(
-                CopyPartRequest(
-                    source: object("s"),
-                    upload: upload,
-                    number: part(1),
-                    mode: .independent
-                )
+                CopyPartRequest(source: object("s"), upload: upload, number: part(1), mode: .independent)
             )
             #expect(copied.mode == .independent && copied.chunksPulled == 3)
             await cluster.wait()
@@ -260,12 +241,7 @@ struct PartCopyTests {
             let upload = try await cluster[0].createUpload(object("d"))
             let coordinator = cluster[1]
             async let copied = coordinator.copyPart(
-                CopyPartRequest(
-                    source: object("s"),
-                    upload: upload,
-                    number: part(1),
-                    mode: .independent
-                )
+                CopyPartRequest(source: object("s"), upload: upload, number: part(1), mode: .independent)
             )
             while (coordinator.copyReports.first?.chunksDone ?? 0) < 1 {
                 await cluster.wait(.milliseconds(10))
@@ -293,12 +269,7 @@ struct PartCopyTests {
                 group.addTask {
                     await code {
                         _ = try await coordinator.copyPart(
-                            CopyPartRequest(
-                                source: object("s"),
-                                upload: upload,
-                                number: part(1),
-                                mode: .independent
-                            )
+                            CopyPartRequest(source: object("s"), upload: upload, number: part(1), mode: .independent)
                         )
                     }
                 }
@@ -391,16 +362,11 @@ struct PartCopyTests {
             let upload = try await cluster[0].createUpload(object("d"))
             func copy(_ source: ObjectName, _ upload: UploadName) async -> ClusterError.Code? {
                 await code {
-                    _ = try await cluster[0].copyPart(
-                        CopyPartRequest(source: source, upload: upload, number: part(1))
-                    )
+                    _ = try await cluster[0].copyPart(CopyPartRequest(source: source, upload: upload, number: part(1)))
                 }
             }
             #expect(await copy(object("s"), upload) == .sourceNotFound)
-            #expect(
-                await copy(object("s", in: nowhere), upload)
-                    == .sourceBucketNotFound
-            )
+            #expect(await copy(object("s", in: nowhere), upload) == .sourceBucketNotFound)
             try await cluster[0].put(object("s"), content(1))
             try await cluster[0].abortUpload(upload)
             #expect(await copy(object("s"), upload) == .uploadNotFound)

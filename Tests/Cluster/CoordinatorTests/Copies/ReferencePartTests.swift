@@ -161,12 +161,7 @@ struct ReferencePartTests {
             for round in 0..<20 {
                 let upload = try await cluster[round].createUpload(log)
                 let copied = try await cluster[round].copyPart(
-                    CopyPartRequest(
-                        source: log,
-                        upload: upload,
-                        number: part(1),
-                        range: 50_000..<300_000
-                    )
+                    CopyPartRequest(source: log, upload: upload, number: part(1), range: 50_000..<300_000)
                 )
                 let piece = content(50_000, seed: UInt64(100 + round))
                 let own = try await cluster[round].put(2, of: upload, piece)
@@ -253,17 +248,11 @@ struct ReferencePartTests {
                 found.upload.manifest,
                 assembly.segments,
                 borrows: assembly.borrows,
-                for: Reference(
-                    owner: owner,
-                    ceiling: cluster[0].metadata.ceiling(for: found.target.key)
-                )
+                for: Reference(owner: owner, ceiling: cluster[0].metadata.ceiling(for: found.target.key))
             )
             #expect(sealed == .added)
 
-            #expect(
-                await code { _ = try await cluster[1].complete(upload, [parts[1]]) }
-                    == .uploadConflict
-            )
+            #expect(await code { _ = try await cluster[1].complete(upload, [parts[1]]) } == .uploadConflict)
             _ = try await cluster[2].complete(upload, parts)
             #expect(try await cluster[1].get(CoordinatorTests.object("d")) == body)
         }

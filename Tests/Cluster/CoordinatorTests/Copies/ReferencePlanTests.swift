@@ -49,10 +49,7 @@ struct ReferencePlanTests {
         segments: [SegmentRun(manifest: Self.upload, length: 3)]
     )
 
-    @Test(
-        "Adjacent ranges need copies only at the two ends of the whole",
-        arguments: 0..<200
-    )
+    @Test("Adjacent ranges need copies only at the two ends of the whole", arguments: 0..<200)
     func neighbours(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         var cuts = Set((0..<5).map { _ in UInt64.random(in: 0...95, using: &random) })

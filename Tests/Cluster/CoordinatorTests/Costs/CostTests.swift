@@ -11,9 +11,9 @@ import Testing
 
 /// What operations cost: messages by kind, round trips waited for, syncs.
 ///
-/// All coordinators have cached the bucket, and the cache does not expire during the test: see
-/// `bucketCacheAge`. Messages are sent to all three replicas, the own node
-/// included, and two replies suffice; a read is sent to the own node and one more.
+/// All coordinators have cached the bucket, and the cache does not expire during the test: see `bucketCacheAge`.
+/// Messages are sent to all three replicas, the own node included, and two replies suffice; a read is sent to the own
+/// node and one more.
 @Suite(.slow)
 struct CostTests {
     /// The cost of one operation on a quiet cluster, stragglers included.
@@ -28,10 +28,7 @@ struct CostTests {
         var chunkSyncs = 0
     }
 
-    private static func cost(
-        _ cluster: TestCluster,
-        _ work: (Coordinator) async throws -> Void
-    ) async throws -> Cost {
+    private static func cost(_ cluster: TestCluster, _ work: (Coordinator) async throws -> Void) async throws -> Cost {
         // The first chunk on a node creates a volume, which has syncs of its own.
         try await cluster[1].put(object("first chunk"), content(20_000))
         await cluster.wait()
@@ -56,9 +53,7 @@ struct CostTests {
             let cost = try await Self.cost(cluster) { try await $0.put(object("a"), content(100)) }
             #expect(cost.roundTrips == 2)
             #expect(cost.syncedRoundTrips == 1)
-            #expect(
-                cost.messages == ["prepare object": 3, "accept object": 3]
-            )
+            #expect(cost.messages == ["prepare object": 3, "accept object": 3])
             #expect(cost.rowSyncs == 3, "One for each replica: the accept.")
             #expect(cost.chunkSyncs == 0)
         }
@@ -71,11 +66,7 @@ struct CostTests {
             try TestCluster.run(countsRoundTrips: true) { cluster in
                 await cluster[0].membership.raiseFormat()
                 try await cluster[0].put(object("plain"), content(size))
-                try await cluster[0].put(
-                    object("secret"),
-                    content(size),
-                    encryption: .customer(key)
-                )
+                try await cluster[0].put(object("secret"), content(size), encryption: .customer(key))
                 let plain = try await Self.cost(cluster) {
                     _ = try await $0.copy(CopyRequest(source: object("plain"), target: object("a")))
                 }
@@ -100,9 +91,7 @@ struct CostTests {
             }
             #expect(cost.roundTrips == 2 + 2 + 1)
             #expect(cost.syncedRoundTrips == 1 + 1 + 1)
-            #expect(
-                cost.messages == ["prepare object": 6, "accept object": 9]
-            )
+            #expect(cost.messages == ["prepare object": 6, "accept object": 9])
             #expect(cost.rowSyncs == 3 + 3 + 3)
         }
     }
@@ -114,12 +103,7 @@ struct CostTests {
                 try await $0.put(object("a"), content(Limit.chunkBytes))
             }
             #expect(cost.roundTrips == 2)
-            #expect(
-                cost.messages == [
-                    "prepare object": 3, "write chunk": 3,
-                    "accept manifest": 3, "accept object": 3,
-                ]
-            )
+            #expect(cost.messages == ["prepare object": 3, "write chunk": 3, "accept manifest": 3, "accept object": 3])
             #expect(cost.rowSyncs == 6)
             #expect(cost.chunkSyncs == 3)
         }
@@ -152,10 +136,7 @@ struct CostTests {
             #expect(inline.rowSyncs + chunk.rowSyncs == 0)
             // A missing object may be in a new bucket of that name.
             let missing = try await Self.cost(cluster) { coordinator in
-                #expect(
-                    await code { _ = try await coordinator.get(object("missing")) }
-                        == .objectNotFound
-                )
+                #expect(await code { _ = try await coordinator.get(object("missing")) } == .objectNotFound)
             }
             #expect(missing.messages == ["read bucket": 2, "read object": 2])
             #expect(
@@ -180,8 +161,8 @@ struct CostTests {
                 #expect(cost.syncedRoundTrips == 3)
                 #expect(
                     cost.messages == [
-                        "read object": 2, "prepare object": 3,
-                        "prepare manifest": 3, "accept manifest": 3, "accept object": 3,
+                        "read object": 2, "prepare object": 3, "prepare manifest": 3, "accept manifest": 3,
+                        "accept object": 3,
                     ]
                 )
                 #expect(cost.bodyBytes == 0)
@@ -205,8 +186,8 @@ struct CostTests {
             #expect(cost.syncedRoundTrips == 3 + 3 + 2)
             #expect(
                 cost.messages == [
-                    "read object": 6, "prepare object": 9,
-                    "prepare manifest": 6, "accept manifest": 9, "accept object": 9,
+                    "read object": 6, "prepare object": 9, "prepare manifest": 6, "accept manifest": 9,
+                    "accept object": 9,
                 ]
             )
             #expect(cost.rowSyncs == 9 + 9 + 6)
@@ -252,11 +233,7 @@ struct CostTests {
             let chunkCount = 3
             try await cluster[1].put(object("s"), content(chunkCount * Limit.chunkBytes))
             let cost = try await Self.cost(cluster) {
-                let request = CopyRequest(
-                    source: object("s"),
-                    target: object("d"),
-                    mode: .independent
-                )
+                let request = CopyRequest(source: object("s"), target: object("d"), mode: .independent)
                 _ = try await $0.copy(request)
             }
             #expect(cost.bodyBytes == 0)
@@ -274,9 +251,7 @@ struct CostTests {
             await cluster.wait()
             let cost = try await Self.cost(cluster) { try await $0.delete(object("a")) }
             #expect(cost.roundTrips == 2)
-            #expect(
-                cost.messages == ["read bucket": 2, "prepare object": 3, "accept object": 3]
-            )
+            #expect(cost.messages == ["read bucket": 2, "prepare object": 3, "accept object": 3])
             #expect(cluster.chunks == 3 + 3, "Reads in progress can finish.")
             let summary = await cluster.collectAll()
             #expect(summary.released == 1)
@@ -311,8 +286,8 @@ struct CostTests {
             #expect(cost.roundTrips == 4)
             #expect(
                 cost.messages == [
-                    "read bucket": 2, "read object": 2, "prepare object": 3, "scan": 3,
-                    "prepare manifest": 3, "accept manifest": 3, "accept object": 3,
+                    "read bucket": 2, "read object": 2, "prepare object": 3, "scan": 3, "prepare manifest": 3,
+                    "accept manifest": 3, "accept object": 3,
                     // The completion is entered, and the upload closed in the background.
                     "read upload": 2, "prepare upload": 6, "accept upload": 6,
                 ]
@@ -343,11 +318,7 @@ struct CostTests {
                 // The gateway makes the same two calls.
                 let records = try await node.upload(upload).records
                 if copies {
-                    var request = CopyPartRequest(
-                        source: object("s"),
-                        upload: upload,
-                        number: part(1)
-                    )
+                    var request = CopyPartRequest(source: object("s"), upload: upload, number: part(1))
                     request.records = records
                     parts = [try await node.copyPart(request).part]
                 } else {
@@ -364,10 +335,7 @@ struct CostTests {
         }
     }
 
-    @Test(
-        "Each byte of a large upload leaves the coordinator once, to each replica in turn",
-        arguments: [3, 5]
-    )
+    @Test("Each byte of a large upload leaves the coordinator once, to each replica in turn", arguments: [3, 5])
     func relayed(nodes: Int) throws {
         try TestCluster.run(nodes, countsRoundTrips: true) { cluster in
             await cluster.warmUp()
@@ -411,8 +379,8 @@ struct CostTests {
             #expect(cost.roundTrips == 4)
             #expect(
                 cost.messages == [
-                    "read object": 2, "prepare object": 3,
-                    "prepare manifest": 3, "accept manifest": 3, "accept object": 3,
+                    "read object": 2, "prepare object": 3, "prepare manifest": 3, "accept manifest": 3,
+                    "accept object": 3,
                 ]
             )
             #expect(cost.bodyBytes == 0)

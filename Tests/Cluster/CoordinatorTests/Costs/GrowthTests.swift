@@ -77,10 +77,7 @@ struct GrowthTests {
         }
     }
 
-    @Test(
-        "Rows are scrubbed after a crash and daily, not after a clean stop",
-        arguments: [true, false]
-    )
+    @Test("Rows are scrubbed after a crash and daily, not after a clean stop", arguments: [true, false])
     func scrub(isClean: Bool) throws {
         try TestCluster.run(1) { cluster in
             _ = await cluster[0].maintenance.antiEntropy.scrub()

@@ -92,8 +92,8 @@ struct ListingCostTests {
             let request = ListRequest(bucket: photos, limit: 10)
             let (page, costs) = try await Self.walked(cluster, request)
             #expect(page.entries.count == 10)
-            // One more shows whether there is a next page, one is requested in case that a key is
-            // deleted, and one shows that it is not the last.
+            // One more shows whether there is a next page, one is requested in case that a key is deleted, and one
+            // shows that it is not the last.
             #expect(costs == Array(repeating: IterationCounts(iterations: 1, rows: 13), count: 3))
         }
     }
@@ -106,8 +106,8 @@ struct ListingCostTests {
             var request = ListRequest(bucket: photos, delimiter: Array("/".utf8), limit: 4)
             let (page, costs) = try await Self.walked(cluster, request)
             #expect(page.entries.count == 4)
-            // One row is read and two are skipped in each of five groups; one of the sixth is
-            // read, and one more shows that it is not the last.
+            // One row is read and two are skipped in each of five groups; one of the sixth is read, and one more shows
+            // that it is not the last.
             let few = IterationCounts(iterations: 1, rows: 3 * 5 + 2, seeks: 5)
             #expect(costs == Array(repeating: few, count: 3))
             request.limit = Limit.listEntries

@@ -4,13 +4,12 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
-/// The exact cost of the benchmark's operations: at 1 KiB, inline in the version, and at
-/// 64 KiB, in a chunk.
+/// The exact cost of the benchmark's operations: at 1 KiB, inline in the version, and at 64 KiB, in a chunk.
 ///
 /// On an idle cluster of three with the bucket in its caches; stragglers are included.
 struct SizeCostTests {
-    /// Round trips waited for, messages and frames to the two other nodes, stored blocks in all
-    /// messages, and syncs of all nodes.
+    /// Round trips waited for, messages and frames to the two other nodes, stored blocks in all messages, and syncs of
+    /// all nodes.
     fileprivate struct Cost: Hashable, CustomStringConvertible {
         var roundTrips: Int
         var remoteMessages: Int
@@ -28,10 +27,7 @@ struct SizeCostTests {
     private static let small = 1 << 10
     private static let large = 64 << 10
 
-    private static func cost(
-        _ cluster: TestCluster,
-        _ work: (Coordinator) async throws -> Void
-    ) async throws -> Cost {
+    private static func cost(_ cluster: TestCluster, _ work: (Coordinator) async throws -> Void) async throws -> Cost {
         await cluster.wait()
         cluster.clearLedgers()
         let before = cluster.syncs
@@ -50,9 +46,7 @@ struct SizeCostTests {
     }
 
     /// A cluster in which every node has its first volume, and two objects of each size.
-    private static func run(
-        _ body: @escaping @Sendable (TestCluster) async throws -> Void
-    ) throws {
+    private static func run(_ body: @escaping @Sendable (TestCluster) async throws -> Void) throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             try await cluster[1].put(object("small"), content(Self.small))
             try await cluster[1].put(object("large"), content(Self.large))

@@ -41,10 +41,7 @@ struct EventTests {
         }
         try TestCluster.run(countsRoundTrips: countsRoundTrips, settings: configure) { cluster in
             let rule = NotificationRule(webhook: "app", types: EventTypes(of: EventType.allCases))
-            try await cluster[0].set(
-                .document(.notification, NotificationRules([rule]).encoded),
-                of: photos
-            )
+            try await cluster[0].set(.document(.notification, NotificationRules([rule]).encoded), of: photos)
             try await body(cluster, receiver)
         }
     }
@@ -64,10 +61,7 @@ struct EventTests {
             await cluster.wait(.seconds(2))
             cluster.clearLedgers()
             let before = cluster.syncs.rows
-            #expect(
-                try await cluster.roundTrips { try await cluster[0].put(object("a"), content(100)) }
-                    == 2
-            )
+            #expect(try await cluster.roundTrips { try await cluster[0].put(object("a"), content(100)) } == 2)
             #expect(cluster.nodes[0].ledger.counts == ["prepare object": 3, "accept object": 3])
             #expect(cluster.syncs.rows - before == 3)
             await cluster.wait()
@@ -151,9 +145,7 @@ struct EventTests {
             try await cluster[0].deleteBucket(photos)
             await cluster.wait(.seconds(30))
             #expect(try await cluster[0].feed.deadLetters.counts(of: [id]) == [0])
-            #expect(
-                try await cluster[0].metadata.read(.object(id.bucket, object("a").key)).body == nil
-            )
+            #expect(try await cluster[0].metadata.read(.object(id.bucket, object("a").key)).body == nil)
         }
     }
 }

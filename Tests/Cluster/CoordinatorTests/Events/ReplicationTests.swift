@@ -11,9 +11,11 @@ import Testing
 /// The notes of replication (docs/protocol/replication.md); the simulation tests the senders.
 struct ReplicationTests {
     private struct DeadTarget: ReplicaConnector {
-        func open(_ target: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
-            throws(RemoteError) -> any ReplicaStore
-        {
+        func open(
+            _ target: ReplicationTarget,
+            at remote: RemoteRecord,
+            throttle: UploadThrottle?
+        ) throws(RemoteError) -> any ReplicaStore {
             throw RemoteError(.sourceUnavailable, "down")
         }
     }
@@ -21,8 +23,7 @@ struct ReplicationTests {
     private static let start = BucketSetting.document(.replication, SimulatedTarget.rules.encoded)
 
     private static func notes(_ cluster: TestCluster, in bucket: BucketRecord) async throws -> Int {
-        try await cluster[0].replicator.notes(in: photos, bucket: bucket, failed: false, after: nil)
-            .notes.count
+        try await cluster[0].replicator.notes(in: photos, bucket: bucket, failed: false, after: nil).notes.count
     }
 
     @Test("A replicated put takes two round trips and one sync per replica, as any put does")
@@ -33,10 +34,7 @@ struct ReplicationTests {
             await cluster.wait(.seconds(2))
             cluster.clearLedgers()
             let before = cluster.syncs.rows
-            #expect(
-                try await cluster.roundTrips { try await cluster[0].put(object("a"), content(100)) }
-                    == 2
-            )
+            #expect(try await cluster.roundTrips { try await cluster[0].put(object("a"), content(100)) } == 2)
             #expect(cluster.nodes[0].ledger.counts == ["prepare object": 3, "accept object": 3])
             #expect(cluster.syncs.rows - before == 3)
             #expect(try await cluster[0].open(object("a")).summary.replicationStatus == .pending)
@@ -68,10 +66,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test(
-        "A cluster from a backup leaves later replicas alone",
-        arguments: [Versioning.never, .enabled]
-    )
+    @Test("A cluster from a backup leaves later replicas alone", arguments: [Versioning.never, .enabled])
     func restored(versioning: Versioning) throws {
         let old = HybridTime(microseconds: 1_000)
         let later = old.next

@@ -17,12 +17,12 @@ struct ImportTests {
     private final class Connector: RemoteConnector {
         let remote = Mutex<SimulatedRemote?>(nil)
 
-        func store(_ bucket: String, at record: RemoteRecord, for target: ImportTarget)
-            throws(RemoteError) -> any RemoteStore
-        {
-            guard let remote = self.remote.withLock({ $0 }),
-                record.secret == SimulatedRemote.record.secret
-            else {
+        func store(
+            _ bucket: String,
+            at record: RemoteRecord,
+            for target: ImportTarget
+        ) throws(RemoteError) -> any RemoteStore {
+            guard let remote = self.remote.withLock({ $0 }), record.secret == SimulatedRemote.record.secret else {
                 throw RemoteError(.sourceDenied, "")
             }
             return remote
@@ -56,12 +56,7 @@ struct ImportTests {
                 try await cluster[0].changeAccessKeys { $0.remotes["old"] = SimulatedRemote.record }
                 var settings = BucketSettings(versioning: hasVersions ? .enabled : .never)
                 settings[.upstream] =
-                    Upstream(
-                        remote: "old",
-                        bucket: "b",
-                        includesVersions: hasVersions,
-                        isLive: isLive
-                    ).encoded
+                    Upstream(remote: "old", bucket: "b", includesVersions: hasVersions, isLive: isLive).encoded
                 try await cluster[0].imports.begin(photos, settings: settings)
                 try await body(cluster, remote)
             }
@@ -69,17 +64,14 @@ struct ImportTests {
     }
 
     @discardableResult
-    static func complete(_ mode: ImportRun.Mode, in cluster: TestCluster) async throws
-        -> JobRecord
-    {
+    static func complete(_ mode: ImportRun.Mode, in cluster: TestCluster) async throws -> JobRecord {
         try await cluster.end(of: cluster[0].imports.start(ImportRun(mode), into: photos))
     }
 
     static func origin(of key: String, in cluster: TestCluster) async throws -> KeyOrigin? {
         let metadata = cluster[1].metadata
-        return try await metadata.record(
-            ObjectLocation(name: object(key), bucket: metadata.bucketRecord(photos))
-        ).origin
+        return try await metadata.record(ObjectLocation(name: object(key), bucket: metadata.bucketRecord(photos)))
+            .origin
     }
 
     @Test("A deletion during a download wins, outlasts tombstones, and leaves no chunk and no row")
@@ -189,10 +181,7 @@ struct ImportTests {
             try load(2...2)
             #expect(
                 try await cluster[0].metadata.record(
-                    ObjectLocation(
-                        name: object("a"),
-                        bucket: cluster[0].metadata.bucketRecord(photos)
-                    )
+                    ObjectLocation(name: object("a"), bucket: cluster[0].metadata.bucketRecord(photos))
                 ).archive != nil
             )
             #expect(try await cluster.sizes() == ["a": 80])

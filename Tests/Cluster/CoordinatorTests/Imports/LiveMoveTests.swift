@@ -19,10 +19,7 @@ struct LiveMoveTests {
             #expect(try await cluster[1].get(object("a")) == content(1))
             #expect(await code { _ = try await cluster[1].get(object("b")) } == .objectNotFound)
             #expect(remote.withState { $0.requests } == 0)
-            #expect(
-                await code { try await cluster[0].put(object("c"), content(1), .absent) }
-                    == .preconditionFailed
-            )
+            #expect(await code { try await cluster[0].put(object("c"), content(1), .absent) } == .preconditionFailed)
             #expect(remote.withState { $0.requests } == 1)
             remote.withState { $0.bodyDelay = 1_000_000_000 }
             await withDiscardingTaskGroup { group in
@@ -79,9 +76,7 @@ struct LiveMoveTests {
             remote.withState { $0.bodyDelay = 5_000_000_000 }
             await withDiscardingTaskGroup { group in
                 group.addTask {
-                    _ = try? await cluster[0].copy(
-                        CopyRequest(source: object("a"), target: object("b"))
-                    )
+                    _ = try? await cluster[0].copy(CopyRequest(source: object("a"), target: object("b")))
                 }
                 await cluster.wait(.seconds(1))
                 group.cancelAll()
@@ -99,12 +94,7 @@ struct LiveMoveTests {
             let settings = try await cluster[0].bucket(photos).settings
             remote.write(content(10), to: name.key)
             try await cluster[0].createBucket(name.bucket.name)
-            let request = PutRequest(
-                name: name,
-                metadata: ObjectMetadata(),
-                condition: .absent,
-                announcedBytes: nil
-            )
+            let request = PutRequest(name: name, metadata: ObjectMetadata(), condition: .absent, announcedBytes: nil)
             let body = HeldBody {
                 try await cluster[1].imports.begin(name.bucket.name, settings: settings)
             }

@@ -44,8 +44,7 @@ struct LostImportTests {
         }
     }
 
-    private static func versions(of key: String, in cluster: TestCluster) async throws -> [Version]
-    {
+    private static func versions(of key: String, in cluster: TestCluster) async throws -> [Version] {
         let bucket = try await cluster[1].metadata.bucketRecord(photos)
         return try await cluster[1].manifests.archive.versions(
             of: ObjectLocation(name: object(key), bucket: bucket),
@@ -73,12 +72,7 @@ struct LostImportTests {
             for key in keys { remote.write(content(Self.bytes), to: object(key).key) }
             try await ImportTests.complete(.copy, in: cluster)
             let snapshot = try await cluster.snapshot()
-            _ = try await cluster[1].edit(
-                object("b"),
-                nil,
-                .tags([Tag(key: "k", value: "v")]),
-                ifStill: nil
-            )
+            _ = try await cluster[1].edit(object("b"), nil, .tags([Tag(key: "k", value: "v")]), ifStill: nil)
             try await cluster[1].put(object("c"), content(7))
             let before = try await Self.versions(of: "b", in: cluster)
             let chunks = cluster.chunks
@@ -88,10 +82,7 @@ struct LostImportTests {
             #expect(check.progress.failed.keys == 3 && check.run?.counts[.lost] == 3)
             let finish = try await ImportTests.complete(.finish, in: cluster)
             #expect(finish.state == .done && finish.run?.counts[.refetched] == 3)
-            #expect(
-                try await Self.versions(of: "b", in: cluster).map(\.comparable)
-                    == before.map(\.comparable)
-            )
+            #expect(try await Self.versions(of: "b", in: cluster).map(\.comparable) == before.map(\.comparable))
             #expect(try await cluster.sizes()["c"] == 7)
             #expect(try await cluster.sizes(in: snapshot).count == keys.count)
             await cluster.collectAll()
@@ -110,9 +101,7 @@ struct LostImportTests {
             let before = try await Self.versions(of: "a", in: cluster)
             try await Self.loseContent(of: ["a"], in: cluster)
 
-            #expect(
-                try await ImportTests.complete(.copy, in: cluster).run?.counts[.refetched] == 80
-            )
+            #expect(try await ImportTests.complete(.copy, in: cluster).run?.counts[.refetched] == 80)
             await cluster.collectAll()
             let after = try await Self.versions(of: "a", in: cluster)
             #expect(after.map(\.comparable) == before.map(\.comparable))
@@ -140,9 +129,7 @@ struct LostImportTests {
         }
     }
 
-    @Test(
-        "Lost content that the source does not have holds up a finish, until its loss is accepted"
-    )
+    @Test("Lost content that the source does not have holds up a finish, until its loss is accepted")
     func notAtSource() throws {
         try Self.run { cluster, remote in
             remote.write(content(Self.bytes), to: object("vanished").key)
@@ -161,10 +148,7 @@ struct LostImportTests {
         }
     }
 
-    @Test(
-        "A disk or node that fails behind the search makes a finish fail",
-        arguments: [true, false]
-    )
+    @Test("A disk or node that fails behind the search makes a finish fail", arguments: [true, false])
     func lossDuringSearch(isDisk: Bool) throws {
         try Self.run { cluster, remote in
             for key in "abcdef" { remote.write(content(Self.bytes), to: object("\(key)").key) }
@@ -197,9 +181,7 @@ struct LostImportTests {
             while remote.withState({ $0.opened.count }) < 11 {
                 await cluster.wait(.milliseconds(100))
             }
-            _ = try await cluster[1].rename(
-                RenameRequest(object("k").key, to: object("a").key, in: photos)
-            )
+            _ = try await cluster[1].rename(RenameRequest(object("k").key, to: object("a").key, in: photos))
             let finish = try await cluster.end(of: job, as: .failed)
             #expect(finish.progress.report.contains { $0.problem == .contentLost })
         }

@@ -43,10 +43,7 @@ struct DeletedKeysTests {
         (0..<count).map { "\(folder)\(100 + $0)" }
     }
 
-    @Test(
-        "Finding one key after 40 deleted ones takes three rounds, of 3, 24 and 192 rows",
-        arguments: [nil, "/"]
-    )
+    @Test("Finding one key after 40 deleted ones takes three rounds, of 3, 24 and 192 rows", arguments: [nil, "/"])
     func rounds(delimiter: String?) throws {
         try TestCluster.run { cluster in
             // As clients check, before and after each job, whether a folder is empty.
@@ -55,11 +52,7 @@ struct DeletedKeysTests {
             try await cluster[0].put(object("d/last"), content(10))
             await cluster.wait()
             cluster.clearLedgers()
-            let request = ListRequest(
-                bucket: photos,
-                delimiter: delimiter.map { Array($0.utf8) },
-                limit: 1
-            )
+            let request = ListRequest(bucket: photos, delimiter: delimiter.map { Array($0.utf8) }, limit: 1)
             let page = try await cluster[0].list(request)
             await cluster.wait()
             #expect(page.entries.count == 1 && page.next == nil)
@@ -76,11 +69,7 @@ struct DeletedKeysTests {
             _ = try await cluster[0].createUpload(object("d/last"))
             await cluster.wait()
             cluster.clearLedgers()
-            let request = ListUploadsRequest(
-                bucket: photos,
-                delimiter: delimiter.map { Array($0.utf8) },
-                limit: 1
-            )
+            let request = ListUploadsRequest(bucket: photos, delimiter: delimiter.map { Array($0.utf8) }, limit: 1)
             let page = try await cluster[0].listUploads(request)
             await cluster.wait()
             #expect(page.entries.count == 1 && page.next == nil)
@@ -179,21 +168,14 @@ struct DeletedKeysTests {
         }
     }
 
-    @Test(
-        "A page that takes too long ends, even without an entry, and the next one continues",
-        arguments: [nil, "/"]
-    )
+    @Test("A page that takes too long ends, even without an entry, and the next one continues", arguments: [nil, "/"])
     func timeout(delimiter: String?) throws {
         try TestCluster.run(settings: Self.impatient) { cluster in
             let keys = Self.names(20, in: "d/")
             for key in keys { try await cluster[0].put(object(key), content(10)) }
             for key in keys where key != "d/112" { try await cluster[0].delete(object(key)) }
             await cluster.wait()
-            var request = ListRequest(
-                bucket: photos,
-                delimiter: delimiter.map { Array($0.utf8) },
-                limit: 1
-            )
+            var request = ListRequest(bucket: photos, delimiter: delimiter.map { Array($0.utf8) }, limit: 1)
             var (entries, empty) = (0, 0)
             for _ in 0..<keys.count {
                 let page = try await cluster[0].list(request)

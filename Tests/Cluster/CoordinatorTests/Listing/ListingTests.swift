@@ -40,14 +40,9 @@ struct ListingTests {
     }
 
     /// A listing as S3 defines it.
-    private static func expected(
-        _ keys: Set<String>,
-        prefix: String,
-        delimiter: String?
-    ) -> [String] {
+    private static func expected(_ keys: Set<String>, prefix: String, delimiter: String?) -> [String] {
         var entries: [String] = []
-        for key in keys.sorted(by: { $0.utf8.lexicographicallyPrecedes($1.utf8) })
-        where key.hasPrefix(prefix) {
+        for key in keys.sorted(by: { $0.utf8.lexicographicallyPrecedes($1.utf8) }) where key.hasPrefix(prefix) {
             let rest = key.dropFirst(prefix.count)
             if let delimiter, let end = rest.range(of: delimiter)?.upperBound {
                 let group = prefix + rest[..<end] + " *"
@@ -82,12 +77,7 @@ struct ListingTests {
             ] as [(String, String?)] {
                 let expected = Self.expected(keys, prefix: prefix, delimiter: delimiter)
                 for limit in [1, 3, 1_000] {
-                    let listed = try await Self.list(
-                        cluster[limit],
-                        prefix: prefix,
-                        delimiter: delimiter,
-                        limit: limit
-                    )
+                    let listed = try await Self.list(cluster[limit], prefix: prefix, delimiter: delimiter, limit: limit)
                     #expect(listed == expected, "\(prefix) \(delimiter ?? "-") by \(limit)")
                 }
             }

@@ -49,26 +49,18 @@ struct ArchiveTests {
         return names
     }
 
-    private static func get(_ version: VersionName?, _ coordinator: Coordinator) async throws
-        -> ByteBuffer?
-    {
+    private static func get(_ version: VersionName?, _ coordinator: Coordinator) async throws -> ByteBuffer? {
         let object = try await coordinator.open(Self.name, version: version)
         return try await object.read(0..<object.summary.size).next()
     }
 
-    private static func delete(_ names: some Sequence<VersionName?>, _ coordinator: Coordinator)
-        async throws
-    {
-        for result in await coordinator.delete(
-            names.map { DeleteRequest(name: Self.name, version: $0) }
-        ) { _ = try result.get() }
+    private static func delete(_ names: some Sequence<VersionName?>, _ coordinator: Coordinator) async throws {
+        for result in await coordinator.delete(names.map { DeleteRequest(name: Self.name, version: $0) }) {
+            _ = try result.get()
+        }
     }
 
-    @Test(
-        "Archived versions are listed, read, edited, copied and deleted",
-        .slow,
-        arguments: [false, true]
-    )
+    @Test("Archived versions are listed, read, edited, copied and deleted", .slow, arguments: [false, true])
     func operations(isOneDown: Bool) throws {
         try Self.run { cluster in
             if isOneDown { cluster.isolate(2) }
@@ -118,13 +110,9 @@ struct ArchiveTests {
     func masks() throws {
         try Self.run { cluster in
             let names = try await Self.put(2 * Limit.masks + 100, cluster)
-            try await Self.delete(
-                stride(from: 0, to: names.count, by: 2).map { names[$0] },
-                cluster[0]
-            )
+            try await Self.delete(stride(from: 0, to: names.count, by: 2).map { names[$0] }, cluster[0])
             #expect(
-                try await cluster[2].allVersions()
-                    == stride(from: names.count - 1, to: 0, by: -2).map { names[$0] }
+                try await cluster[2].allVersions() == stride(from: names.count - 1, to: 0, by: -2).map { names[$0] }
             )
         }
     }
@@ -143,22 +131,12 @@ struct ArchiveTests {
         }
     }
 
-    @Test(
-        "A lifecycle rule expires all archived versions that are due in one pass",
-        .slow,
-        arguments: [0, 30]
-    )
+    @Test("A lifecycle rule expires all archived versions that are due in one pass", .slow, arguments: [0, 30])
     func lifecycle(kept: Int) throws {
         try Self.run { cluster in
             let old = try await Self.put(450, cluster)
-            let rule = LifecycleRule(
-                id: "old",
-                noncurrent: .init(days: 1, kept: kept == 0 ? nil : UInt32(kept))
-            )
-            try await cluster[0].set(
-                .document(.lifecycle, LifecycleRules([rule]).encoded),
-                of: photos
-            )
+            let rule = LifecycleRule(id: "old", noncurrent: .init(days: 1, kept: kept == 0 ? nil : UInt32(kept)))
+            try await cluster[0].set(.document(.lifecycle, LifecycleRules([rule]).encoded), of: photos)
             await cluster.wait(.seconds(200))
             let all = old + (try await Self.put(10, cluster))
             for node in cluster.nodes {
@@ -168,10 +146,7 @@ struct ArchiveTests {
         }
     }
 
-    @Test(
-        "If a node crashes at any await of a compaction, no version is lost and nothing leaks",
-        .slow
-    )
+    @Test("If a node crashes at any await of a compaction, no version is lost and nothing leaks", .slow)
     func everyAwait() throws {
         let isFinished = Mutex(false)
         for job in 1...1_000 where !isFinished.withLock({ $0 }) {
@@ -179,14 +154,9 @@ struct ArchiveTests {
                 var names = try await Self.put(5, cluster)
                 cluster[1].metadata.writer.compactor = nil
                 names += try await Self.put(4, cluster)
-                let (victim, (key, generation)) = (
-                    cluster.nodes[0], try await cluster.register(Self.name)
-                )
+                let (victim, (key, generation)) = (cluster.nodes[0], try await cluster.register(Self.name))
                 victim.machine.environment.background.run {
-                    await victim.coordinator.maintenance.compactor.compact(
-                        key,
-                        generation: generation
-                    )
+                    await victim.coordinator.maintenance.compactor.compact(key, generation: generation)
                     // The teardown also resumes a task that the crash has stopped.
                     isFinished.withLock { $0 = !cluster.simulator.isOver }
                 }

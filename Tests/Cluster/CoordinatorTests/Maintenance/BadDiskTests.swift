@@ -96,8 +96,9 @@ struct BadDiskTests {
             settings: { $0.membership.contentTimeout = .seconds(5) },
             { cluster in
                 try await cluster[0].put(object("a"), Self.body)
-                let cluster = try await cluster.withDamagedIndexes(on: [0, 1, 2])
-                    .adding(cluster.simulator.machine("n4"))
+                let cluster = try await cluster.withDamagedIndexes(on: [0, 1, 2]).adding(
+                    cluster.simulator.machine("n4")
+                )
                 await cluster.wait(.seconds(1))
                 cluster.nodes[0].start(cluster[0].membership.workers)
                 let stable = try await cluster[0].membership.beginLayoutChange(

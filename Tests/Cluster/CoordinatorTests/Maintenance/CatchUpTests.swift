@@ -14,11 +14,7 @@ import Testing
 @Suite(.slow)
 struct CatchUpTests {
     /// Writes rows on two of three nodes, as a coordinator would.
-    private static func write(
-        _ count: Int,
-        missedBy lost: Int,
-        in cluster: TestCluster
-    ) async throws {
+    private static func write(_ count: Int, missedBy lost: Int, in cluster: TestCluster) async throws {
         let (some, generation) = try await cluster.register(object("0"))
         guard case .object(let bucket, _) = some else { return }
         let ballot = cluster.ballot()
@@ -78,10 +74,7 @@ struct CatchUpTests {
         }
     }
 
-    @Test(
-        "After anti-entropy a node has the same rows as the others, whatever it missed",
-        arguments: UInt64(0)..<5
-    )
+    @Test("After anti-entropy a node has the same rows as the others, whatever it missed", arguments: UInt64(0)..<5)
     func everything(seed: UInt64) throws {
         try TestCluster.run(4, seed: seed) { cluster in
             for number in 0..<10 {
@@ -96,10 +89,7 @@ struct CatchUpTests {
                 if random.chance(permille: 300) {
                     _ = try? await cluster[node].delete(name)
                 } else {
-                    _ = try? await cluster[node].put(
-                        name,
-                        content(random.number(in: 0...30_000))
-                    )
+                    _ = try? await cluster[node].put(name, content(random.number(in: 0...30_000)))
                 }
             }
             cluster.network.restoreLinks()
@@ -129,17 +119,8 @@ struct CatchUpTests {
         do {
             try TestCluster.run(seed: seed) { cluster in
                 let (key, generation) = try await cluster.register(object("a"))
-                let value = RegisterValue(
-                    changeNumber: 1,
-                    recentOperations: [],
-                    body: [1],
-                    hasGarbage: false
-                )
-                let accept = RegisterRequest.accept(
-                    cluster.ballot(),
-                    value,
-                    generation: generation
-                )
+                let value = RegisterValue(changeNumber: 1, recentOperations: [], body: [1], hasGarbage: false)
+                let accept = RegisterRequest.accept(cluster.ballot(), value, generation: generation)
                 #expect(await cluster.ask(1, accept, about: key) == .accepted)
                 try await cluster[0].deleteBucket(photos)
                 // The bucket is deleted: rows that are left must not be listed.
@@ -191,8 +172,7 @@ struct CatchUpTests {
             }
             let listed = try await cluster[1].list(ListRequest(bucket: photos)).entries
             #expect(listed.count == 10)
-            // Repairs are reordered: those refused below the ceiling are repeated by a later
-            // garbage collection.
+            // Repairs are reordered: those refused below the ceiling are repeated by a later garbage collection.
             var repaired = 0
             for _ in 0..<3 { repaired += await cluster[1].maintenance.garbage.collect().repaired }
             #expect(repaired == 10)
@@ -262,17 +242,8 @@ struct CatchUpTests {
             #expect(await cluster[1].maintenance.garbage.collect().repaired == 1)
             // A lower accept of another proposer must be refused there.
             let lower = Ballot(round: promised.round - 1, node: 1, incarnation: 1, sequence: 1)
-            let value = RegisterValue(
-                changeNumber: 2,
-                recentOperations: [],
-                body: nil,
-                hasGarbage: false
-            )
-            let reply = await cluster.ask(
-                1,
-                .accept(lower, value, generation: generation),
-                about: key
-            )
+            let value = RegisterValue(changeNumber: 2, recentOperations: [], body: nil, hasGarbage: false)
+            let reply = await cluster.ask(1, .accept(lower, value, generation: generation), about: key)
             guard case .conflict(let newest)? = reply else {
                 Issue.record("\(String(describing: reply))")
                 return

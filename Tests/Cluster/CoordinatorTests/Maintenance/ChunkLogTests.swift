@@ -34,10 +34,7 @@ struct ChunkLogTests {
     /// A chunk of a manifest that does not exist.
     private static func run(_ cluster: TestCluster) -> SegmentRun {
         SegmentRun(
-            manifest: ManifestID(
-                partition: PartitionID(index: 1),
-                creationBallot: cluster.ballot()
-            ),
+            manifest: ManifestID(partition: PartitionID(index: 1), creationBallot: cluster.ballot()),
             part: 0,
             attempt: 0,
             first: 0,
@@ -64,10 +61,7 @@ struct ChunkLogTests {
     func unavailable() throws {
         try TestCluster.run { cluster in
             let log = ChunkLog()
-            var content = MissingContent(
-                chunks: Self.chunks(of: cluster[0], log),
-                run: Self.run(cluster)
-            )
+            var content = MissingContent(chunks: Self.chunks(of: cluster[0], log), run: Self.run(cluster))
             content.isDeleted = true
             let deleted = ChunkReader(content, 0..<100)
             #expect(await code { _ = try await deleted.next() } == .versionGone)
@@ -91,8 +85,7 @@ struct ChunkLogTests {
                     $0 != cluster.nodes[0].storage.id
                 }
             )
-            try #require(cluster.nodes.first { $0.storage.id == slow }).machine
-                .pause(for: .seconds(60))
+            try #require(cluster.nodes.first { $0.storage.id == slow }).machine.pause(for: .seconds(60))
             let request = RequestContext(id: 7)
             try await RequestContext.$current.withValue(request) {
                 _ = try await chunks.store(
@@ -137,11 +130,7 @@ private final class ChunkLog: LogHandler {
     }
 
     func log(event: LogEvent) {
-        let line = Line(
-            level: event.level,
-            text: event.message.description,
-            request: RequestContext.current
-        )
+        let line = Line(level: event.level, text: event.message.description, request: RequestContext.current)
         self.recorded.withLock { $0.append(line) }
     }
 }

@@ -139,10 +139,7 @@ struct ChunkRepairTests {
         }
     }
 
-    @Test(
-        "Chunks that are deleted during their repair leave no copy behind",
-        arguments: UInt64(0)..<12
-    )
+    @Test("Chunks that are deleted during their repair leave no copy behind", arguments: UInt64(0)..<12)
     func deletedMeanwhile(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             Self.isolate(2, in: cluster)
@@ -216,11 +213,7 @@ struct ChunkRepairTests {
             // Each node copies what it has itself, unless that is damaged.
             for number in bodies.indices {
                 _ = try await cluster[0].copy(
-                    CopyRequest(
-                        source: object("\(number)"),
-                        target: object("copy of \(number)"),
-                        mode: .independent
-                    )
+                    CopyRequest(source: object("\(number)"), target: object("copy of \(number)"), mode: .independent)
                 )
             }
             await cluster.wait()
@@ -367,8 +360,9 @@ struct ChunkRepairTests {
             let layout = try #require(cluster.nodes[0].storage.layouts.layout)
             // All copies are damaged on the first node that is a primary replica of a handoff copy.
             let primaryReplica = try #require(
-                guests.lazy.flatMap { layout.primaryReplicas(of: $0, as: .reducedRedundancy) }
-                    .first { $0 != cluster.nodes[4].storage.id }
+                guests.lazy.flatMap { layout.primaryReplicas(of: $0, as: .reducedRedundancy) }.first {
+                    $0 != cluster.nodes[4].storage.id
+                }
             )
             let victim = try #require(cluster.nodes.first { $0.storage.id == primaryReplica })
             for _ in 0..<600 { _ = victim.machine.disk.flipBit() }

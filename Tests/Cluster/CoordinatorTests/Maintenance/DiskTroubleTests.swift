@@ -13,11 +13,7 @@ import Testing
 struct DiskTroubleTests {
     private static let large = content(Limit.chunkBytes + 5)
 
-    @Test(
-        "With one full node writes succeed; it gets its copies when it has room",
-        .slow,
-        arguments: 0..<3
-    )
+    @Test("With one full node writes succeed; it gets its copies when it has room", .slow, arguments: 0..<3)
     func oneFull(full: Int) throws {
         try TestCluster.run { cluster in
             try await cluster[0].put(object("before"), Self.large)

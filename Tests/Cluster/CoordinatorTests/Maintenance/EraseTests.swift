@@ -22,10 +22,7 @@ struct EraseTests {
         }
     }
 
-    private static func isAbsent(
-        _ name: ObjectName,
-        in cluster: TestCluster
-    ) async -> [ClusterError.Code?] {
+    private static func isAbsent(_ name: ObjectName, in cluster: TestCluster) async -> [ClusterError.Code?] {
         var codes: [ClusterError.Code?] = []
         for index in cluster.nodes.indices {
             codes.append(await code { _ = try await cluster[index].open(name) })
@@ -83,9 +80,7 @@ struct EraseTests {
                 let left = cluster.keys(at: index).filter {
                     switch $0 {
                     case .object, .upload, .part, .manifest: true
-                    case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts,
-                        .clusterKeys:
-                        false
+                    case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: false
                     }
                 }
                 #expect(left.isEmpty, "node \(index)")
@@ -135,17 +130,13 @@ struct EraseTests {
     }
 
     /// Puts, deletes and erases an object, and repeats the put's accept afterwards.
-    private static func delayedAccept(
-        _ bugs: Set<InjectedBug>
-    ) throws -> [ClusterError.Code?] {
+    private static func delayedAccept(_ bugs: Set<InjectedBug>) throws -> [ClusterError.Code?] {
         let codes = Box<[ClusterError.Code?]>([])
-        try TestCluster.run(bugs: bugs, settings: Self.settings()) {
-            cluster in
+        try TestCluster.run(bugs: bugs, settings: Self.settings()) { cluster in
             try await cluster[0].put(object("a"), content(10))
             await cluster.wait()
             let (key, generation) = try await cluster.register(object("a"))
-            guard case .row(let ballot, let value?)? = await cluster.ask(0, .read, about: key)
-            else {
+            guard case .row(let ballot, let value?)? = await cluster.ask(0, .read, about: key) else {
                 Issue.record("no row")
                 return
             }
@@ -164,10 +155,7 @@ struct EraseTests {
     @Test("An old put's accept that arrives after the erasure does not restore the object")
     func delayedAccept() throws {
         #expect(try Self.delayedAccept([]) == Array(repeating: .objectNotFound, count: 3))
-        #expect(
-            try Self.delayedAccept([.eraseWithoutFloor]) == [nil, nil, nil],
-            "Without a floor it is accepted."
-        )
+        #expect(try Self.delayedAccept([.eraseWithoutFloor]) == [nil, nil, nil], "Without a floor it is accepted.")
     }
 
     /// Erases while one node has missed the deletion; then reads from that node and another.
@@ -193,8 +181,8 @@ struct EraseTests {
         #expect(try Self.eraseByMajority([.eraseOnMajority]))
     }
 
-    /// Reads twice, through different majorities, where one node has no row, one a tombstone that
-    /// was never chosen, and the third the chosen value.
+    /// Reads twice, through different majorities, where one node has no row, one a tombstone that was never chosen, and
+    /// the third the chosen value.
     private static func absentThenOld(_ bugs: Set<InjectedBug>) throws -> [ClusterError.Code?] {
         let codes = Box<[ClusterError.Code?]>([])
         try TestCluster.run(settings: Self.settings(bugs, age: .seconds(600))) { cluster in
@@ -206,12 +194,7 @@ struct EraseTests {
                 Issue.record("no row")
                 return
             }
-            let tombstone = RegisterValue(
-                changeNumber: 2,
-                recentOperations: [],
-                body: nil,
-                hasGarbage: false
-            )
+            let tombstone = RegisterValue(changeNumber: 2, recentOperations: [], body: nil, hasGarbage: false)
             let (old, new) = (cluster.ballot(), cluster.ballot(later: 1))
             for index in [1, 2] {
                 let accept = RegisterRequest.accept(old, value, generation: generation)
@@ -235,9 +218,7 @@ struct EraseTests {
     }
 
     /// Erases a tombstone below an outstanding promise, and then sends a lower accept.
-    private static func forgottenPromise(
-        _ bugs: Set<InjectedBug>
-    ) throws -> RegisterReply? {
+    private static func forgottenPromise(_ bugs: Set<InjectedBug>) throws -> RegisterReply? {
         let reply = Box<RegisterReply?>(nil)
         try TestCluster.run(bugs: bugs) { cluster in
             try await cluster[0].put(object("a"), content(10))
@@ -248,23 +229,12 @@ struct EraseTests {
                 Issue.record("no row")
                 return
             }
-            let (low, high) = (
-                cluster.ballot(later: 5_000_000), cluster.ballot(later: 6_000_000)
-            )
+            let (low, high) = (cluster.ballot(later: 5_000_000), cluster.ballot(later: 6_000_000))
             #expect(low > tombstone)
             await cluster.ask(0, .prepare(high), about: key)
             await cluster.ask(0, .erase(tombstone), about: key)
-            let value = RegisterValue(
-                changeNumber: 1,
-                recentOperations: [],
-                body: nil,
-                hasGarbage: false
-            )
-            reply.value = await cluster.ask(
-                0,
-                .accept(low, value, generation: generation),
-                about: key
-            )
+            let value = RegisterValue(changeNumber: 1, recentOperations: [], body: nil, hasGarbage: false)
+            reply.value = await cluster.ask(0, .accept(low, value, generation: generation), about: key)
         }
         return reply.value
     }
@@ -292,9 +262,7 @@ struct EraseTests {
                     }
                     group.addTask {
                         let body = content(20 + round)
-                        guard (try? await cluster[round].put(object("a"), body)) != nil else {
-                            return
-                        }
+                        guard (try? await cluster[round].put(object("a"), body)) != nil else { return }
                         written.value = 20 + round
                     }
                 }

@@ -46,10 +46,7 @@ struct LifecycleTests {
 
     /// One pass on each node that is up.
     @discardableResult
-    private static func pass(
-        _ cluster: TestCluster,
-        by nodes: [Int] = [0, 1, 2]
-    ) async -> LifecycleSummary {
+    private static func pass(_ cluster: TestCluster, by nodes: [Int] = [0, 1, 2]) async -> LifecycleSummary {
         var total = LifecycleSummary()
         for node in nodes {
             let summary = await cluster[node].maintenance.lifecycle.expire()
@@ -110,16 +107,8 @@ struct LifecycleTests {
             _ = try await Self.put(cluster, "logs", tags: [StoreModel.Tag(key: "kind", value: "x")])
             try await Self.set(
                 [
-                    LifecycleRule(
-                        id: "logs",
-                        filter: LifecycleFilter(prefix: "logs/"),
-                        expiration: .days(1)
-                    ),
-                    LifecycleRule(
-                        id: "tmp",
-                        filter: LifecycleFilter(tags: [tag]),
-                        expiration: .days(1)
-                    ),
+                    LifecycleRule(id: "logs", filter: LifecycleFilter(prefix: "logs/"), expiration: .days(1)),
+                    LifecycleRule(id: "tmp", filter: LifecycleFilter(tags: [tag]), expiration: .days(1)),
                     LifecycleRule(id: "off", isEnabled: false, expiration: .days(1)),
                 ],
                 cluster
@@ -146,11 +135,7 @@ struct LifecycleTests {
             try await Self.set(
                 [
                     LifecycleRule(id: "three", expiration: .days(3)),
-                    LifecycleRule(
-                        id: "two",
-                        filter: LifecycleFilter(prefix: "a"),
-                        expiration: .days(2)
-                    ),
+                    LifecycleRule(id: "two", filter: LifecycleFilter(prefix: "a"), expiration: .days(2)),
                 ],
                 cluster
             )
@@ -161,9 +146,7 @@ struct LifecycleTests {
             let day = LifecycleDay(microseconds: 100_000_000)
             #expect(expiry.rule == "two" && expiry.time == day.end(of: 2, after: stored.modified))
             #expect(try await cluster[1].open(object("a")).summary.expiry == expiry)
-            let copied = try await cluster[2].copy(
-                CopyRequest(source: object("a"), target: object("b"))
-            )
+            let copied = try await cluster[2].copy(CopyRequest(source: object("a"), target: object("b")))
             #expect(copied.summary.expiry?.rule == "three")
         }
     }
@@ -185,10 +168,7 @@ struct LifecycleTests {
                 try await cluster[node].delete(object("o"))
                 try await cluster[node].deleteBucket(photos)
                 try await cluster[node].createBucket(photos)
-                try await LifecycleTests.set(
-                    [LifecycleRule(id: "r", expiration: .days(1))],
-                    cluster
-                )
+                try await LifecycleTests.set([LifecycleRule(id: "r", expiration: .days(1))], cluster)
                 try await cluster[node].put(object("o"), content(200, seed: 9))
             }
         }
@@ -201,22 +181,13 @@ struct LifecycleTests {
         }
     }
 
-    @Test(
-        "An object that is changed after a node has found it expired is not removed",
-        arguments: Meanwhile.allCases
-    )
+    @Test("An object that is changed after a node has found it expired is not removed", arguments: Meanwhile.allCases)
     func race(withCachedBucket: Meanwhile) throws {
         try Self.run { cluster in
             let tag = StoreModel.Tag(key: "k", value: "v")
             _ = try await Self.put(cluster, "o", tags: [tag])
             try await Self.set(
-                [
-                    LifecycleRule(
-                        id: "r",
-                        filter: LifecycleFilter(tags: [tag]),
-                        expiration: .days(1)
-                    )
-                ],
+                [LifecycleRule(id: "r", filter: LifecycleFilter(tags: [tag]), expiration: .days(1))],
                 cluster
             )
             await cluster.wait(Self.twoDays)
@@ -243,13 +214,7 @@ struct LifecycleTests {
             var made: [VersionName] = []
             for _ in 0..<3 { made.append(try #require(try await Self.put(cluster, "o").name)) }
             try await Self.set(
-                [
-                    LifecycleRule(
-                        id: "r",
-                        expiration: .days(1),
-                        noncurrent: .init(days: 1, kept: 1)
-                    )
-                ],
+                [LifecycleRule(id: "r", expiration: .days(1), noncurrent: .init(days: 1, kept: 1))],
                 cluster
             )
             await cluster.wait(Self.twoDays)
@@ -334,13 +299,7 @@ struct LifecycleTests {
             for number in 0..<40 { _ = try await Self.put(cluster, "old/\(number)") }
             _ = try await Self.put(cluster, "kept")
             try await Self.set(
-                [
-                    LifecycleRule(
-                        id: "r",
-                        filter: LifecycleFilter(prefix: "old/"),
-                        expiration: .days(1)
-                    )
-                ],
+                [LifecycleRule(id: "r", filter: LifecycleFilter(prefix: "old/"), expiration: .days(1))],
                 cluster
             )
             await cluster.wait(Self.twoDays)
@@ -390,10 +349,8 @@ struct LifecycleTests {
                     group.addTask {
                         var hidden = 0
                         for number in 0..<20 {
-                            hidden += try await node.coordinator.maintenance.lifecycle.expire(
-                                object("o\(number)")
-                            )
-                            .objects
+                            hidden += try await node.coordinator.maintenance.lifecycle.expire(object("o\(number)"))
+                                .objects
                         }
                         return hidden
                     }

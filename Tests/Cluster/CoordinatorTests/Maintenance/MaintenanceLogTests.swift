@@ -27,10 +27,7 @@ struct MaintenanceLogTests {
         }
     }
 
-    @Test(
-        "Fewer than 30 lines of one node tell how another is killed, replaced and repaired",
-        .slow
-    )
+    @Test("Fewer than 30 lines of one node tell how another is killed, replaced and repaired", .slow)
     func replacedNode() throws {
         let log = NodeLog()
         try TestCluster.run(log: log) { cluster in
@@ -50,8 +47,8 @@ struct MaintenanceLogTests {
         let lines = log.lines(of: "n1")
         #expect(lines.count < 30, "\(lines)")
         let story = [
-            "layout in force", "node does not respond", "node down for 15 minutes",
-            "layout change started", "layout change completed", "repair round completed",
+            "layout in force", "node does not respond", "node down for 15 minutes", "layout change started",
+            "layout change completed", "repair round completed",
         ]
         var rest = lines[...]
         for message in story {
@@ -80,10 +77,7 @@ struct MaintenanceLogTests {
         #expect(lines.allSatisfy { $0.level == .info })
         // The first passes are logged at once, the others with the next line.
         let counts = ["references.released", "tombstones.erased"]
-        #expect(
-            lines.allSatisfy { line in counts.contains { line.fields[$0] != "0" } },
-            "\(lines)"
-        )
+        #expect(lines.allSatisfy { line in counts.contains { line.fields[$0] != "0" } }, "\(lines)")
     }
 }
 

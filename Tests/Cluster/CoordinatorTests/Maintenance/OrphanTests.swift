@@ -30,28 +30,17 @@ struct OrphanTests {
         )
     }
 
-    private static func shared(_ name: String, _ cluster: TestCluster) async throws
-        -> SharedContent
-    {
+    private static func shared(_ name: String, _ cluster: TestCluster) async throws -> SharedContent {
         let key = try await cluster.register(object(name)).key
-        let version = try #require(
-            try ObjectRecord(try await cluster[0].metadata.read(key).value).current
-        )
+        let version = try #require(try ObjectRecord(try await cluster[0].metadata.read(key).value).current)
         guard case .manifest(let manifest, let segments, let digest, _) = version.content else {
             throw TestFailure("\(name) is inline")
         }
-        return SharedContent(
-            manifest: manifest,
-            storageClass: version.storageClass,
-            segments: segments,
-            digest: digest
-        )
+        return SharedContent(manifest: manifest, storageClass: version.storageClass, segments: segments, digest: digest)
     }
 
     /// A reference for a version of `target` that node 0 is about to create.
-    private static func wanted(_ target: String, _ cluster: TestCluster) async throws
-        -> ReferenceRequest
-    {
+    private static func wanted(_ target: String, _ cluster: TestCluster) async throws -> ReferenceRequest {
         let (key, generation) = try await cluster.register(object(target))
         return ReferenceRequest(
             key: key,
@@ -61,10 +50,7 @@ struct OrphanTests {
         )
     }
 
-    private static func references(
-        _ manifest: ManifestID,
-        _ cluster: TestCluster
-    ) async throws -> [Reference] {
+    private static func references(_ manifest: ManifestID, _ cluster: TestCluster) async throws -> [Reference] {
         let state = try await cluster[0].metadata.read(.manifest(manifest))
         return try state.body.map { try ManifestRecord(decoding: $0).references } ?? []
     }
@@ -110,9 +96,7 @@ struct OrphanTests {
         }
     }
 
-    @Test(
-        "An operation whose reference was released uses a ballot above its ceiling"
-    )
+    @Test("An operation whose reference was released uses a ballot above its ceiling")
     func released() throws {
         try Self.run { cluster in
             try await cluster[0].put(object("s"), content(50_000))
@@ -143,9 +127,7 @@ struct OrphanTests {
             try await cluster[0].put(object("s"), content(50_000))
             let shared = try await Self.shared("s", cluster)
             let wanted = try await Self.wanted("d", cluster)
-            let held = try #require(
-                try await cluster[0].manifests.addReference(to: shared, for: wanted)
-            )
+            let held = try #require(try await cluster[0].manifests.addReference(to: shared, for: wanted))
             let source = try await cluster.register(object("s")).key
             let state = try await cluster[0].metadata.read(source)
             var late = try #require(try ObjectRecord(state.value).current)
@@ -208,11 +190,7 @@ struct OrphanTests {
             let manifest = cluster[0].metadata.ballots.manifest(in: wanted.key.partition)
             await Self.store(Self.chunk(manifest), cluster)
             cluster[0].manifests.begin([.manifest(manifest)])
-            cluster.network.clog(
-                from: cluster.nodes[0].machine,
-                to: cluster.nodes[1].machine,
-                for: .seconds(seconds)
-            )
+            cluster.network.clog(from: cluster.nodes[0].machine, to: cluster.nodes[1].machine, for: .seconds(seconds))
             let summary = await cluster.nodes[1].coordinator.maintenance.orphans.search()
             #expect(summary.creationsPrevented == creationsPrevented)
         }
@@ -287,20 +265,11 @@ struct OrphanTests {
                 await Self.store(Self.chunk(manifest, part: part), cluster)
             }
             cluster[0].manifests.begin([.manifest(manifest), .version(wanted.entry)])
-            try await cluster[0].manifests.create(
-                manifest,
-                as: .standard,
-                segments: nil,
-                for: wanted.reference
-            )
+            try await cluster[0].manifests.create(manifest, as: .standard, segments: nil, for: wanted.reference)
             await Self.findOrphans(cluster)
             #expect(cluster.chunks == 6)
             let segments = [SegmentRun(manifest: manifest, part: 2, length: 1_000)]
-            let sealed = try await cluster[0].manifests.seal(
-                manifest,
-                segments,
-                for: wanted.reference
-            )
+            let sealed = try await cluster[0].manifests.seal(manifest, segments, for: wanted.reference)
             #expect(sealed == .added)
             #expect(await Self.findOrphans(cluster).chunksDeleted == 3)
             #expect(cluster.chunks == 3)
@@ -318,9 +287,7 @@ struct OrphanTests {
         try Self.run(bugs: [.copyWithoutReference]) { cluster in
             let body = content(50_000)
             try await cluster[0].put(object("s"), body)
-            _ = try await cluster[1].copy(
-                CopyRequest(source: object("s"), target: object("d"))
-            )
+            _ = try await cluster[1].copy(CopyRequest(source: object("s"), target: object("d")))
             await cluster.wait()
             #expect(await Self.findOrphans(cluster).missing == 1)
             try await cluster[0].delete(object("s"))
@@ -405,9 +372,7 @@ struct OrphanTests {
         }
     }
 
-    @Test(
-        "Other nodes release what a node had deleted before it went down; tombstones follow later"
-    )
+    @Test("Other nodes release what a node had deleted before it went down; tombstones follow later")
     func otherCollectors() throws {
         try Self.run { cluster in
             var cluster = cluster
@@ -415,9 +380,7 @@ struct OrphanTests {
             await cluster.wait()
             let shared = try await Self.shared("s", cluster)
             let key = try await cluster.register(object("s")).key
-            let first = try #require(
-                cluster.nodes.firstIndex { $0.coordinator.metadata.turn(of: key) == 0 }
-            )
+            let first = try #require(cluster.nodes.firstIndex { $0.coordinator.metadata.turn(of: key) == 0 })
             try await cluster[first].delete(object("s"))
             cluster.nodes[first].machine.crash()
             cluster.network.crashed(cluster.nodes[first].storage.id)
@@ -427,10 +390,7 @@ struct OrphanTests {
             }
             let record = try await cluster[first + 1].metadata.read(key).value
             #expect(try ObjectRecord(record).garbage.isEmpty)
-            #expect(
-                try await cluster[first + 1].manifests.preventCreation(shared.manifest)
-                    == .deleted(borrows: [])
-            )
+            #expect(try await cluster[first + 1].manifests.preventCreation(shared.manifest) == .deleted(borrows: []))
             cluster = try await cluster.restarted(first)
             await cluster.wait()
             await cluster.tidyUp()

@@ -28,9 +28,7 @@ struct ReturnTests {
         }
     }
 
-    private static func put(_ numbers: Range<Int>, through node: Int, _ cluster: TestCluster)
-        async throws
-    {
+    private static func put(_ numbers: Range<Int>, through node: Int, _ cluster: TestCluster) async throws {
         for number in numbers { try await cluster[node].put(object("\(number)"), Self.body) }
     }
 
@@ -98,11 +96,7 @@ struct ReturnTests {
         case both
     }
 
-    @Test(
-        "A node that was partitioned or paused gets all rows and chunks soon",
-        .slow,
-        arguments: Absence.allCases
-    )
+    @Test("A node that was partitioned or paused gets all rows and chunks soon", .slow, arguments: Absence.allCases)
     func withoutStart(absence: Absence) throws {
         try TestCluster.run { cluster in
             Self.start(0...2, of: cluster)
@@ -125,10 +119,7 @@ struct ReturnTests {
             await cluster.wait()
             let repairs = cluster[0].maintenance.repair.queue
             let monitor = cluster[2].maintenance.redundancy
-            let manifest = ManifestID(
-                partition: PartitionID(index: 1),
-                creationBallot: cluster.ballot()
-            )
+            let manifest = ManifestID(partition: PartitionID(index: 1), creationBallot: cluster.ballot())
             for number in 0...RepairQueue.entriesMax {
                 if number == RepairQueue.entriesMax {
                     #expect(repairs.incompleteWrites.lastDropped == 0)
@@ -139,10 +130,7 @@ struct ReturnTests {
                     by: Copyset(needed: 1, among: [[cluster.nodes[0].storage.id]])
                 )
             }
-            #expect(
-                await monitor.check()?.hasDroppedWrite(after: nil) == true,
-                "Every node learns it."
-            )
+            #expect(await monitor.check()?.hasDroppedWrite(after: nil) == true, "Every node learns it.")
         }
     }
 }

@@ -91,8 +91,7 @@ struct UndecodableRecordTests {
         try Self.run { cluster in
             _ = try await cluster[0].put(1, of: cluster[0].createUpload(object("u")), content(10))
             await cluster.wait()
-            for key in cluster.keys(at: 0) + [.accessKeys, .quotas, .jobs, .signOuts, .clusterKeys]
-            {
+            for key in cluster.keys(at: 0) + [.accessKeys, .quotas, .jobs, .signOuts, .clusterKeys] {
                 let before = try await cluster[1].metadata.read(key).body
                 let error = await code {
                     _ = try await cluster[0].metadata.writer.change(key, Write(body: [0xFF]))
@@ -101,8 +100,7 @@ struct UndecodableRecordTests {
                 #expect(try await cluster[1].metadata.read(key).body == before, "\(key)")
             }
             #expect(
-                await code { try await cluster[0].set(.document(.lifecycle, [0xFF]), of: photos) }
-                    == .internalError
+                await code { try await cluster[0].set(.document(.lifecycle, [0xFF]), of: photos) } == .internalError
             )
         }
     }
@@ -114,8 +112,7 @@ struct UndecodableRecordTests {
             [Write(body: [0xFF]), QuotasChange(quota), Write(body: [0xFF])],
             checkingRecordOf: .quotas
         )
-        guard
-            case .write(let body?, _, _, _, let results) = try change.apply(to: nil, ballot: .zero),
+        guard case .write(let body?, _, _, _, let results) = try change.apply(to: nil, ballot: .zero),
             case .damaged? = results[0], case .wrote? = results[1], case .damaged? = results[2]
         else {
             Issue.record("The second change is not the only one that is written.")
@@ -129,11 +126,8 @@ struct UndecodableRecordTests {
         try Self.run { cluster in
             let key = try await cluster.register(object("a")).key
             var record = try ObjectRecord(try await cluster[0].metadata.read(key).value)
-            record.versions[0].metadata.contentEncoding =
-                "aa" + String(repeating: ", a", count: 2_047)
-            record.versions[0].access.grants = [
-                Grant(.user(String(repeating: "語", count: 64)), .read)
-            ]
+            record.versions[0].metadata.contentEncoding = "aa" + String(repeating: ", a", count: 2_047)
+            record.versions[0].access.grants = [Grant(.user(String(repeating: "語", count: 64)), .read)]
             try await cluster.overwrite(key, with: record.encoded)
             #expect(try await cluster.sizes().count == 3)
             #expect(Usage(of: key, try await cluster[0].metadata.read(key).value).bytes == 20_000)
@@ -142,10 +136,7 @@ struct UndecodableRecordTests {
 
     // MARK: Clients
 
-    @Test(
-        "A list ends before the key, fails at it, and can begin behind it",
-        arguments: [Fault.record, .rows]
-    )
+    @Test("A list ends before the key, fails at it, and can begin behind it", arguments: [Fault.record, .rows])
     func listing(fault: Fault) throws {
         try Self.run { cluster in
             try await fault.inject(into: cluster)
@@ -154,19 +145,14 @@ struct UndecodableRecordTests {
             await #expect(throws: ClusterError.self) {
                 try await cluster[0].list(ListRequest(bucket: photos, after: first.next))
             }
-            let rest = try await cluster[0].list(
-                ListRequest(bucket: photos, after: Array("b/bad".utf8))
-            )
+            let rest = try await cluster[0].list(ListRequest(bucket: photos, after: Array("b/bad".utf8)))
             #expect(Self.names(in: rest) == ["c"])
             let folders = try await cluster[0].list(ListRequest(bucket: photos, delimiter: [0x2F]))
             #expect(Self.names(in: folders) == ["a", "b/", "c"])
         }
     }
 
-    @Test(
-        "A list of versions returns all of the key before it, however its pages are cut",
-        arguments: [1, 2, 5]
-    )
+    @Test("A list of versions returns all of the key before it, however its pages are cut", arguments: [1, 2, 5])
     func versions(limit: Int) throws {
         try Self.run { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)
@@ -220,25 +206,16 @@ struct UndecodableRecordTests {
 
     // MARK: Workers
 
-    @Test(
-        "A job reports the key, and does all others",
-        arguments: [Fault.record, .rows],
-        [false, true]
-    )
+    @Test("A job reports the key, and does all others", arguments: [Fault.record, .rows], [false, true])
     func job(fault: Fault, includesVersions: Bool) throws {
         try Self.run { cluster in
             try await fault.inject(into: cluster)
             cluster.nodes[0].start([cluster[0].jobs.worker(authority: AllRights())])
-            var definition = JobDefinition(
-                .delete,
-                try #require(KeyPrefix("", in: photos)),
-                to: nil
-            )
+            var definition = JobDefinition(.delete, try #require(KeyPrefix("", in: photos)), to: nil)
             definition.includesVersions = includesVersions
             let sender = try #require(JobSender(accessKey: "root", user: ""))
             let job = try await cluster.end(
-                of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: sender)
-                    .get()
+                of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: sender).get()
             )
             #expect(job.progress.done.keys == 2)
             #expect(job.progress.report.map(\.key.description) == ["b/bad"])
@@ -254,9 +231,7 @@ struct UndecodableRecordTests {
             for node in cluster.nodes { _ = await node.coordinator.maintenance.antiEntropy.scrub() }
             try await fault.inject(into: cluster)
             try await cluster[0].metadata.measureQuotas()
-            #expect(
-                await code { try await cluster[0].put(object("d"), content(9)) } == .quotaExceeded
-            )
+            #expect(await code { try await cluster[0].put(object("d"), content(9)) } == .quotaExceeded)
             Self.start("expire-objects", on: cluster)
             await cluster.wait(.seconds(300))
             for key in ["a", "c"] {
@@ -266,10 +241,7 @@ struct UndecodableRecordTests {
         }
     }
 
-    @Test(
-        "A rotation rewraps all other keys, and retires nothing",
-        arguments: [nil] + Fault.allCases
-    )
+    @Test("A rotation rewraps all other keys, and retires nothing", arguments: [nil] + Fault.allCases)
     func rotation(fault: Fault?) throws {
         try Self.run { cluster in
             func load(versions: Int) throws -> ClusterKeys {
@@ -293,10 +265,7 @@ struct UndecodableRecordTests {
             for key in ["a", "c"] {
                 #expect(try await cluster[0].open(object(key)).summary.encryption?.keyID == new.id)
             }
-            #expect(
-                try await cluster[0].metadata.keyring.refresh().active.count
-                    == (fault == nil ? 1 : 2)
-            )
+            #expect(try await cluster[0].metadata.keyring.refresh().active.count == (fault == nil ? 1 : 2))
             if let fault { #expect(Self.isFailing(at: fault.name, in: cluster)) }
         }
     }
@@ -320,10 +289,7 @@ struct UndecodableRecordTests {
 
     // MARK: Warnings
 
-    @Test(
-        "The scrubber finds a record that no client reads, and names it",
-        arguments: Fault.allCases
-    )
+    @Test("The scrubber finds a record that no client reads, and names it", arguments: Fault.allCases)
     func named(fault: Fault) throws {
         try Self.run { cluster in
             try await fault.inject(into: cluster)

@@ -37,12 +37,7 @@ struct ClockTests {
             last = ClockSkew(up: [seconds, seconds], after: last)
             return last?.level
         }
-        #expect(
-            levels == [
-                .skewed, .excessive, .excessive, .skewed, .skewed, .skewed, .synchronized,
-                .synchronized,
-            ]
-        )
+        #expect(levels == [.skewed, .excessive, .excessive, .skewed, .skewed, .skewed, .synchronized, .synchronized])
     }
 
     private static func measure(_ cluster: TestCluster, _ index: Int) async throws -> ClockSkew {

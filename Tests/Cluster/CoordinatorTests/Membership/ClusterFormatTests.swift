@@ -20,11 +20,8 @@ struct ClusterFormatTests {
     }
 
     /// Restarts a node with a release that reads up to `format`, and starts its background jobs.
-    private static func restart(
-        _ index: Int,
-        reading format: ClusterFormat,
-        in cluster: inout TestCluster
-    ) async throws {
+    private static func restart(_ index: Int, reading format: ClusterFormat, in cluster: inout TestCluster) async throws
+    {
         if cluster.nodes[index].machine.isUp { cluster.nodes[index].machine.crash() }
         cluster.settings.membership.newestFormat = format
         cluster = try await cluster.restarted(index)
@@ -90,8 +87,7 @@ struct ClusterFormatTests {
         try TestCluster.run { cluster in
             var cluster = cluster
             cluster.settings.membership.newestFormat = .first
-            let old = try await cluster.adding(cluster.simulator.machine("n4")).nodes[3].storage
-                .description
+            let old = try await cluster.adding(cluster.simulator.machine("n4")).nodes[3].storage.description
             let error = await #expect(throws: ClusterError.self) {
                 try await cluster[0].membership.beginLayoutChange(.add(old), waiting: .seconds(5))
             }

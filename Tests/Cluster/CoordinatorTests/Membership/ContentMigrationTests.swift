@@ -49,9 +49,7 @@ struct ContentMigrationTests {
         }
     }
 
-    private static func settings(
-        _ bugs: Set<InjectedBug>
-    ) -> @Sendable (inout CoordinatorSettings) -> Void {
+    private static func settings(_ bugs: Set<InjectedBug>) -> @Sendable (inout CoordinatorSettings) -> Void {
         { $0.injectedBugs = bugs }
     }
 
@@ -77,8 +75,9 @@ struct ContentMigrationTests {
         await cluster.wait(.seconds(1))
         var counts: [ChunkName: Int] = [:]
         for index in indices {
-            for chunk in await self.chunks(cluster.nodes[index])
-            where await self.has(chunk, cluster.nodes[index]) { counts[chunk, default: 0] += 1 }
+            for chunk in await self.chunks(cluster.nodes[index]) where await self.has(chunk, cluster.nodes[index]) {
+                counts[chunk, default: 0] += 1
+            }
         }
         return counts.sorted { $0.key < $1.key }.map(\.value)
     }
@@ -91,9 +90,7 @@ struct ContentMigrationTests {
             for number in 0..<12 { try await cluster[0].put(object("\(number)"), Self.small) }
             await cluster.wait()
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[1].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[1].membership.changeLayout(.replace(third.id, by: new.description))
             Self.crash(2, cluster)
             cluster.nodes[2].machine.disk.wipe()
             let copies = await Self.copies(cluster, [0, 1, 3])
@@ -115,9 +112,7 @@ struct ContentMigrationTests {
             Self.crash(2, cluster)
             #expect(await Self.copies(cluster, [0, 1]) == Array(repeating: 1, count: 12))
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[0].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[0].membership.changeLayout(.replace(third.id, by: new.description))
             let copies = await Self.copies(cluster, [0, 1, 3])
             #expect(copies == Array(repeating: 3, count: 12))
             #expect(cluster[0].maintenance.repair.status.lost == 0)
@@ -132,9 +127,7 @@ struct ContentMigrationTests {
             let manifest = try #require(await Self.chunks(cluster.nodes[0]).first).manifest
             try await cluster.overwrite(.manifest(manifest))
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[0].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[0].membership.changeLayout(.replace(third.id, by: new.description))
             #expect(await Self.copies(cluster, [0, 1, 3]) == [3, 3, 3])
         }
     }
@@ -160,9 +153,7 @@ struct ContentMigrationTests {
             settings: { $0.membership.contentTimeout = .seconds(5) },
             { cluster in
                 for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
-                _ = try await cluster[0].membership.changeLayout(
-                    .enable(.standard, isDefault: true)
-                )
+                _ = try await cluster[0].membership.changeLayout(.enable(.standard, isDefault: true))
                 try await cluster[0].put(object("a"), Self.large)
                 let key = RegisterKey.manifest(try #require(cluster.manifests().first))
                 let intact = try await cluster.overwrite(key)
@@ -196,9 +187,7 @@ struct ContentMigrationTests {
             cluster.network.restoreLinks()
             Self.crash(2, cluster)
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[0].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[0].membership.changeLayout(.replace(third.id, by: new.description))
             #expect(await Self.copies(cluster, [0, 1, 3]) == [3, 3, 3])
             _ = try await cluster[1].complete(upload, [part])
             Self.crash(0, cluster)
@@ -214,27 +203,17 @@ struct ContentMigrationTests {
             _ = try await cluster[0].put(2, of: upload, Self.small)
             let key = try await cluster.register(object("a")).key
             let open = try await cluster[0].metadata.openUpload(upload).upload
-            let parts = try await cluster[0].metadata.parts(
-                of: open.id,
-                key,
-                nil,
-                after: nil,
-                limit: 2
-            ).parts
+            let parts = try await cluster[0].metadata.parts(of: open.id, key, nil, after: nil, limit: 2).parts
             let listed = try #require(parts.last?.record)
             let reference = Reference(
                 owner: .version(key, cluster[0].metadata.newVersion()),
                 ceiling: cluster[0].metadata.ceiling(for: key)
             )
             let manifests = cluster[0].manifests
-            #expect(
-                try await manifests.seal(open.manifest, listed.segments, for: reference) == .added
-            )
+            #expect(try await manifests.seal(open.manifest, listed.segments, for: reference) == .added)
             Self.crash(2, cluster)
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[0].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[0].membership.changeLayout(.replace(third.id, by: new.description))
             #expect(await Self.copies(cluster, [0, 1, 3]) == [3, 3, 3, 3])
         }
     }
@@ -253,12 +232,7 @@ struct ContentMigrationTests {
                 checksums: [],
                 segments: [SegmentRun(manifest: open.manifest, part: 1, attempt: 7, length: 9)]
             )
-            let value = RegisterValue(
-                changeNumber: 1,
-                recentOperations: [],
-                body: attempt.encoded,
-                hasGarbage: false
-            )
+            let value = RegisterValue(changeNumber: 1, recentOperations: [], body: attempt.encoded, hasGarbage: false)
             let ballot = cluster.ballot()
             let generation = target.bucket.generation
             let accept = RegisterRequest.accept(ballot, value, generation: generation)
@@ -268,13 +242,9 @@ struct ContentMigrationTests {
             _ = try await cluster[0].put(1, of: upload, Self.small)
             await cluster.wait(.seconds(15))
             cluster.network.restoreLinks()
-            #expect(
-                await cluster.ask(2, .read, about: key) == .row(accepted: ballot, value: value)
-            )
+            #expect(await cluster.ask(2, .read, about: key) == .row(accepted: ballot, value: value))
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[0].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[0].membership.changeLayout(.replace(third.id, by: new.description))
             #expect(cluster[0].maintenance.repair.status.lost == 0)
             #expect(await Self.copies(cluster, [0, 1, 3]) == [3])
         }
@@ -312,11 +282,7 @@ struct ContentMigrationTests {
             Self.isolate(1, in: cluster)
             let stored = AsyncPromise<Bool>()
             cluster.nodes[0].machine.environment.background.run {
-                let body = SlowBody(
-                    Self.large,
-                    cluster.nodes[0].machine.environment.time,
-                    .seconds(60)
-                )
+                let body = SlowBody(Self.large, cluster.nodes[0].machine.environment.time, .seconds(60))
                 let request = PutRequest(
                     name: object("a"),
                     metadata: ObjectMetadata(),
@@ -330,9 +296,7 @@ struct ContentMigrationTests {
             cluster.network.restoreLinks()
             Self.crash(2, cluster)
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
-            _ = try await cluster[1].membership.changeLayout(
-                .replace(third.id, by: new.description)
-            )
+            _ = try await cluster[1].membership.changeLayout(.replace(third.id, by: new.description))
             #expect(await stored.value)
             let copies = await Self.copies(cluster, [0, 1, 3])
             #expect(copies.count == 3)
@@ -376,18 +340,12 @@ struct ContentMigrationTests {
             // The new node has no room: the layout change waits until it has.
             cluster.nodes[3].machine.disk.adjust { $0.sizeBytes = 0 }
             let change = MembershipChange.replace(third.id, by: new.description)
-            let began = try await cluster[0].membership.beginLayoutChange(
-                change,
-                waiting: .seconds(30)
-            )
+            let began = try await cluster[0].membership.beginLayoutChange(change, waiting: .seconds(30))
             #expect(began == nil, "The change continues.")
             #expect(cluster.nodes[1].storage.layouts.layout?.isJoint == true)
             for index in 0..<2 {
                 let other = MembershipChange.remove(cluster.nodes[1].storage.id)
-                #expect(
-                    await code { _ = try await cluster[index].membership.changeLayout(other) }
-                        == .busy
-                )
+                #expect(await code { _ = try await cluster[index].membership.changeLayout(other) } == .busy)
             }
             cluster.nodes[3].machine.disk.adjust { $0 = SimulatedDisk.Settings() }
             let layout = try await cluster[1].membership.changeLayout(change)
@@ -436,10 +394,7 @@ struct ContentMigrationTests {
                 let larger = try await cluster.adding(cluster.simulator.machine("n4"))
                 await larger.wait(.seconds(1))
                 let change = MembershipChange.add(larger.nodes[3].storage.description)
-                let layout = try await larger[0].membership.beginLayoutChange(
-                    change,
-                    waiting: .seconds(700)
-                )
+                let layout = try await larger[0].membership.beginLayoutChange(change, waiting: .seconds(700))
                 #expect(layout == nil && larger[0].layout?.isJoint == true)
                 #expect(larger[0].maintenance.repair.status.lost == 0)
             }

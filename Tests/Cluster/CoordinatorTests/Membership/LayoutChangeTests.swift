@@ -78,9 +78,7 @@ struct LayoutChangeTests {
             let new = cluster.nodes[3].storage
             #expect(new.id != old, "It has the same name and address, but is a new node.")
             #expect(new.layouts.layout?.index(of: new.id) == nil, "It knows the layout, and waits.")
-            let layout = try await cluster[0].membership.changeLayout(
-                .replace(old, by: new.description)
-            )
+            let layout = try await cluster[0].membership.changeLayout(.replace(old, by: new.description))
             #expect(layout.epoch == 3 && !layout.isJoint)
             await cluster.wait(.seconds(2))
             #expect(new.layouts.epoch == 3)
@@ -91,9 +89,7 @@ struct LayoutChangeTests {
             Self.crash(0, cluster)
             try await Self.check(cluster, through: 1)
             try await cluster[2].put(object("new"), content(10))
-            let again = try await cluster[1].membership.changeLayout(
-                .replace(old, by: new.description)
-            )
+            let again = try await cluster[1].membership.changeLayout(.replace(old, by: new.description))
             #expect(again == layout, "A repetition changes nothing.")
         }
     }
@@ -168,9 +164,7 @@ struct LayoutChangeTests {
             #expect(last.layouts.epoch == 5)
             for number in 0..<Self.count {
                 let (key, _) = try await cluster.register(object("k\(number)"))
-                guard case .row(let mine, _)? = await cluster.ask(3, .read, about: key) else {
-                    continue
-                }
+                guard case .row(let mine, _)? = await cluster.ask(3, .read, about: key) else { continue }
                 let state = try await cluster[1].get(object("k\(number)"))
                 #expect(state == content(7, seed: 9))
                 #expect(mine != .zero, "Its rows are up to date.")

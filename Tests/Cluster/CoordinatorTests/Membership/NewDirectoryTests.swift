@@ -43,9 +43,7 @@ struct NewDirectoryTests {
             }
             // As a coordinator it would reuse ballots.
             #expect(await code { _ = try await again[2].get(object("1")) } == .notReady)
-            #expect(
-                await code { try await again[2].put(object("1"), content(9)) } == .notReady
-            )
+            #expect(await code { try await again[2].put(object("1"), content(9)) } == .notReady)
             let listing = await code { _ = try await again[2].list(ListRequest(bucket: photos)) }
             #expect(listing == .notReady)
         }

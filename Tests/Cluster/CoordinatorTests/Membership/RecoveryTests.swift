@@ -45,9 +45,7 @@ struct RecoveryTests {
                     try await cluster[4].put(name, content(bytes ?? 0))
                 }
             }
-            history[name, default: []].append(
-                Write(bytes: bytes, time: failure == nil ? time.wallMicroseconds : .max)
-            )
+            history[name, default: []].append(Write(bytes: bytes, time: failure == nil ? time.wallMicroseconds : .max))
             await cluster.wait(.seconds(2))
         }
         return history
@@ -93,10 +91,7 @@ struct RecoveryTests {
                 var found: ByteBuffer?
                 let failure = await code { found = try await new[1].get(name) }
                 #expect(failure == nil || failure == .objectNotFound)
-                #expect(
-                    possible.contains(found?.readableBytes) || reported.contains(name),
-                    "\(name)"
-                )
+                #expect(possible.contains(found?.readableBytes) || reported.contains(name), "\(name)")
                 #expect(found == found.map { content($0.readableBytes) })
                 // Content that others share has to stay.
                 try await new[2].delete(name)
@@ -126,9 +121,7 @@ struct RecoveryTests {
             for node in old.nodes { node.machine.crash() }
             let (salvage, new) = (await Self.salvage(old.nodes), try await old.another(3))
             try await ClusterRecovery(into: new[0]).run(salvage)
-            _ = try await new[0].delete(
-                DeleteRequest(name: object("a"), version: first, condition: .none)
-            )
+            _ = try await new[0].delete(DeleteRequest(name: object("a"), version: first, condition: .none))
             var losses: [SalvageLoss] = []
             try await ClusterRecovery(into: new[0]).run(salvage) { losses += $1 }
             #expect(losses == [SalvageLoss(object("a"), .content(first))])

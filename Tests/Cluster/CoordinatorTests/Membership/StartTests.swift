@@ -103,10 +103,7 @@ struct StartTests {
         }
     }
 
-    @Test(
-        "A rolled-back directory is detected, whether its next incarnation is older or the same",
-        arguments: [1, 2]
-    )
+    @Test("A rolled-back directory is detected, whether its next incarnation is older or the same", arguments: [1, 2])
     func putBack(startsLater: Int) throws {
         try TestCluster.run { cluster in
             await cluster.wait()

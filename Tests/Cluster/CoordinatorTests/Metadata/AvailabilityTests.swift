@@ -20,11 +20,7 @@ struct AvailabilityTests {
         }
     }
 
-    @Test(
-        "With one node partitioned, all operations succeed through the others",
-        .slow,
-        arguments: 0..<3
-    )
+    @Test("With one node partitioned, all operations succeed through the others", .slow, arguments: 0..<3)
     func oneDown(lost: Int) throws {
         try TestCluster.run { cluster in
             let large = content(Limit.chunkBytes + 5)
@@ -36,9 +32,7 @@ struct AvailabilityTests {
             try await first.put(object("large"), large)
             #expect(try await second.get(object("large")) == large)
             _ = try await second.copy(CopyRequest(source: object("large"), target: object("c")))
-            _ = try await second.copy(
-                CopyRequest(source: object("large"), target: object("i"), mode: .independent)
-            )
+            _ = try await second.copy(CopyRequest(source: object("large"), target: object("i"), mode: .independent))
             #expect(try await first.get(object("i")) == large)
             try await second.delete(object("before"))
             let listed = try await first.list(ListRequest(bucket: photos)).entries.count

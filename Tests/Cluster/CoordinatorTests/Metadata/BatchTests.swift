@@ -44,9 +44,7 @@ struct BatchTests {
                 ]
             )
         }
-        let outcome: CombinedChange.Outcome = [
-            .wrote(true), .wrote(true), .wrote(true), .kept(false), nil,
-        ]
+        let outcome: CombinedChange.Outcome = [.wrote(true), .wrote(true), .wrote(true), .kept(false), nil]
         var low = batch()
         #expect(await low.prepare(outcome, at: Self.ballot(10)) == [])
         #expect(raised.withLock { $0 } == [], "The ceiling covers it.")

@@ -37,17 +37,14 @@ struct BrokenRuleTests {
         return try #require(try ObjectRecord(value).current)
     }
 
-    private static func manifest(_ name: String, _ cluster: TestCluster) async throws -> ManifestID
-    {
-        guard case .manifest(let manifest, _, _, _) = try await Self.current(name, cluster).content
-        else { throw TestFailure("\(name) is inline") }
+    private static func manifest(_ name: String, _ cluster: TestCluster) async throws -> ManifestID {
+        guard case .manifest(let manifest, _, _, _) = try await Self.current(name, cluster).content else {
+            throw TestFailure("\(name) is inline")
+        }
         return manifest
     }
 
-    private static func owners(
-        _ manifest: ManifestID,
-        _ cluster: TestCluster
-    ) async throws -> [ReferenceOwner] {
+    private static func owners(_ manifest: ManifestID, _ cluster: TestCluster) async throws -> [ReferenceOwner] {
         let state = try await cluster[0].metadata.read(.manifest(manifest))
         return try state.body.map { try ManifestRecord(decoding: $0).references.map(\.owner) } ?? []
     }
@@ -64,11 +61,7 @@ struct BrokenRuleTests {
             let child = try await Self.manifest("d", cluster)
             let owner = try #require(try await Self.owners(child, cluster).first)
             // A late release: its fence is below the reference's ceiling.
-            let kept = try await cluster[1].manifests.release(
-                child,
-                owner,
-                fence: child.creationBallot
-            )
+            let kept = try await cluster[1].manifests.release(child, owner, fence: child.creationBallot)
             #expect(kept != nil)
             try await cluster[0].delete(object("s"))
             await cluster.collectAll()
@@ -102,9 +95,7 @@ struct BrokenRuleTests {
                 )
             }
             #expect(refusal == (rule.isEmpty ? .quorumUnavailable : nil))
-            #expect(
-                try await cluster[1].manifests.preventCreation(manifest) == .deleted(borrows: [])
-            )
+            #expect(try await cluster[1].manifests.preventCreation(manifest) == .deleted(borrows: []))
         }
     }
 
@@ -123,20 +114,16 @@ struct BrokenRuleTests {
             // A copy whose node crashed when its accept had reached one replica.
             var version = try await Self.current("s", cluster)
             version.id = cluster[0].metadata.newVersion()
-            guard case .manifest(let manifest, let segments, let digest, _) = version.content
-            else { throw TestFailure("inline") }
+            guard case .manifest(let manifest, let segments, let digest, _) = version.content else {
+                throw TestFailure("inline")
+            }
             let ballot = cluster[0].metadata.ballots.ballot(above: before.ballot, for: key)
             let reference = Reference(owner: .version(key, version.id), ceiling: ballot.ceiling)
             _ = try await cluster[0].manifests.change(
                 manifest,
                 AddReferenceChange(reference, .segments(digest: digest))
             )
-            version.content = .manifest(
-                manifest,
-                segments: segments,
-                digest: digest,
-                ceiling: reference.ceiling
-            )
+            version.content = .manifest(manifest, segments: segments, digest: digest, ceiling: reference.ceiling)
             let record = ObjectRecord(versions: [version], garbage: [], modified: version.modified)
             let value = RegisterValue(
                 changeNumber: (before.value?.changeNumber ?? 0) + 1,
@@ -147,16 +134,11 @@ struct BrokenRuleTests {
             let accept = RegisterRequest.accept(ballot, value, generation: generation)
             #expect(await cluster.ask(third, accept, about: key) == .accepted)
             cluster.isolate(third)
-            #expect(
-                try await cluster[second].maintenance.orphans.releaseOrphans(of: manifest) == 1
-            )
+            #expect(try await cluster[second].maintenance.orphans.releaseOrphans(of: manifest) == 1)
             cluster.network.restoreLinks()
             // The next proposer finds the version, unless something newer was committed.
             cluster.isolate(first)
-            let state = try await cluster[second].metadata.proposer.recommit(
-                key,
-                generation: generation
-            )
+            let state = try await cluster[second].metadata.proposer.recommit(key, generation: generation)
             let isBack = try ObjectRecord(state.value).names(manifest, in: version.id)
             #expect(isBack == !rule.isEmpty)
             cluster.network.restoreLinks()
@@ -174,9 +156,7 @@ struct BrokenRuleTests {
                 return
             }
             _ = await cluster[1].maintenance.orphans.preventCreationWithoutPrepare(manifest)
-            #expect(
-                try await cluster[2].manifests.preventCreation(manifest) == .deleted(borrows: [])
-            )
+            #expect(try await cluster[2].manifests.preventCreation(manifest) == .deleted(borrows: []))
         }
     }
 }

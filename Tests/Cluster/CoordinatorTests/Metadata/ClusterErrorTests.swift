@@ -10,14 +10,9 @@ struct ClusterErrorTests {
 
     @Test("A log line has the code, what happened, the values and the cause")
     func description() {
-        let error = ClusterError(
-            .quorumUnavailable,
-            facts: ["needed": "2", "answered": "1"],
-            cause: Timeout()
-        )
+        let error = ClusterError(.quorumUnavailable, facts: ["needed": "2", "answered": "1"], cause: Timeout())
         #expect(
-            "\(error)"
-                == "quorumUnavailable: too few nodes replied (answered: 1, needed: 2)"
+            "\(error)" == "quorumUnavailable: too few nodes replied (answered: 1, needed: 2)"
                 + "; cause: timed out after 2 s"
         )
         let replaced = ClusterError(.busy, "the object was replaced")

@@ -30,11 +30,7 @@ struct CombiningTests {
             let node = cluster.nodes[0]
             let roundTrips = await cluster.roundTrips {
                 let codes = await Self.race(64) { number in
-                    try await node.coordinator.put(
-                        object("a"),
-                        content(100, seed: UInt64(number)),
-                        .absent
-                    )
+                    try await node.coordinator.put(object("a"), content(100, seed: UInt64(number)), .absent)
                 }
                 #expect(codes == [nil: 1, .preconditionFailed: 63])
             }
@@ -51,10 +47,7 @@ struct CombiningTests {
             let node = cluster.nodes[0]
             let roundTrips = await cluster.roundTrips {
                 let codes = await Self.race(64) { number in
-                    try await node.coordinator.put(
-                        object("a"),
-                        content(100, seed: UInt64(number))
-                    )
+                    try await node.coordinator.put(object("a"), content(100, seed: UInt64(number)))
                 }
                 #expect(codes == [nil: 64])
             }
@@ -77,10 +70,7 @@ struct CombiningTests {
                     if number % 3 == 0 {
                         try await node.delete(object("a"))
                     } else {
-                        try await node.put(
-                            object("a"),
-                            content(number % 3 == 1 ? 100 : 20_000, seed: UInt64(number))
-                        )
+                        try await node.put(object("a"), content(number % 3 == 1 ? 100 : 20_000, seed: UInt64(number)))
                     }
                 }
                 #expect(codes == [nil: 12])

@@ -14,10 +14,7 @@ struct ContentionTests {
     private static let workers = 4
     private static let changesEach = 100
 
-    @Test(
-        "Without failures every change of a contended key has a known outcome",
-        arguments: UInt64(1)...4
-    )
+    @Test("Without failures every change of a contended key has a known outcome", arguments: UInt64(1)...4)
     func known(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             let body = content(100_000)
@@ -28,10 +25,7 @@ struct ContentionTests {
                         var unknown = 0
                         for _ in 0..<Self.changesEach {
                             let failure = await code {
-                                let request = CopyRequest(
-                                    source: object("busy"),
-                                    target: object("busy")
-                                )
+                                let request = CopyRequest(source: object("busy"), target: object("busy"))
                                 _ = try await cluster[worker].copy(request)
                             }
                             if failure != nil { unknown += 1 }
@@ -60,10 +54,7 @@ struct ContentionTests {
         }
     }
 
-    @Test(
-        "On a slow network many readers of a key starve neither writers nor readers",
-        arguments: UInt64(1)...4
-    )
+    @Test("On a slow network many readers of a key starve neither writers nor readers", arguments: UInt64(1)...4)
     func readers(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             try await cluster[0].put(object("busy"), content(100))
@@ -123,11 +114,7 @@ struct ContentionTests {
     @Test("An unused promise delays no change, not even while a node is down")
     func unusedPromise() throws {
         try TestCluster.run { cluster in
-            let request = PutRequest(
-                name: object("a"),
-                metadata: ObjectMetadata(),
-                announcedBytes: 100
-            )
+            let request = PutRequest(name: object("a"), metadata: ObjectMetadata(), announcedBytes: 100)
             cluster.nodes[2].machine.crash()
             cluster.network.crashed(cluster.nodes[2].storage.id)
             let late = LateBody(content(100))

@@ -11,8 +11,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// The node that coordinates an operation, and is a replica, crashes before one of its jobs: at
-/// every `await` of it in turn.
+/// The node that coordinates an operation, and is a replica, crashes before one of its jobs: at every `await` of it in
+/// turn.
 @Suite(.slow)
 struct CrashPointTests {
     enum Operation: String, CaseIterable {
@@ -90,10 +90,7 @@ struct CrashPointTests {
         return count.withLock { $0 }
     }
 
-    @Test(
-        "If a node crashes at any await of an operation, the operation is atomic",
-        arguments: Operation.allCases
-    )
+    @Test("If a node crashes at any await of an operation, the operation is atomic", arguments: Operation.allCases)
     func everyAwait(operation: Operation) throws {
         let jobs = try Self.jobs(operation)
         var found: Set<ByteBuffer?> = []
@@ -145,10 +142,7 @@ struct CrashPointTests {
         return result.withLock { $0 }
     }
 
-    private static func found(
-        _ name: ObjectName,
-        _ coordinator: Coordinator
-    ) async throws -> ByteBuffer? {
+    private static func found(_ name: ObjectName, _ coordinator: Coordinator) async throws -> ByteBuffer? {
         do {
             return try await coordinator.get(name)
         } catch let error as ClusterError where error.code == .objectNotFound { return nil }

@@ -13,8 +13,7 @@ import Testing
 
 @testable import Coordinator
 
-/// Rules of docs/protocol/content.md, with and without bugs, if an operation is delayed at the
-/// worst moment.
+/// Rules of docs/protocol/content.md, with and without bugs, if an operation is delayed at the worst moment.
 @Suite(.slow)
 struct DelayedRuleTests {
     private static func run(
@@ -58,10 +57,7 @@ struct DelayedRuleTests {
         }
     }
 
-    private static func record(
-        _ manifest: ManifestID,
-        _ cluster: TestCluster
-    ) async throws -> ManifestRecord? {
+    private static func record(_ manifest: ManifestID, _ cluster: TestCluster) async throws -> ManifestRecord? {
         try await cluster[1].metadata.read(.manifest(manifest)).body.map {
             try ManifestRecord(decoding: $0)
         }
@@ -144,10 +140,7 @@ struct DelayedRuleTests {
     }
 
     /// The outcome of a put whose creation reached one node, while others search for orphans.
-    private static func endOfIsolatedCreation(
-        _ rule: Set<InjectedBug>,
-        _ seed: UInt64
-    ) throws -> ClusterError.Code? {
+    private static func endOfIsolatedCreation(_ rule: Set<InjectedBug>, _ seed: UInt64) throws -> ClusterError.Code? {
         let end = Mutex<ClusterError.Code?>(nil)
         try Self.run(breaking: rule, seed: seed) { cluster in
             let step = DelayedFailpoints(of: 0, in: cluster)
@@ -187,9 +180,7 @@ struct DelayedRuleTests {
             let step = DelayedFailpoints(of: 0, in: cluster)
             step.arm(.reference, after: 1)
             let copy = Self.begin(cluster) {
-                try await cluster[0].copy(
-                    CopyRequest(source: object("s"), target: object("d"))
-                )
+                try await cluster[0].copy(CopyRequest(source: object("s"), target: object("d")))
             }
             // The manifest is full; the copy creates a child, whose parent is deleted meanwhile.
             await step.reached(.reference)

@@ -19,11 +19,7 @@ struct ForwardingTests {
         countsRoundTrips: Bool = false,
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
-        try TestCluster.run(
-            countsRoundTrips: countsRoundTrips,
-            settings: { $0.metadata.forwardAfter = lost },
-            body
-        )
+        try TestCluster.run(countsRoundTrips: countsRoundTrips, settings: { $0.metadata.forwardAfter = lost }, body)
     }
 
     /// The number of the node that changes of a key are forwarded to.
@@ -44,14 +40,10 @@ struct ForwardingTests {
             try await cluster[other].put(object("a"), content(100_000))
             #expect(try await cluster[primaryReplica].get(object("a")) == content(100_000))
             #expect(
-                await code { try await cluster[other].put(object("a"), content(1), .absent) }
-                    == .preconditionFailed
+                await code { try await cluster[other].put(object("a"), content(1), .absent) } == .preconditionFailed
             )
             try await cluster[other].delete(object("a"))
-            #expect(
-                await code { _ = try await cluster[primaryReplica].get(object("a")) }
-                    == .objectNotFound
-            )
+            #expect(await code { _ = try await cluster[primaryReplica].get(object("a")) } == .objectNotFound)
             let counts = cluster.nodes[primaryReplica].coordinator.writeCounts
             #expect(counts.received >= 3)
             #expect(cluster.nodes[other].ledger.counts["change"] ?? 0 >= 4)
@@ -109,9 +101,7 @@ struct ForwardingTests {
         try TestCluster.run { cluster in
             let (key, generation) = try await cluster.register(object("a"))
             let sender = cluster.nodes[1].storage.id
-            func request(_ number: UInt64, receiver: UInt32 = 1, late: Bool = false) throws
-                -> ChangeRequest
-            {
+            func request(_ number: UInt64, receiver: UInt32 = 1, late: Bool = false) throws -> ChangeRequest {
                 var request = ChangeRequest(
                     sender: 1,
                     key: key,
@@ -128,8 +118,7 @@ struct ForwardingTests {
             // For another incarnation, or for none: refused without effect.
             for start in [UInt32(0), 9] {
                 #expect(
-                    await receiver.answer(try request(1, receiver: start), from: sender)
-                        == .refused(incarnation: 1)
+                    await receiver.answer(try request(1, receiver: start), from: sender) == .refused(incarnation: 1)
                 )
             }
             #expect(try await cluster[0].get(object("a")) == content(10))
@@ -198,10 +187,7 @@ struct ForwardingTests {
         }
     }
 
-    @Test(
-        "A version whose size exceeds its content cannot be read",
-        arguments: [10, 100_000]
-    )
+    @Test("A version whose size exceeds its content cannot be read", arguments: [10, 100_000])
     func wrongLength(length: Int) throws {
         try TestCluster.run { cluster in
             try await cluster[0].put(object("a"), content(length))

@@ -13,8 +13,8 @@ import Testing
 
 /// Failures that have cost users of other stores their data, replayed here.
 ///
-/// The numbers are those of their issues and pull requests. Failures of volumes and of the
-/// layout are `SparseVolumeTests` and `LayoutChangeTests`.
+/// The numbers are those of their issues and pull requests. Failures of volumes and of the layout are
+/// `SparseVolumeTests` and `LayoutChangeTests`.
 @Suite(.slow)
 struct KnownFailureTests {
     private static let mebibyte = 1 << 20
@@ -44,10 +44,7 @@ struct KnownFailureTests {
         }
     }
 
-    @Test(
-        "Ceph 70746: an object copied onto itself a hundred times keeps its content",
-        arguments: [6, 10]
-    )
+    @Test("Ceph 70746: an object copied onto itself a hundred times keeps its content", arguments: [6, 10])
     func selfCopy(mebibytes: Int) throws {
         try TestCluster.run { cluster in
             let body = content(mebibytes * Self.mebibyte)
@@ -196,10 +193,7 @@ struct KnownFailureTests {
         }
     }
 
-    @Test(
-        "MinIO 8fdfcfb56, 20301: an overwrite whose node crashes is atomic",
-        arguments: 0..<12
-    )
+    @Test("MinIO 8fdfcfb56, 20301: an overwrite whose node crashes is atomic", arguments: 0..<12)
     func halfDone(step: Int) throws {
         try TestCluster.run { cluster in
             let (old, new) = (content(20_000, seed: 1), content(20_000, seed: 2))

@@ -8,8 +8,7 @@ import Testing
 
 /// Two of three nodes are paused: they keep their connections, but do not reply.
 struct MissingMajorityTests {
-    /// When the gateway begins the response to an unfinished copy: `keepAliveDelay` of
-    /// `S3Settings`.
+    /// When the gateway begins the response to an unfinished copy: `keepAliveDelay` of `S3Settings`.
     private static let answerBegins = Duration.milliseconds(2_500)
 
     enum Request: CaseIterable {
@@ -26,13 +25,9 @@ struct MissingMajorityTests {
         switch request {
         case .copy: _ = try await cluster[0].copy(CopyRequest(source: source, target: target))
         case .independentCopy:
-            _ = try await cluster[0].copy(
-                CopyRequest(source: source, target: target, mode: .independent)
-            )
+            _ = try await cluster[0].copy(CopyRequest(source: source, target: target, mode: .independent))
         case .copyPart:
-            _ = try await cluster[0].copyPart(
-                CopyPartRequest(source: source, upload: upload, number: part(2))
-            )
+            _ = try await cluster[0].copyPart(CopyPartRequest(source: source, upload: upload, number: part(2)))
         case .complete: _ = try await cluster[0].complete(upload, [stored])
         case .read: _ = try await cluster[0].open(source)
         case .list: _ = try await cluster[0].list(ListRequest(bucket: photos))

@@ -92,10 +92,7 @@ struct PausedNodeTests {
         }
     }
 
-    @Test(
-        "Changes of a contended key do not wait for a paused replica",
-        arguments: UInt64(1)...4
-    )
+    @Test("Changes of a contended key do not wait for a paused replica", arguments: UInt64(1)...4)
     func contended(seed: UInt64) throws {
         let change: @Sendable (inout CoordinatorSettings) -> Void = {
             $0.metadata.forwardAfter = 1_000
@@ -152,11 +149,7 @@ struct PausedNodeTests {
         try TestCluster.run(5) { cluster in
             for number in 0..<6 {
                 let body = content(40_000, seed: UInt64(number))
-                try await cluster[0].put(
-                    object("s\(number)"),
-                    body,
-                    storageClass: .reducedRedundancy
-                )
+                try await cluster[0].put(object("s\(number)"), body, storageClass: .reducedRedundancy)
             }
             await cluster.wait()
             for paused in 0..<4 {

@@ -19,11 +19,7 @@ struct PreparedBallotTests {
             accepted: .zero,
             value: nil,
             isChosen: true,
-            group: ReplicaGroup(
-                epoch: 1,
-                members: [NodeID(high: 0, low: 1)],
-                quorum: Quorum(majorityOf: 1)
-            )
+            group: ReplicaGroup(epoch: 1, members: [NodeID(high: 0, low: 1)], quorum: Quorum(majorityOf: 1))
         )
     }
 
@@ -54,10 +50,7 @@ struct PreparedBallotTests {
     @Test("The ballot promised with the last own change is used once, within 2 s")
     func ownChange() {
         let cache = PreparedBallotCache()
-        let change = PreparedBallotCache.OwnChange(
-            operation: OperationID(7),
-            next: Self.prepared(2)
-        )
+        let change = PreparedBallotCache.OwnChange(operation: OperationID(7), next: Self.prepared(2))
         cache.insert(change, of: Self.key, at: Self.time(0))
         #expect(!cache.beginPrepare(Self.key, at: Self.time(1)), "There is one.")
         #expect(cache.takeOwnChange(of: Self.key, at: Self.time(1))?.operation == OperationID(7))

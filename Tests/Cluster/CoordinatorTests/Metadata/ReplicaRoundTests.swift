@@ -45,19 +45,13 @@ struct ReplicaRoundTests {
             ([.reply(0, .accepted), .reply(1, conflict)], [.request(2)]),
         ] as [([ReplicaRound.Event], [ReplicaRound.Action])] {
             var round = Self.round()
-            #expect(
-                round.begin([1, 0, 2], first: 2) == [.request(1), .request(0), .startHedgeTimer]
-            )
+            #expect(round.begin([1, 0, 2], first: 2) == [.request(1), .request(0), .startHedgeTimer])
             var last: [ReplicaRound.Action]?
             for event in events {
                 last = round.receive(event, at: Self.time(1), enough: Self.isEnough)
             }
             #expect(last == expected)
-            let again = round.receive(
-                .hedgeDelayElapsed,
-                at: Self.time(2),
-                enough: Self.isEnough
-            )
+            let again = round.receive(.hedgeDelayElapsed, at: Self.time(2), enough: Self.isEnough)
             #expect(again == [], "Each replica gets the request once.")
         }
     }
@@ -74,11 +68,7 @@ struct ReplicaRoundTests {
                 enough: Self.isEnough
             )
             #expect(actions == [.startStragglerTimer(.milliseconds(timeout))])
-            let end = round.receive(
-                .stragglerTimeoutElapsed,
-                at: Self.time(100),
-                enough: Self.isEnough
-            )
+            let end = round.receive(.stragglerTimeoutElapsed, at: Self.time(100), enough: Self.isEnough)
             #expect(end == nil)
             #expect(round.replies.count == 2)
         }
@@ -89,11 +79,7 @@ struct ReplicaRoundTests {
         var round = Self.round()
         _ = round.begin([0, 1, 2], first: 3)
         for replica in 0..<3 {
-            let actions = round.receive(
-                .reply(replica, nil),
-                at: Self.time(1),
-                enough: Self.isEnough
-            )
+            let actions = round.receive(.reply(replica, nil), at: Self.time(1), enough: Self.isEnough)
             #expect(actions == (replica < 2 ? [] : nil))
         }
         #expect(round.replies.isEmpty)

@@ -21,11 +21,7 @@ struct TailTests {
     }
 
     /// An object of that many parts; returns the register of its manifest.
-    private static func put(
-        _ parts: Int,
-        as name: ObjectName,
-        in cluster: TestCluster
-    ) async throws -> RegisterKey {
+    private static func put(_ parts: Int, as name: ObjectName, in cluster: TestCluster) async throws -> RegisterKey {
         let upload = try await cluster[0].createUpload(name)
         var done: [PartSummary] = []
         for number in 1...parts {
@@ -33,19 +29,11 @@ struct TailTests {
         }
         _ = try await cluster[0].complete(upload, done)
         await cluster.wait()
-        return try #require(
-            cluster.keys(at: 0).last { if case .manifest = $0 { true } else { false } }
-        )
+        return try #require(cluster.keys(at: 0).last { if case .manifest = $0 { true } else { false } })
     }
 
-    private static func copy(
-        _ source: ObjectName,
-        to target: String,
-        by coordinator: Coordinator
-    ) async throws {
-        let copy = try await coordinator.copy(
-            CopyRequest(source: source, target: object(target))
-        )
+    private static func copy(_ source: ObjectName, to target: String, by coordinator: Coordinator) async throws {
+        let copy = try await coordinator.copy(CopyRequest(source: source, target: object(target)))
         #expect(copy.mode == .reference)
     }
 
@@ -64,8 +52,7 @@ struct TailTests {
     func anyNumber() throws {
         let costs = Recorded<[Int: [ReferenceCost]]>([:])
         for parts in [40, 90] {
-            try TestCluster.run(countsRoundTrips: true, settings: Self.smallDetachedLists) {
-                cluster in
+            try TestCluster.run(countsRoundTrips: true, settings: Self.smallDetachedLists) { cluster in
                 _ = try await Self.put(parts, as: object("s"), in: cluster)
                 // The first copy, one right after another, and one with a cached promise.
                 for number in 1...3 {
@@ -102,10 +89,7 @@ struct TailTests {
                 parts.append(try await cluster[0].put(number, of: upload, content(10)))
             }
             for other in [0, 1] {
-                cluster.network.cut(
-                    from: cluster.nodes[other].machine,
-                    to: cluster.nodes[2].machine
-                )
+                cluster.network.cut(from: cluster.nodes[other].machine, to: cluster.nodes[2].machine)
             }
             _ = try await cluster[0].complete(upload, parts)
             await cluster.wait()

@@ -18,11 +18,7 @@ struct WriteOutcomeTests {
         }
     }
 
-    private static func send(
-        _ request: Request,
-        _ cluster: TestCluster,
-        _ upload: UploadName
-    ) async throws {
+    private static func send(_ request: Request, _ cluster: TestCluster, _ upload: UploadName) async throws {
         switch request {
         case .part: try await cluster[0].put(1, of: upload, content(50_000))
         case .copiedPart:
@@ -34,16 +30,11 @@ struct WriteOutcomeTests {
     }
 
     /// Partitions the first node as soon as it has sent two given requests, one after the other.
-    private static func isolate(
-        after steps: (write: String, next: String),
-        in cluster: TestCluster
-    ) async {
+    private static func isolate(after steps: (write: String, next: String), in cluster: TestCluster) async {
         // Messages take ten times as long as a pause: those just sent are lost.
         for _ in 0..<1_000 {
             let requests = cluster.nodes[0].ledger.entries.map(\.request)
-            if let write = requests.firstIndex(of: steps.write),
-                requests[write...].contains(steps.next)
-            {
+            if let write = requests.firstIndex(of: steps.write), requests[write...].contains(steps.next) {
                 return cluster.isolate(0)
             }
             await cluster.wait(.milliseconds(10))
@@ -51,10 +42,7 @@ struct WriteOutcomeTests {
         Issue.record("\(steps.next) was not sent after \(steps.write).")
     }
 
-    @Test(
-        "An error after the change was chosen does not claim that nothing was written",
-        arguments: Request.allCases
-    )
+    @Test("An error after the change was chosen does not claim that nothing was written", arguments: Request.allCases)
     func laterStep(request: Request) throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             try await cluster[1].put(object("source"), content(40_000))

@@ -25,16 +25,12 @@ struct DistanceTests {
         // No hedge hides a wrong choice.
         try TestCluster.run(count) {
             $0.metadata.readHedgeDelay = .seconds(1)
-        } _: {
-            cluster in
+        } _: { cluster in
             let (replicas, others) = try await cluster.replicas(of: object("a"))
             let node = cluster[others.first ?? replicas[(place + 1) % 3]]
             cluster.network.move(cluster.nodes[replicas[place]].machine, away: Self.far)
             await cluster.warmUp()
-            #expect(
-                try await cluster.time { try await node.put(object("a"), content(65_536)) }
-                    < Self.far
-            )
+            #expect(try await cluster.time { try await node.put(object("a"), content(65_536)) } < Self.far)
             await cluster.wait()
             let read = try await cluster.time { _ = try await node.get(object("a")) }
             #expect(read < Self.far)
@@ -50,16 +46,10 @@ struct DistanceTests {
             for number in 0..<20 {
                 try await cluster[0].put(object("s\(number)"), content(20_000))
                 await cluster.wait()
-                let copy = CopyRequest(
-                    source: object("s\(number)"),
-                    target: object("t\(number)"),
-                    mode: .independent
-                )
+                let copy = CopyRequest(source: object("s\(number)"), target: object("t\(number)"), mode: .independent)
                 #expect(try await cluster.time { _ = try await cluster[0].copy(copy) } < Self.far)
                 await cluster.wait()
-                #expect(
-                    try await cluster.time { _ = try await cluster[0].get(copy.target) } < Self.far
-                )
+                #expect(try await cluster.time { _ = try await cluster[0].get(copy.target) } < Self.far)
             }
             #expect(cluster.nodes.contains { $0.pulls.remoteBodyBytes > 0 })
         }
@@ -90,9 +80,7 @@ struct DistanceTests {
             _ = try await cluster[0].get(object("a"))
             #expect(cluster.nodes[0].ledger.counts["read object"] == 2)
 
-            let first = try #require(
-                await cluster.replicas(of: object("a")).replicas.first { $0 != 0 }
-            )
+            let first = try #require(await cluster.replicas(of: object("a")).replicas.first { $0 != 0 })
             cluster.nodes[first].machine.pause(for: .seconds(10))
             let time = try await cluster.time { _ = try await cluster[0].get(object("a")) }
             #expect(Int(time / Self.far) == 3)
@@ -137,11 +125,7 @@ struct DistanceTests {
                 cluster.network.move(puller.machine, away: .milliseconds(milliseconds))
                 var request = PullRequest(source: names[0], target: name, sources: sources)
                 request.kind = kind
-                try await cluster[0].chunks.caller.pullChunk(
-                    request,
-                    on: puller.storage.id,
-                    within: .seconds(10)
-                )
+                try await cluster[0].chunks.caller.pullChunk(request, on: puller.storage.id, within: .seconds(10))
             }
             let credits = puller.pulls.entries.map { $0.expectedReplyBytes / Limit.blockBytes }
             #expect(credits == [blocks, blocks, blocks])
@@ -166,9 +150,7 @@ struct DistanceTests {
         let nodes = (0..<4).map { NodeID(high: 0, low: $0) }
         let times = RoundTripTimes(own: nodes[0])
         func probe(_ milliseconds: Int?...) {
-            times.record(
-                zip(nodes.dropFirst(), milliseconds).map { ($0, $1.map { .milliseconds($0) }) }
-            )
+            times.record(zip(nodes.dropFirst(), milliseconds).map { ($0, $1.map { .milliseconds($0) }) })
         }
         probe(25, 20, 22)
         for _ in 0..<11 { probe(90, 60, 22) }
@@ -181,8 +163,7 @@ struct DistanceTests {
     }
 
     /// The steps of 1 MiB in the window of a client that takes one after each `pause`.
-    private static func window(roundTrip: Duration, pause: Duration, _ memory: MemoryLimiter) -> Int
-    {
+    private static func window(roundTrip: Duration, pause: Duration, _ memory: MemoryLimiter) -> Int {
         var window = ReadWindow(minimum: 24, memory: memory)
         var steps = 0
         for taken in 1...100 {
@@ -203,10 +184,7 @@ struct DistanceTests {
         #expect(memory.left == memory.total)
     }
 
-    @Test(
-        "A coded object of 1 MiB is read in one round, and one of 40 MiB in five",
-        .slow
-    )
+    @Test("A coded object of 1 MiB is read in one round, and one of 40 MiB in five", .slow)
     func codedRead() throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             await cluster.warmUp()

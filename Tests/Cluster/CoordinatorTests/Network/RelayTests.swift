@@ -51,15 +51,11 @@ struct RelayTests {
         let names = (0..<100_000).lazy.map {
             ChunkName(manifest: manifest, part: 0, attempt: 0, index: $0)
         }
-        return try #require(
-            names.first { layout.primaryReplicas(of: $0, as: .standard) == replicas }
-        )
+        return try #require(names.first { layout.primaryReplicas(of: $0, as: .standard) == replicas })
     }
 
     /// Stores several such chunks, and returns how many of them have waited for a hedge.
-    private static func put(_ times: Int, through own: Int, _ cluster: TestCluster) async throws
-        -> Int
-    {
+    private static func put(_ times: Int, through own: Int, _ cluster: TestCluster) async throws -> Int {
         let chunk = StoredChunk.encode(content(Self.bytes), with: .raw)
         var hedged = 0
         for _ in 0..<times {
@@ -77,11 +73,7 @@ struct RelayTests {
         nodes.map { cluster.nodes[$0].storage.chunkStatistics.chunks }
     }
 
-    @Test(
-        "The followers get a chunk if its relay crashes or hangs at any step",
-        arguments: [3, 5],
-        0..<6
-    )
+    @Test("The followers get a chunk if its relay crashes or hangs at any step", arguments: [3, 5], 0..<6)
     func failingRelay(count: Int, fault: Int) throws {
         try Self.run(count) { cluster, own, remote throws in
             let relay = DelayedFailpoints(of: remote[0], in: cluster)
@@ -143,10 +135,7 @@ struct RelayTests {
     @Test("Replicas that cannot reach each other get the chunks directly, until they can again")
     func cutLink() throws {
         try Self.run { cluster, own, remote throws in
-            cluster.network.cut(
-                from: cluster.nodes[remote[0]].machine,
-                to: cluster.nodes[remote[1]].machine
-            )
+            cluster.network.cut(from: cluster.nodes[remote[0]].machine, to: cluster.nodes[remote[1]].machine)
             for relayed in [2, 0] {
                 cluster.clearLedgers()
                 #expect(try await Self.put(2, through: own, cluster) == 0)
@@ -167,10 +156,7 @@ struct RelayTests {
     func boundedLag() throws {
         try Self.run {
             $0.chunks.uploadBytes = 4 * Self.bytes
-        } _: {
-            cluster,
-            own,
-            remote throws in
+        } _: { cluster, own, remote throws in
             cluster.network.move(cluster.nodes[remote[0]].machine, away: .milliseconds(100))
             for _ in 0..<12 { await cluster.warmUp() }
             var lags: Set<Int> = []
@@ -184,10 +170,7 @@ struct RelayTests {
         }
     }
 
-    @Test(
-        "A full replica is sent the chunk once, as a relay, and the others get every chunk",
-        arguments: [3, 5]
-    )
+    @Test("A full replica is sent the chunk once, as a relay, and the others get every chunk", arguments: [3, 5])
     func fullReplica(count: Int) throws {
         try Self.run(count) { cluster, own, remote throws in
             cluster.nodes[remote[0]].machine.disk.adjust { $0.sizeBytes = 0 }
@@ -198,10 +181,7 @@ struct RelayTests {
         }
     }
 
-    @Test(
-        "A put that fails leaves no chunk on a follower that stores it late",
-        arguments: [true, false]
-    )
+    @Test("A put that fails leaves no chunk on a follower that stores it late", arguments: [true, false])
     func failedPut(breaksOff: Bool) throws {
         try Self.run { cluster, own, _ throws in
             let node = DelayedFailpoints(of: own, in: cluster)
@@ -213,10 +193,7 @@ struct RelayTests {
                 condition: .absent,
                 announcedBytes: nil
             )
-            let body = TestBody(
-                content(breaksOff ? Limit.chunkBytes + 1 : Self.bytes),
-                breaksOff: breaksOff
-            )
+            let body = TestBody(content(breaksOff ? Limit.chunkBytes + 1 : Self.bytes), breaksOff: breaksOff)
             async let error = code { _ = try await cluster[own].put(request, body: body) }
             await node.reached(breaksOff ? .relay : .accept)
             try await cluster[own + 1].put(Self.key, content(1))

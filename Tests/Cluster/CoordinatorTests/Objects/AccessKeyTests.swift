@@ -61,10 +61,7 @@ struct AccessKeyTests {
         }
     }
 
-    @Test(
-        "A policy is either attached or deleted, also if two nodes try both at once",
-        arguments: UInt64(1)...10
-    )
+    @Test("A policy is either attached or deleted, also if two nodes try both at once", arguments: UInt64(1)...10)
     func danglingPolicy(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             try await cluster[0].changeAccessKeys {
@@ -117,9 +114,9 @@ struct AccessKeyTests {
 extension Coordinator {
     /// Returns false if the id is taken.
     fileprivate func create(_ key: AccessKey) async throws -> Bool {
-        do { try await self.changeAccessKeys { $0.keys.append(key) } } catch AccessKeysChange
-            .Refusal.idTaken
-        { return false }
+        do { try await self.changeAccessKeys { $0.keys.append(key) } } catch AccessKeysChange.Refusal.idTaken {
+            return false
+        }
         return true
     }
 

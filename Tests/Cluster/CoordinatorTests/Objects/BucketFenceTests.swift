@@ -34,9 +34,7 @@ struct BucketFenceTests {
             let metadata = cluster[1].metadata
             let active = try await metadata.writableBucket(photos)
             let begin = BucketChange.beginDelete(active.id, generation: active.generation)
-            guard
-                case .deleting(let deleting) =
-                    try await metadata.writer.change(.bucket(photos), begin).outcome,
+            guard case .deleting(let deleting) = try await metadata.writer.change(.bucket(photos), begin).outcome,
                 let layout = metadata.layouts.layout
             else { preconditionFailure("Nothing else changes the bucket.") }
             _ = try await cluster[1].operations.buckets.fence(deleting, by: layout)

@@ -50,9 +50,7 @@ struct BucketReferenceTests {
             switch operation {
             case .open: _ = try await store.open(name)
             case .openSnapshot:
-                _ = try await store.open(
-                    ObjectName(bucket, name.key, snapshot: self.snapshot.generation)
-                )
+                _ = try await store.open(ObjectName(bucket, name.key, snapshot: self.snapshot.generation))
             case .list: _ = try await store.list(ListRequest(bucket: bucket))
             case .listVersions:
                 _ = try await store.listVersions(ListVersionsRequest(bucket: bucket))
@@ -64,9 +62,7 @@ struct BucketReferenceTests {
             case .copyFrom: _ = try await store.copy(CopyRequest(source: name, target: object("b")))
             case .copyPartFrom:
                 let own = UploadName(object("a"), self.upload)
-                _ = try await store.copyPart(
-                    CopyPartRequest(source: name, upload: own, number: number)
-                )
+                _ = try await store.copyPart(CopyPartRequest(source: name, upload: own, number: number))
             case .startJob:
                 let job = JobDefinition(.delete, try #require(KeyPrefix("", in: photos)))
                 _ = try await store.jobs.start(job, in: bucket, for: .administrator)
@@ -80,35 +76,24 @@ struct BucketReferenceTests {
                 let request = DeleteRequest(name: name, version: .null)
                 _ = try await store.delete([request, request])[0].get()
             case .createUpload:
-                _ = try await store.createUpload(
-                    CreateUploadRequest(name: name, metadata: ObjectMetadata())
-                )
+                _ = try await store.createUpload(CreateUploadRequest(name: name, metadata: ObjectMetadata()))
             case .putPart:
                 _ = try await store.putPart(
                     PutPartRequest(upload: upload, number: number),
                     body: TestBody(content(200))
                 )
             case .copyPart:
-                _ = try await store.copyPart(
-                    CopyPartRequest(source: object("a"), upload: upload, number: number)
-                )
+                _ = try await store.copyPart(CopyPartRequest(source: object("a"), upload: upload, number: number))
             case .complete:
                 _ = try await store.completeUpload(
-                    CompleteUploadRequest(
-                        upload: upload,
-                        parts: [PartClaim(number, etag: self.part.etag)]
-                    )
+                    CompleteUploadRequest(upload: upload, parts: [PartClaim(number, etag: self.part.etag)])
                 )
             case .abort: try await store.abortUpload(upload)
             case .set: try await store.set(.versioning(.enabled), of: bucket)
             case .deleteBucket: try await store.deleteBucket(bucket)
             case .createSnapshot: _ = try await store.snapshots.create(SnapshotRequest(of: bucket))
             case .deleteSnapshot:
-                try await store.snapshots.delete(
-                    self.snapshot.version,
-                    of: bucket,
-                    asAdministrator: false
-                )
+                try await store.snapshots.delete(self.snapshot.version, of: bucket, asAdministrator: false)
             case .fork:
                 _ = try await store.snapshots.fork(
                     bucket,
@@ -130,10 +115,7 @@ struct BucketReferenceTests {
             for operation in Operation.allCases {
                 let isSource = [.copyFrom, .copyPartFrom, .startJob].contains(operation)
                 let found = await code { try await scene.perform(operation, in: old) }
-                #expect(
-                    found == (isSource ? .sourceBucketNotFound : .bucketNotFound),
-                    "\(operation)"
-                )
+                #expect(found == (isSource ? .sourceBucketNotFound : .bucketNotFound), "\(operation)")
             }
         }
     }
@@ -149,15 +131,8 @@ struct BucketReferenceTests {
                 let found = await code { try await scene.perform(operation, in: bucket) }
                 #expect(found == .notAuthorized, "\(operation)")
             }
-            let new = BucketReference(
-                try #require(BucketName("new")),
-                id: nil,
-                rights: EndedRights()
-            )
-            #expect(
-                await code { try await cluster[0].createBucket(new, settings: BucketSettings()) }
-                    == .notAuthorized
-            )
+            let new = BucketReference(try #require(BucketName("new")), id: nil, rights: EndedRights())
+            #expect(await code { try await cluster[0].createBucket(new, settings: BucketSettings()) } == .notAuthorized)
             #expect(try await cluster[0].bucket(photos) == before)
             #expect(try await cluster[0].open(object("a")).summary == version)
             // The upload still takes parts.

@@ -22,13 +22,8 @@ struct BucketTests {
             try await cluster[0].delete(object("a"))
             try await cluster[0].delete(object("b"))
             try await cluster[0].deleteBucket(photos)
-            #expect(
-                await code { try await cluster[2].put(object("b"), content(30)) }
-                    == .bucketNotFound
-            )
-            #expect(
-                await code { _ = try await cluster[1].get(object("a")) } == .bucketNotFound
-            )
+            #expect(await code { try await cluster[2].put(object("b"), content(30)) } == .bucketNotFound)
+            #expect(await code { _ = try await cluster[1].get(object("a")) } == .bucketNotFound)
         }
     }
 
@@ -73,18 +68,13 @@ struct BucketTests {
         try TestCluster.run { cluster in
             try await cluster[1].createBucket(bucket("zebra"))
             try await cluster[2].createBucket(bucket("apple"))
-            #expect(
-                await code { try await cluster[0].createBucket(bucket("apple")) }
-                    == .bucketAlreadyOwned
-            )
+            #expect(await code { try await cluster[0].createBucket(bucket("apple")) } == .bucketAlreadyOwned)
             for node in cluster.nodes {
                 let names = try await node.coordinator.buckets().map(\.name.text)
                 #expect(names == ["apple", "photos", "zebra"])
                 _ = try await node.coordinator.bucket(bucket("zebra"))
             }
-            #expect(
-                await code { _ = try await cluster[0].bucket(bucket("none")) } == .bucketNotFound
-            )
+            #expect(await code { _ = try await cluster[0].bucket(bucket("none")) } == .bucketNotFound)
         }
     }
 
@@ -99,14 +89,8 @@ struct BucketTests {
             try await cluster[0].delete(object("b"))
             try await cluster[1].deleteBucket(photos)
             for node in cluster.nodes {
-                #expect(
-                    await code { _ = try await node.coordinator.bucket(photos) }
-                        == .bucketNotFound
-                )
-                #expect(
-                    await code { try await node.coordinator.put(object("c"), content(1)) }
-                        == .bucketNotFound
-                )
+                #expect(await code { _ = try await node.coordinator.bucket(photos) } == .bucketNotFound)
+                #expect(await code { try await node.coordinator.put(object("c"), content(1)) } == .bucketNotFound)
             }
             #expect(await code { try await cluster[0].deleteBucket(photos) } == .bucketNotFound)
             await cluster.collectAll()
@@ -122,10 +106,7 @@ struct BucketTests {
             try await cluster[0].deleteBucket(photos)
             try await cluster[1].createBucket(photos)
             for node in cluster.nodes {
-                #expect(
-                    await code { _ = try await node.coordinator.open(object("a")) }
-                        == .objectNotFound
-                )
+                #expect(await code { _ = try await node.coordinator.open(object("a")) } == .objectNotFound)
             }
             try await cluster[2].put(object("a"), content(20))
             #expect(try await cluster[0].get(object("a")) == content(20))
@@ -200,9 +181,7 @@ struct BucketTests {
             let (deleted, stored) = (await deletion, await put)
             switch (deleted, stored) {
             case (nil, .bucketNotFound?), (nil, .busy?), (nil, .outcomeUnknown?):
-                #expect(
-                    await code { _ = try await cluster[2].bucket(photos) } == .bucketNotFound
-                )
+                #expect(await code { _ = try await cluster[2].bucket(photos) } == .bucketNotFound)
             // The deletion may complete a put whose own coordinator the fence keeps from doing so.
             case (.bucketNotEmpty?, nil), (.bucketNotEmpty?, .outcomeUnknown?):
                 let kept = try await cluster[2].get(object("a"))

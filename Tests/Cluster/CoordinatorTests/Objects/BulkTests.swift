@@ -17,9 +17,7 @@ import Testing
 
 /// The cost of work on many keys: deletions, garbage collection, and lists during a layout change.
 struct BulkTests {
-    private static func fill(_ cluster: TestCluster, count: Int, bytes: Int) async
-        -> [DeleteRequest]
-    {
+    private static func fill(_ cluster: TestCluster, count: Int, bytes: Int) async -> [DeleteRequest] {
         let names = (0..<count).map { object("key-\(1_000 + $0)") }
         let codes = await cluster.simulator.environment().background.map(names, width: 64) { name in
             await code { try await cluster[0].put(name, content(bytes)) }
@@ -50,10 +48,7 @@ struct BulkTests {
     @Test("Many deletions of many keys at the same time overload no replica")
     func concurrentDeletes() throws {
         try TestCluster.run { cluster in
-            let results = await cluster.simulator.environment().background.map(
-                Array(0..<12),
-                width: 12
-            ) { list in
+            let results = await cluster.simulator.environment().background.map(Array(0..<12), width: 12) { list in
                 await cluster[0].delete(
                     (0..<128).map { DeleteRequest(name: object("\(list)-\($0)"), condition: .none) }
                 )
@@ -76,8 +71,7 @@ struct BulkTests {
     }
 
     /// One node with 1,000 keys, and a second that has joined without any row so far.
-    private static func joint(_ body: @escaping @Sendable (TestCluster) async throws -> Void) throws
-    {
+    private static func joint(_ body: @escaping @Sendable (TestCluster) async throws -> Void) throws {
         try TestCluster.run(1) { formed in
             _ = await Self.fill(formed, count: 1_000, bytes: 10)
             let cluster = try await formed.adding(formed.simulator.machine("n2"))
@@ -100,36 +94,26 @@ struct BulkTests {
             cluster.clearLedgers()
             #expect(try await cluster[0].list(ListRequest(bucket: photos)).entries.count == 1_000)
             // As in a stable cluster of two nodes.
-            #expect(
-                cluster.nodes[0].ledger.counts.filter { $0.key != "read bucket" } == ["scan": 2]
-            )
+            #expect(cluster.nodes[0].ledger.counts.filter { $0.key != "read bucket" } == ["scan": 2])
         }
     }
 
-    @Test(
-        "A write that only the old replicas have accepted is listed only after the new ones have it"
-    )
+    @Test("A write that only the old replicas have accepted is listed only after the new ones have it")
     func listOfUnchosen() throws {
         try Self.joint { cluster in
-            let key = RegisterKey.object(
-                try await cluster[0].metadata.bucketRecord(photos).id,
-                object("new").key
-            )
+            let key = RegisterKey.object(try await cluster[0].metadata.bucketRecord(photos).id, object("new").key)
             let other = RegisterKey.object(try #require(key.bucket), object("key-1000").key)
             let value = try #require(try await cluster[0].metadata.read(other).value)
             let ballot = cluster[0].metadata.ballots.ballot(above: .zero, for: key)
             #expect(
-                try await cluster.nodes[0].storage.register(
-                    key,
-                    .accept(ballot, value, generation: 1)
-                ) == .accepted
+                try await cluster.nodes[0].storage.register(key, .accept(ballot, value, generation: 1)) == .accepted
             )
             #expect(
-                try await cluster[0].list(ListRequest(bucket: photos, prefix: Array("new".utf8)))
-                    .entries.count == 1
+                try await cluster[0].list(ListRequest(bucket: photos, prefix: Array("new".utf8))).entries.count == 1
             )
-            guard case .row(_, let copied) = try await cluster.nodes[1].storage.register(key, .read)
-            else { throw ClusterError(.internalError) }
+            guard case .row(_, let copied) = try await cluster.nodes[1].storage.register(key, .read) else {
+                throw ClusterError(.internalError)
+            }
             #expect(copied?.body == value.body)
         }
     }

@@ -15,9 +15,8 @@ import Testing
 /// Tasks are cancelled when a client disconnects, and when a node shuts down.
 struct CancellationTests {
     /// Runs `body` in a task that has been cancelled before.
-    private static func cancelled<Value: Sendable>(
-        _ body: @escaping @Sendable () async -> Value
-    ) async throws -> Value {
+    private static func cancelled<Value: Sendable>(_ body: @escaping @Sendable () async -> Value) async throws -> Value
+    {
         try await withThrowingTaskGroup(of: Value.self) { group in
             group.cancelAll()
             group.addTask { await body() }

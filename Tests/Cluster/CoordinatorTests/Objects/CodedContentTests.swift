@@ -28,8 +28,7 @@ struct CodedContentTests {
         settings: @escaping @Sendable (inout CoordinatorSettings) -> Void = { $0.partBytesMin = 0 },
         _ body: @escaping @Sendable (TestCluster) async throws -> Void
     ) throws {
-        try TestCluster.run(count, countsRoundTrips: countsRoundTrips, settings: settings) {
-            cluster in
+        try TestCluster.run(count, countsRoundTrips: countsRoundTrips, settings: settings) { cluster in
             for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
             _ = try await cluster[0].membership.changeLayout(.enable(.standard, isDefault: true))
             try await cluster[0].createBucket(Self.plain)
@@ -46,10 +45,7 @@ struct CodedContentTests {
         for _ in 0..<2 {
             stripes = [:]
             for node in cluster.nodes {
-                stripes.merge(
-                    await node.coordinator.maintenance.repair.runRound().stripes,
-                    uniquingKeysWith: +
-                )
+                stripes.merge(await node.coordinator.maintenance.repair.runRound().stripes, uniquingKeysWith: +)
             }
         }
         return stripes
@@ -59,8 +55,8 @@ struct CodedContentTests {
         "Bodies around the bounds have their chunks, and are read in ranges with a node down",
         .slow,
         arguments: [
-            (256 << 10, 3), (256 << 10 + 1, 5), (512 << 10, 6), (512 << 10 + 1, 5), (1 << 20, 6),
-            (124 << 17, 6), (124 << 17 + 1, 12),
+            (256 << 10, 3), (256 << 10 + 1, 5), (512 << 10, 6), (512 << 10 + 1, 5), (1 << 20, 6), (124 << 17, 6),
+            (124 << 17 + 1, 12),
         ]
     )
     func bounds(size: Int, chunks: Int) throws {
@@ -72,10 +68,7 @@ struct CodedContentTests {
             cluster.nodes[size % 2 + 1].machine.crash()
             #expect(try await cluster[0].get(object("a")) == body)
             for range in [0..<1, 131_071..<131_073, 1_000..<size, (size - 1)..<size] {
-                let found = try await cluster[0].get(
-                    object("a"),
-                    UInt64(range.lowerBound)..<UInt64(range.upperBound)
-                )
+                let found = try await cluster[0].get(object("a"), UInt64(range.lowerBound)..<UInt64(range.upperBound))
                 #expect(found == body.getSlice(at: range.lowerBound, length: range.count))
             }
         }
@@ -102,10 +95,7 @@ struct CodedContentTests {
         }
     }
 
-    @Test(
-        "A PUT takes one message and one sync for each chunk; a copy what a replicated one takes",
-        .slow
-    )
+    @Test("A PUT takes one message and one sync for each chunk; a copy what a replicated one takes", .slow)
     func costs() throws {
         try Self.run(countsRoundTrips: true) { cluster in
             for (name, size, chunks) in [("a", Self.mebibyte, 6), ("b", 64 * Self.mebibyte, 30)] {
@@ -121,9 +111,7 @@ struct CodedContentTests {
             }
             try await cluster[0].put(object("c", in: Self.plain), content(Self.mebibyte))
             var counts: [[String: Int]] = []
-            for (source, target) in [
-                (object("c", in: Self.plain), object("d")), (object("a"), object("e")),
-            ] {
+            for (source, target) in [(object("c", in: Self.plain), object("d")), (object("a"), object("e"))] {
                 await cluster.wait()
                 cluster.clearLedgers()
                 _ = try await cluster[0].copy(CopyRequest(source: source, target: target))
@@ -134,10 +122,7 @@ struct CodedContentTests {
         }
     }
 
-    @Test(
-        "With a node down a stripe gets handoffs, which repair returns",
-        arguments: [(3, 8), (4, 6)]
-    )
+    @Test("With a node down a stripe gets handoffs, which repair returns", arguments: [(3, 8), (4, 6)])
     func handoffs(nodes: Int, chunks: Int) throws {
         try Self.run(nodes) { cluster in
             cluster.nodes[2].machine.crash()
@@ -200,27 +185,21 @@ struct CodedContentTests {
         try Self.run { cluster in
             cluster.nodes[2].machine.crash()
             let (body, key) = (
-                content(5 * Self.mebibyte + 1),
-                try #require(CustomerKey([UInt8](repeating: 7, count: 32)))
+                content(5 * Self.mebibyte + 1), try #require(CustomerKey([UInt8](repeating: 7, count: 32)))
             )
-            let names = [
-                object("a", in: Self.plain), object("b"), object("c"), object("d", in: Self.plain),
-            ]
+            let names = [object("a", in: Self.plain), object("b"), object("c"), object("d", in: Self.plain)]
             try await cluster[0].put(names[0], body, encryption: .customer(key))
             for (source, target) in zip(names, names.dropFirst()) {
                 var request = CopyRequest(source: source, target: target, mode: .independent)
                 request.keepsCustomerKey = true
                 #expect(try await cluster[0].copy(request).mode == .independent)
-                let reader = try await cluster[1].open(target).read(
-                    0..<UInt64(body.readableBytes),
-                    key: key
-                )
+                let reader = try await cluster[1].open(target).read(0..<UInt64(body.readableBytes), key: key)
                 var found = ByteBuffer()
                 while var piece = try await reader.next() { found.writeBuffer(&piece) }
                 #expect(found == body)
             }
-            // The first object has two chunks on two nodes, and the last the four of its source
-            // on two nodes. The two others have a stripe with its handoffs.
+            // The first object has two chunks on two nodes, and the last the four of its source on two nodes. The two
+            // others have a stripe with its handoffs.
             await cluster.wait()
             #expect(cluster.chunks == 4 + 8 + 2 * 8)
         }
@@ -238,9 +217,7 @@ struct CodedContentTests {
             cluster.nodes[2].machine.crash()
             let (upload, before) = (try await cluster[0].createUpload(object("b")), cluster.chunks)
             var parts: [PartSummary] = []
-            for range: Range<UInt64> in [
-                0..<100, 100..<8_000_000, 8_000_000..<UInt64(body.readableBytes),
-            ] {
+            for range: Range<UInt64> in [0..<100, 100..<8_000_000, 8_000_000..<UInt64(body.readableBytes)] {
                 let request = CopyPartRequest(
                     source: object("a"),
                     upload: upload,
@@ -311,10 +288,7 @@ struct CodedContentTests {
         }
     }
 
-    @Test(
-        "Any two directories of three restore coded objects, as coded; one alone reports them",
-        .slow
-    )
+    @Test("Any two directories of three restore coded objects, as coded; one alone reports them", .slow)
     func recovery() throws {
         try Self.run { old in
             let body = content(5 * Self.mebibyte)
@@ -330,18 +304,12 @@ struct CodedContentTests {
             for machine in old.nodes.map(\.machine) {
                 machine.restart()
                 sources.append(
-                    await SalvageSource(
-                        name: machine.name,
-                        rows: OfflineRows(machine.engine),
-                        disk: machine.disk
-                    )
+                    await SalvageSource(name: machine.name, rows: OfflineRows(machine.engine), disk: machine.disk)
                 )
             }
             for kept in [[0, 1], [0, 2], [1, 2], [0]] {
                 let new = try await old.another(3)
-                let summary = try await ClusterRecovery(into: new[0]).run(
-                    Salvage(kept.map { sources[$0] })
-                )
+                let summary = try await ClusterRecovery(into: new[0]).run(Salvage(kept.map { sources[$0] }))
                 await new.wait()
                 #expect(summary.losses == (kept.count == 2 ? 0 : 2))
                 guard kept.count == 2 else { continue }

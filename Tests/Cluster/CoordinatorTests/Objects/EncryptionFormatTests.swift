@@ -40,12 +40,7 @@ struct EncryptionFormatTests {
     func register() throws {
         let (node, versions) = (NodeID(high: 1, low: 2), self.keys.versions)
         var record = ClusterKeysRecord()
-        record.add(
-            .init(node: node, ids: versions.map(\.id), finished: nil),
-            keys: versions,
-            members: [node],
-            epoch: 1
-        )
+        record.add(.init(node: node, ids: versions.map(\.id), finished: nil), keys: versions, members: [node], epoch: 1)
         #expect(try record.encoded == self.page.bytes("cluster keys"))
     }
 }

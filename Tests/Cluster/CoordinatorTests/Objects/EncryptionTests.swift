@@ -23,9 +23,7 @@ struct EncryptionTests {
     }
 
     /// Gives nodes these keys, and lets all nodes report and learn.
-    private static func load(_ keys: ClusterKeys, on nodes: [Int], of cluster: TestCluster)
-        async throws
-    {
+    private static func load(_ keys: ClusterKeys, on nodes: [Int], of cluster: TestCluster) async throws {
         for index in nodes { cluster[index].metadata.keyring.load(keys) }
         for node in cluster.nodes + cluster.nodes {
             await node.coordinator.membership.raiseFormat()
@@ -61,8 +59,7 @@ struct EncryptionTests {
         "Parts from any ranges of encrypted content move no bytes, and give the right object",
         .slow,
         arguments: [
-            [0..<6_000_001, 6_000_001..<13_000_000],
-            [7_000_000..<12_999_999, 100..<6_000_000, 100..<6_000_000],
+            [0..<6_000_001, 6_000_001..<13_000_000], [7_000_000..<12_999_999, 100..<6_000_000, 100..<6_000_000],
         ] as [[Range<UInt64>]]
     )
     func ranges(_ ranges: [Range<UInt64>]) throws {
@@ -78,25 +75,16 @@ struct EncryptionTests {
                 for (index, range) in ranges.enumerated() {
                     let number = try #require(PartNumber(index + 1))
                     let copied = try await cluster[2].copyPart(
-                        CopyPartRequest(
-                            source: source,
-                            upload: upload,
-                            number: number,
-                            range: range
-                        )
+                        CopyPartRequest(source: source, upload: upload, number: number, range: range)
                     )
                     #expect(copied.mode == .reference)
                     claims.append(PartClaim(number, etag: copied.part.etag))
                     joined.writeImmutableBuffer(
-                        try #require(
-                            expected.getSlice(at: Int(range.lowerBound), length: range.count)
-                        )
+                        try #require(expected.getSlice(at: Int(range.lowerBound), length: range.count))
                     )
                 }
                 cluster.clearLedgers()
-                _ = try await cluster[0].completeUpload(
-                    CompleteUploadRequest(upload: upload, parts: claims)
-                )
+                _ = try await cluster[0].completeUpload(CompleteUploadRequest(upload: upload, parts: claims))
                 #expect(cluster.nodes.allSatisfy { $0.ledger.bodyBytes + $0.pulls.bodyBytes == 0 })
                 try await cluster[0].delete(source)
                 _ = await cluster.collectAll()
@@ -116,26 +104,14 @@ struct EncryptionTests {
         try TestCluster.run { cluster in
             func join(_ target: String, _ sources: [(String, Range<UInt64>)]) async throws {
                 let create = CreateUploadRequest(name: object(target), metadata: ObjectMetadata())
-                let upload = UploadName(
-                    object(target),
-                    try await cluster[0].createUpload(create).id
-                )
+                let upload = UploadName(object(target), try await cluster[0].createUpload(create).id)
                 var claims: [PartClaim] = []
                 for (source, range) in sources {
                     let number = try #require(PartNumber(claims.count + 1))
-                    let copy = CopyPartRequest(
-                        source: object(source),
-                        upload: upload,
-                        number: number,
-                        range: range
-                    )
-                    claims.append(
-                        PartClaim(number, etag: try await cluster[0].copyPart(copy).part.etag)
-                    )
+                    let copy = CopyPartRequest(source: object(source), upload: upload, number: number, range: range)
+                    claims.append(PartClaim(number, etag: try await cluster[0].copyPart(copy).part.etag))
                 }
-                _ = try await cluster[0].completeUpload(
-                    CompleteUploadRequest(upload: upload, parts: claims)
-                )
+                _ = try await cluster[0].completeUpload(CompleteUploadRequest(upload: upload, parts: claims))
             }
             try await Self.load(try Self.keys("a"), on: [0, 1, 2], of: cluster)
             let plain = content(6_000_000)
@@ -144,10 +120,7 @@ struct EncryptionTests {
             try await join("mixed", [("plain", 0..<6_000_000), ("secret", 0..<100_000)])
             try await join("range", [("mixed", 7..<5_000_000)])
             #expect(try await cluster[1].open(object("range")).summary.encryption == nil)
-            #expect(
-                try await cluster[1].get(object("range"))
-                    == plain.getSlice(at: 7, length: 4_999_993)
-            )
+            #expect(try await cluster[1].get(object("range")) == plain.getSlice(at: 7, length: 4_999_993))
         }
     }
 
@@ -168,9 +141,7 @@ struct EncryptionTests {
             #expect(await put() == nil)
             for keys in [ClusterKeys(), try Self.keys("b")] {
                 try await Self.load(keys, on: [2], of: cluster)
-                #expect(
-                    try await cluster[2].metadata.keyring.problem()?.hasSuffix("default 1") == true
-                )
+                #expect(try await cluster[2].metadata.keyring.problem()?.hasSuffix("default 1") == true)
                 #expect(await code { _ = try await cluster[2].get(object("o")) } == .keyUnavailable)
             }
         }
@@ -196,16 +167,10 @@ struct EncryptionTests {
             let body = Interrupted(body: TestBody(content(100))) {
                 try await other.set(.document(.encryption, BucketEncryption().encoded), of: photos)
             }
-            let request = PutRequest(
-                name: object("o"),
-                metadata: ObjectMetadata(),
-                announcedBytes: 100
-            )
+            let request = PutRequest(name: object("o"), metadata: ObjectMetadata(), announcedBytes: 100)
             #expect(await code { _ = try await cluster[0].put(request, body: body) } == .busy)
             #expect(await code { _ = try await cluster[2].get(object("o")) } == .objectNotFound)
-            #expect(
-                try await cluster[0].put(object("o"), content(100)).encryption?.kind == .managed
-            )
+            #expect(try await cluster[0].put(object("o"), content(100)).encryption?.kind == .managed)
         }
     }
 
@@ -216,15 +181,9 @@ struct EncryptionTests {
                 let lines = [("default", digit), ("billing", "c")].map {
                     "\($0) 1 " + String(repeating: $1, count: 64)
                 }
-                try await Self.load(
-                    try ClusterKeys(parsing: lines.joined(separator: "\n")),
-                    on: [index],
-                    of: cluster
-                )
+                try await Self.load(try ClusterKeys(parsing: lines.joined(separator: "\n")), on: [index], of: cluster)
             }
-            #expect(
-                try await cluster[0].metadata.keyring.record().active.map(\.name) == ["billing"]
-            )
+            #expect(try await cluster[0].metadata.keyring.record().active.map(\.name) == ["billing"])
             #expect(await code { _ = try await cluster[0].createUpload(object("o")) } == nil)
         }
     }
@@ -236,9 +195,7 @@ struct EncryptionTests {
             try await cluster[0].put(object("o"), content(10), encryption: .managed)
             let keys = try Self.keys("a", "b")
             try await Self.load(keys, on: [0, 1, 2], of: cluster)
-            let copied = try await cluster[1].copy(
-                CopyRequest(source: object("o"), target: object("p"))
-            )
+            let copied = try await cluster[1].copy(CopyRequest(source: object("o"), target: object("p")))
             #expect(copied.summary.encryption?.keyID == keys.versions[1].id)
             #expect(try await cluster[2].get(object("p")) == content(10))
         }
@@ -246,9 +203,7 @@ struct EncryptionTests {
 
     @Test(
         "An invalid key file is refused without showing a key",
-        arguments: [
-            "default 0 ", "other 1 ", "default 1 f", "default ", "default 1 KEY\ndefault 2 ",
-        ]
+        arguments: ["default 0 ", "other 1 ", "default 1 f", "default ", "default 1 KEY\ndefault 2 "]
     )
     func files(start: String) {
         let key = String(repeating: "ab", count: 32)

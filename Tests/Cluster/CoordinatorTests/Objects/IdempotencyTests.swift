@@ -50,10 +50,7 @@ struct IdempotencyTests {
         return try await coordinator.put(request, body: TestBody(body))
     }
 
-    @Test(
-        "A retried put gets its first answer, leaves a newer object, and releases its content",
-        arguments: [0, 6]
-    )
+    @Test("A retried put gets its first answer, leaves a newer object, and releases its content", arguments: [0, 6])
     func put(forwardAfter: Int) throws {
         try Self.run(forwardAfter: forwardAfter) { cluster in
             let body = content(100_000)
@@ -122,11 +119,7 @@ struct IdempotencyTests {
         }
     }
 
-    @Test(
-        "A retried deletion gets its first answer, and leaves a newer object",
-        arguments: [false, true],
-        [0, 6]
-    )
+    @Test("A retried deletion gets its first answer, and leaves a newer object", arguments: [false, true], [0, 6])
     func delete(isVersioned: Bool, forwardAfter: Int) throws {
         try Self.run(forwardAfter: forwardAfter) { cluster in
             if isVersioned { try await cluster[0].set(.versioning(.enabled), of: photos) }
@@ -193,13 +186,7 @@ struct IdempotencyTests {
                 cluster.clearLedgers()
                 let (name, syncs) = (object("\(costs.count)"), cluster.syncs.rows)
                 let trips = try await cluster.roundTrips {
-                    try await Self.put(
-                        cluster[0],
-                        content(bytes),
-                        condition,
-                        token: token,
-                        name: name
-                    )
+                    try await Self.put(cluster[0], content(bytes), condition, token: token, name: name)
                 }
                 await cluster.wait()
                 var cost = cluster.nodes[0].ledger.counts

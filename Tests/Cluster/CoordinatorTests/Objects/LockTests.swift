@@ -14,15 +14,10 @@ struct LockTests {
     private static func enable(_ cluster: TestCluster) async throws {
         let rule = LockConfiguration.DefaultRetention(.compliance, count: 1, isInYears: false)
         try await cluster[0].set(.versioning(.enabled), of: photos)
-        try await cluster[0].set(
-            .document(.objectLock, LockConfiguration(rule).encoded),
-            of: photos
-        )
+        try await cluster[0].set(.document(.objectLock, LockConfiguration(rule).encoded), of: photos)
     }
 
-    private static func delete(_ version: ObjectSummary, at node: Coordinator) async -> ClusterError
-        .Code?
-    {
+    private static func delete(_ version: ObjectSummary, at node: Coordinator) async -> ClusterError.Code? {
         await code { try await node.delete(DeleteRequest(name: Self.key, version: version.name)) }
     }
 
@@ -30,16 +25,10 @@ struct LockTests {
     func settings() throws {
         try TestCluster.run { cluster in
             let enabling = BucketSetting.document(.objectLock, LockConfiguration().encoded)
-            #expect(
-                await code { try await cluster[0].set(enabling, of: photos) }
-                    == .lockNeedsVersioning
-            )
+            #expect(await code { try await cluster[0].set(enabling, of: photos) } == .lockNeedsVersioning)
             try await Self.enable(cluster)
             for setting in [BucketSetting.versioning(.suspended), .document(.objectLock, nil)] {
-                #expect(
-                    await code { try await cluster[1].set(setting, of: photos) }
-                        == .lockNeedsVersioning
-                )
+                #expect(await code { try await cluster[1].set(setting, of: photos) } == .lockNeedsVersioning)
             }
         }
     }
@@ -97,23 +86,15 @@ struct LockTests {
         }
     }
 
-    @Test(
-        "Without a majority of agreeing clocks nothing is unlocked, and no default retention begins"
-    )
+    @Test("Without a majority of agreeing clocks nothing is unlocked, and no default retention begins")
     func disagreement() throws {
         try TestCluster.run { cluster in
             try await Self.enable(cluster)
             let stored = try await cluster[0].put(Self.key, content(10))
-            let skewed = try await cluster.skewed(1, bySeconds: 2 * Self.day).skewed(
-                2,
-                bySeconds: 4 * Self.day
-            )
+            let skewed = try await cluster.skewed(1, bySeconds: 2 * Self.day).skewed(2, bySeconds: 4 * Self.day)
             await skewed.wait()
             #expect(await Self.delete(stored, at: skewed[2]) == .timeUnconfirmed)
-            #expect(
-                await code { _ = try await skewed[2].put(Self.key, content(10)) }
-                    == .timeUnconfirmed
-            )
+            #expect(await code { _ = try await skewed[2].put(Self.key, content(10)) } == .timeUnconfirmed)
         }
     }
 }

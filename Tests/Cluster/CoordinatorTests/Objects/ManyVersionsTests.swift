@@ -43,17 +43,8 @@ struct ManyVersionsTests {
             let entry = Entry.version(VersionID(high: 2, low: UInt64(number)))
             return Garbage(entry: entry, manifest: manifest, fence: ballot)
         }
-        let record = ObjectRecord(
-            versions: versions,
-            garbage: waiting,
-            modified: HybridTime(microseconds: 1)
-        )
-        let value = RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: record.encoded,
-            hasGarbage: garbage > 0
-        )
+        let record = ObjectRecord(versions: versions, garbage: waiting, modified: HybridTime(microseconds: 1))
+        let value = RegisterValue(changeNumber: 1, recentOperations: [], body: record.encoded, hasGarbage: garbage > 0)
         for index in cluster.nodes.indices {
             let accept = RegisterRequest.accept(ballot, value, generation: generation)
             #expect(await cluster.ask(index, accept, about: key) == .accepted)
@@ -67,10 +58,7 @@ struct ManyVersionsTests {
         return try await coordinator.listVersions(request).entries.count
     }
 
-    @Test(
-        "While none can be archived a key takes 999 versions, and can still be deleted",
-        .slow
-    )
+    @Test("While none can be archived a key takes 999 versions, and can still be deleted", .slow)
     func full() throws {
         try TestCluster.run { cluster in
             for node in cluster.nodes { node.coordinator.metadata.writer.compactor = nil }
@@ -97,18 +85,13 @@ struct ManyVersionsTests {
         }
     }
 
-    @Test(
-        "999 versions of one key are deleted by five changes of its record",
-        .slow
-    )
+    @Test("999 versions of one key are deleted by five changes of its record", .slow)
     func deleteAll() throws {
         try TestCluster.run { cluster in
             for node in cluster.nodes { node.coordinator.metadata.writer.compactor = nil }
             let names = try await Self.fill(cluster, versions: Limit.objectVersions)
             cluster.clearLedgers()
-            let results = await cluster[0].delete(
-                names.map { DeleteRequest(name: Self.name, version: $0) }
-            )
+            let results = await cluster[0].delete(names.map { DeleteRequest(name: Self.name, version: $0) })
             await cluster.wait()
             #expect(cluster.nodes[0].ledger.counts["accept object"] == 5 * 3)
             let deleted = try results.map { try $0.get() }
@@ -125,11 +108,7 @@ struct ManyVersionsTests {
             let requests = [
                 DeleteRequest(name: Self.name, version: names[2]),
                 DeleteRequest(name: Self.name, version: unknown),
-                DeleteRequest(
-                    name: Self.name,
-                    version: names[1],
-                    condition: .matches(etag: "another")
-                ),
+                DeleteRequest(name: Self.name, version: names[1], condition: .matches(etag: "another")),
                 DeleteRequest(name: Self.name),
                 DeleteRequest(name: object("other"), version: names[0]),
                 DeleteRequest(name: Self.name, version: names[0]),
@@ -154,10 +133,7 @@ struct ManyVersionsTests {
             let new = try await cluster[0].put(Self.name, content(10)).name
             #expect(try await cluster[1].allVersions() == [new] + old)
             for number in [0, 500, 999] {
-                #expect(
-                    try await cluster[2].open(Self.name, version: old[number]).summary.etag
-                        == "e\(number)"
-                )
+                #expect(try await cluster[2].open(Self.name, version: old[number]).summary.etag == "e\(number)")
             }
         }
     }
@@ -172,10 +148,7 @@ struct ManyVersionsTests {
                 let version = try await cluster[0].put(Self.name, content(10_000)).name
                 requests.append(DeleteRequest(name: Self.name, version: version))
             }
-            #expect(
-                try await cluster[0].delete(requests).map { try $0.get().version }
-                    == requests.map(\.version)
-            )
+            #expect(try await cluster[0].delete(requests).map { try $0.get().version } == requests.map(\.version))
             #expect(try await Self.versions(cluster[1]) == 0)
         }
     }
@@ -189,9 +162,7 @@ struct ManyVersionsTests {
             for seed in UInt64(1)...2 {
                 names.append(try await cluster[0].put(Self.name, content(10_000, seed: seed)).name)
             }
-            let results = await cluster[0].delete(
-                names.map { DeleteRequest(name: Self.name, version: $0) }
-            )
+            let results = await cluster[0].delete(names.map { DeleteRequest(name: Self.name, version: $0) })
             #expect(try results[0].get().version == names[0])
             #expect(await code { _ = try results[1].get() } == .busy)
             #expect(try await cluster[1].get(Self.name) == content(10_000, seed: 2))

@@ -9,15 +9,11 @@ import Testing
 struct ObjectTests {
     /// Lengths around the limits of inline content, blocks and chunks.
     static let lengths = [
-        0, 1, Limit.inlineBytes, Limit.inlineBytes + 1, Limit.blockBytes, Limit.blockBytes + 1,
-        Limit.chunkBytes, Limit.chunkBytes + 1, 2 * Limit.chunkBytes + 77,
+        0, 1, Limit.inlineBytes, Limit.inlineBytes + 1, Limit.blockBytes, Limit.blockBytes + 1, Limit.chunkBytes,
+        Limit.chunkBytes + 1, 2 * Limit.chunkBytes + 77,
     ]
 
-    @Test(
-        "An object put through one node is read through any, byte for byte",
-        .slow,
-        arguments: lengths
-    )
+    @Test("An object put through one node is read through any, byte for byte", .slow, arguments: lengths)
     func roundTrip(length: Int) throws {
         try TestCluster.run { cluster in
             let body = content(length)
@@ -46,10 +42,7 @@ struct ObjectTests {
                 ranges.append(start..<Int.random(in: start...length, using: &random))
             }
             for range in ranges {
-                let read = try await cluster[1].get(
-                    object("a"),
-                    UInt64(range.lowerBound)..<UInt64(range.upperBound)
-                )
+                let read = try await cluster[1].get(object("a"), UInt64(range.lowerBound)..<UInt64(range.upperBound))
                 let expected = body.getSlice(at: range.lowerBound, length: range.count)
                 #expect(read == expected, "\(range)")
             }
@@ -122,10 +115,7 @@ struct ObjectTests {
             try await cluster[0].put(object("a"), content(100_000))
             try await cluster[1].delete(object("a"))
             for node in cluster.nodes {
-                #expect(
-                    await code { _ = try await node.coordinator.open(object("a")) }
-                        == .objectNotFound
-                )
+                #expect(await code { _ = try await node.coordinator.open(object("a")) } == .objectNotFound)
             }
             try await cluster[2].delete(object("a"))
             try await cluster[2].delete(object("never"))
@@ -138,10 +128,7 @@ struct ObjectTests {
     func conditions() throws {
         try TestCluster.run { cluster in
             let first = try await cluster[0].put(object("a"), content(10), .absent)
-            #expect(
-                await code { try await cluster[1].put(object("a"), content(20), .absent) }
-                    == .preconditionFailed
-            )
+            #expect(await code { try await cluster[1].put(object("a"), content(20), .absent) } == .preconditionFailed)
             #expect(
                 await code {
                     try await cluster[1].put(object("a"), content(20), .matches(etag: "0"))
@@ -157,20 +144,14 @@ struct ObjectTests {
             #expect(try await cluster[2].get(object("a")) == content(20))
             #expect(
                 await code {
-                    try await cluster[0].delete(
-                        object("a"),
-                        condition: .matches(etag: first.etag)
-                    )
+                    try await cluster[0].delete(object("a"), condition: .matches(etag: first.etag))
                 } == .preconditionFailed
             )
             #expect(cluster.chunks == 0)
         }
     }
 
-    @Test(
-        "Of many concurrent conditional creations of an object, one succeeds",
-        arguments: UInt64(0)..<5
-    )
+    @Test("Of many concurrent conditional creations of an object, one succeeds", arguments: UInt64(0)..<5)
     func oneWinner(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             let winners = await withTaskGroup(of: Int?.self) { group in
@@ -195,10 +176,7 @@ struct ObjectTests {
         }
     }
 
-    @Test(
-        "A write with a promise that others have long exceeded has a known outcome",
-        arguments: UInt64(0)..<10
-    )
+    @Test("A write with a promise that others have long exceeded has a known outcome", arguments: UInt64(0)..<10)
     func stalePromise(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             var faults = LinkFaults.none
@@ -218,17 +196,9 @@ struct ObjectTests {
     func brokenBody() throws {
         try TestCluster.run { cluster in
             let body = TestBody(content(Limit.chunkBytes * 2), breaksOff: true)
-            let request = PutRequest(
-                name: object("a"),
-                metadata: ObjectMetadata(),
-                announcedBytes: nil
-            )
-            #expect(
-                await code { _ = try await cluster[0].put(request, body: body) } == .bodyInvalid
-            )
-            #expect(
-                await code { _ = try await cluster[1].open(object("a")) } == .objectNotFound
-            )
+            let request = PutRequest(name: object("a"), metadata: ObjectMetadata(), announcedBytes: nil)
+            #expect(await code { _ = try await cluster[0].put(request, body: body) } == .bodyInvalid)
+            #expect(await code { _ = try await cluster[1].open(object("a")) } == .objectNotFound)
             await cluster.wait(.seconds(30))
             #expect(cluster.chunks == 0)
         }

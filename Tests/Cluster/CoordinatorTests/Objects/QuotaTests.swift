@@ -20,22 +20,16 @@ struct QuotaTests {
     }
 
     /// Puts 1,000 bytes through each of these nodes at the same time; returns how many are stored.
-    private static func put(through nodes: [Int], _ cluster: TestCluster, _ prefix: String = "")
-        async -> Int
-    {
-        let codes = await cluster.simulator.environment().background.map(
-            Array(nodes.enumerated()),
-            width: nodes.count
-        ) { number, node in
+    private static func put(through nodes: [Int], _ cluster: TestCluster, _ prefix: String = "") async -> Int {
+        let codes = await cluster.simulator.environment().background.map(Array(nodes.enumerated()), width: nodes.count)
+        { number, node in
             await code { try await cluster[node].put(object("\(prefix)\(number)"), content(1_000)) }
         }
         #expect(codes.allSatisfy { $0 == .some(nil) || $0 == .quotaExceeded })
         return codes.count { $0 == .some(nil) }
     }
 
-    @Test(
-        "One node never exceeds a quota; each other adds at most the room that it saw"
-    )
+    @Test("One node never exceeds a quota; each other adds at most the room that it saw")
     func bound() throws {
         try TestCluster.run { cluster in
             try await Self.limit(cluster, bytes: 10_000)
@@ -55,11 +49,7 @@ struct QuotaTests {
         try TestCluster.run { cluster in
             try await Self.limit(cluster, bytes: 30_000)
             func put(_ bytes: Int) async -> ClusterError.Code? {
-                var request = PutRequest(
-                    name: object("a"),
-                    metadata: ObjectMetadata(),
-                    announcedBytes: UInt64(bytes)
-                )
+                var request = PutRequest(name: object("a"), metadata: ObjectMetadata(), announcedBytes: UInt64(bytes))
                 request.token = ClientToken("one", accessKey: "alice")
                 return await code {
                     _ = try await cluster[0].put(request, body: TestBody(content(bytes)))
@@ -122,19 +112,10 @@ struct QuotaTests {
     func refusal() throws {
         try TestCluster.run { cluster in
             try await Self.limit(cluster, bytes: 100_000)
-            func put(_ bytes: Int, announced: UInt64?, breaksOff: Bool = false) async
-                -> ClusterError.Code?
-            {
-                let request = PutRequest(
-                    name: object("a"),
-                    metadata: ObjectMetadata(),
-                    announcedBytes: announced
-                )
+            func put(_ bytes: Int, announced: UInt64?, breaksOff: Bool = false) async -> ClusterError.Code? {
+                let request = PutRequest(name: object("a"), metadata: ObjectMetadata(), announcedBytes: announced)
                 return await code {
-                    _ = try await cluster[0].put(
-                        request,
-                        body: TestBody(content(bytes), breaksOff: breaksOff)
-                    )
+                    _ = try await cluster[0].put(request, body: TestBody(content(bytes), breaksOff: breaksOff))
                 }
             }
             cluster.clearLedgers()

@@ -20,9 +20,7 @@ struct RenameTests {
     /// Content that is too long to be inline, by its number.
     private static func body(_ number: UInt64) -> ByteBuffer { content(20_000, seed: number) }
 
-    private static func run(
-        _ body: @escaping @Sendable (TestCluster) async throws -> Void
-    ) throws {
+    private static func run(_ body: @escaping @Sendable (TestCluster) async throws -> Void) throws {
         try TestCluster.run(settings: { $0.maintenance.orphanAge = .zero }, body)
     }
 
@@ -47,10 +45,7 @@ struct RenameTests {
         return found
     }
 
-    private static func pending(
-        _ name: ObjectName,
-        _ cluster: TestCluster
-    ) async throws -> PendingRename? {
+    private static func pending(_ name: ObjectName, _ cluster: TestCluster) async throws -> PendingRename? {
         let bucket = try await cluster[1].metadata.bucketRecord(photos)
         let key = RegisterKey.object(bucket.id, name.key)
         return try ObjectRecord(try await cluster[1].metadata.read(key).value).pending
@@ -62,9 +57,7 @@ struct RenameTests {
         to target: ObjectName = target,
         refusing refusal: @escaping @Sendable (ObjectSummary?) -> WriteRefusal? = { _ in nil }
     ) async throws -> ObjectSummary {
-        try await coordinator.rename(
-            RenameRequest(source.key, to: target.key, in: photos, targetCheck: refusal)
-        )
+        try await coordinator.rename(RenameRequest(source.key, to: target.key, in: photos, targetCheck: refusal))
     }
 
     @Test("A renamed object keeps all but its key, moves no content, and replaces the target")
@@ -72,12 +65,7 @@ struct RenameTests {
         try Self.run { cluster in
             try await cluster[0].put(Self.target, Self.body(2))
             let put = try await cluster[0].put(Self.source, Self.body(1))
-            let tagged = try await cluster[1].edit(
-                Self.source,
-                nil,
-                .tags([Tag(key: "k", value: "v")]),
-                ifStill: nil
-            )
+            let tagged = try await cluster[1].edit(Self.source, nil, .tags([Tag(key: "k", value: "v")]), ifStill: nil)
             await cluster.wait()
             let renamed = try await Self.rename(cluster[1])
             #expect(renamed.etag == put.etag && renamed.modified == put.modified)
@@ -220,9 +208,7 @@ struct RenameTests {
 
     private static func perform(_ doing: Doing, by coordinator: Coordinator) async throws {
         func copy(_ source: String, _ target: String) async throws {
-            _ = try await coordinator.copy(
-                CopyRequest(source: object(source), target: object(target))
-            )
+            _ = try await coordinator.copy(CopyRequest(source: object(source), target: object(target)))
         }
         func complete(_ name: ObjectName) async throws {
             let upload = try await coordinator.createUpload(name)
@@ -270,11 +256,7 @@ struct RenameTests {
             }
             await step.reached(.rename)
             let isCommitted = halt != .offered
-            try await body(
-                cluster,
-                step,
-                isCommitted ? ["b": 1, "c": 3] : ["a": 1, "b": 2, "c": 3]
-            )
+            try await body(cluster, step, isCommitted ? ["b": 1, "c": 3] : ["a": 1, "b": 2, "c": 3])
         }
     }
 
@@ -321,10 +303,7 @@ struct RenameTests {
         }
     }
 
-    @Test(
-        "Garbage collection on other nodes resolves a rename whose coordinator has crashed",
-        arguments: Halt.allCases
-    )
+    @Test("Garbage collection on other nodes resolves a rename whose coordinator has crashed", arguments: Halt.allCases)
     func died(halt: Halt) throws {
         try Self.halted(halt) { cluster, _, keys in
             cluster.nodes[0].machine.crash()

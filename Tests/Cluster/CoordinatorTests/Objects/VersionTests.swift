@@ -43,15 +43,11 @@ struct VersionTests {
         switch entry {
         case .commonPrefix(let prefix): String(decoding: prefix, as: UTF8.self) + " *"
         case .version(let version):
-            "\(version.key) \(version.name)" + (version.isMarker ? " marker" : "")
-                + (version.isLatest ? " latest" : "")
+            "\(version.key) \(version.name)" + (version.isMarker ? " marker" : "") + (version.isLatest ? " latest" : "")
         }
     }
 
-    private static func get(
-        _ coordinator: Coordinator,
-        _ version: VersionName?
-    ) async throws -> ByteBuffer {
+    private static func get(_ coordinator: Coordinator, _ version: VersionName?) async throws -> ByteBuffer {
         let found = try await coordinator.open(Self.key, version: version)
         let reader = found.read(0..<found.summary.size)
         var content = ByteBuffer()
@@ -69,23 +65,16 @@ struct VersionTests {
             let null = try await cluster[0].put(Self.key, content(100_000, seed: 1))
             #expect(null.name == nil)
             try await cluster[1].set(.versioning(.enabled), of: photos)
-            let first = try Self.name(
-                await cluster[2].put(Self.key, content(100_000, seed: 2))
-            )
+            let first = try Self.name(await cluster[2].put(Self.key, content(100_000, seed: 2)))
             let second = try Self.name(await cluster[0].put(Self.key, content(10, seed: 3)))
             for node in cluster.nodes.map(\.coordinator) {
                 #expect(try await Self.get(node, nil) == content(10, seed: 3))
                 #expect(try await Self.get(node, second) == content(10, seed: 3))
                 #expect(try await Self.get(node, first) == content(100_000, seed: 2))
                 #expect(try await Self.get(node, .null) == content(100_000, seed: 1))
-                #expect(
-                    try await Self.list(node)
-                        == ["o \(second) latest", "o \(first)", "o null"]
-                )
+                #expect(try await Self.list(node) == ["o \(second) latest", "o \(first)", "o null"])
                 let unknown = VersionName.id(VersionID(high: 1, low: 2))
-                #expect(
-                    await code { _ = try await Self.get(node, unknown) } == .versionNotFound
-                )
+                #expect(await code { _ = try await Self.get(node, unknown) } == .versionNotFound)
             }
             await cluster.collectAll()
             #expect(try await Self.get(cluster[1], .null) == content(100_000, seed: 1))
@@ -108,19 +97,12 @@ struct VersionTests {
                 } catch let error as ClusterError {
                     #expect(error.code == .objectNotFound && error.marker?.name == marker)
                 }
-                #expect(
-                    await code { _ = try await node.open(Self.key, version: marker) }
-                        == .versionIsMarker
-                )
+                #expect(await code { _ = try await node.open(Self.key, version: marker) } == .versionIsMarker)
                 #expect(try await node.list(ListRequest(bucket: photos)).entries.isEmpty)
-                #expect(
-                    try await Self.list(node) == ["o \(marker) marker latest", "o \(made)"]
-                )
+                #expect(try await Self.list(node) == ["o \(marker) marker latest", "o \(made)"])
             }
             #expect(await code { try await cluster[0].deleteBucket(photos) } == .bucketNotEmpty)
-            let removed = try await cluster[0].delete(
-                DeleteRequest(name: Self.key, version: marker)
-            )
+            let removed = try await cluster[0].delete(DeleteRequest(name: Self.key, version: marker))
             #expect(removed == DeleteResult(version: marker, isMarker: true))
             #expect(try await Self.get(cluster[1], nil) == content(70_000))
             let gone = try await cluster[1].delete(DeleteRequest(name: Self.key, version: made))
@@ -140,9 +122,7 @@ struct VersionTests {
     func markerCounts() throws {
         try TestCluster.run { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)
-            let marker = try #require(
-                try await cluster[1].delete(Self.key, condition: .none).version
-            )
+            let marker = try #require(try await cluster[1].delete(Self.key, condition: .none).version)
             #expect(await code { try await cluster[2].deleteBucket(photos) } == .bucketNotEmpty)
             try await cluster[2].delete(DeleteRequest(name: Self.key, version: marker))
             try await cluster[0].deleteBucket(photos)
@@ -164,9 +144,7 @@ struct VersionTests {
             #expect(try await Self.get(cluster[1], kept) == content(100_000, seed: 2))
             let hidden = try await cluster[1].delete(Self.key, condition: .none)
             #expect(hidden == DeleteResult(version: .null, isMarker: true))
-            #expect(
-                try await Self.list(cluster[0]) == ["o null marker latest", "o \(kept)"]
-            )
+            #expect(try await Self.list(cluster[0]) == ["o null marker latest", "o \(kept)"])
             await cluster.collectAll()
             #expect(cluster.chunks == 3, "One content is left, on three nodes.")
             #expect(try await Self.get(cluster[2], kept) == content(100_000, seed: 2))
@@ -206,10 +184,7 @@ struct VersionTests {
             let stored = try await cluster[2].copyPart(part)
             #expect(stored.source.name == copied.summary.name)
             let done = try await cluster[0].completeUpload(
-                CompleteUploadRequest(
-                    upload: name,
-                    parts: [PartClaim(number, etag: stored.part.etag)]
-                )
+                CompleteUploadRequest(upload: name, parts: [PartClaim(number, etag: stored.part.etag)])
             )
             guard case .completed(let made) = done else {
                 Issue.record("The upload was refused.")
@@ -233,9 +208,7 @@ struct VersionTests {
             try await cluster[1].put(Self.key, content(2_049))
             await cluster.wait()
             #expect(cluster.chunks == 3)
-            let copied = try await cluster[2].copy(
-                CopyRequest(source: object("a", in: other), target: Self.key)
-            )
+            let copied = try await cluster[2].copy(CopyRequest(source: object("a", in: other), target: Self.key))
             #expect(copied.mode == .independent)
             await cluster.wait()
             #expect(cluster.chunks == 6)
@@ -251,29 +224,17 @@ struct VersionTests {
         try TestCluster.run { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)
             let first = try await cluster[0].put(Self.key, content(10, seed: 1), .absent)
-            #expect(
-                await code { try await cluster[1].put(Self.key, content(5), .absent) }
-                    == .preconditionFailed
-            )
+            #expect(await code { try await cluster[1].put(Self.key, content(5), .absent) } == .preconditionFailed)
             try await cluster[1].put(Self.key, content(10, seed: 2))
             let matching = WriteCondition.matches(etag: first.etag)
-            #expect(
-                await code { try await cluster[1].put(Self.key, content(5), matching) }
-                    == .preconditionFailed
-            )
+            #expect(await code { try await cluster[1].put(Self.key, content(5), matching) } == .preconditionFailed)
             try await cluster[2].delete(Self.key, condition: .none)
-            #expect(
-                await code { try await cluster[1].put(Self.key, content(5), matching) }
-                    == .objectNotFound
-            )
+            #expect(await code { try await cluster[1].put(Self.key, content(5), matching) } == .objectNotFound)
             try await cluster[1].put(Self.key, content(6), .absent)
         }
     }
 
-    @Test(
-        "Pages of versions of any size contain all of them exactly once",
-        arguments: UInt64(0)..<4
-    )
+    @Test("Pages of versions of any size contain all of them exactly once", arguments: UInt64(0)..<4)
     func listing(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             var random = SimulatedRuntime.SplitMix64(seed: seed)
@@ -293,28 +254,19 @@ struct VersionTests {
                 }
                 versions[key, default: []].insert(made, at: 0)
             }
-            for (prefix, delimiter) in [
-                ("", nil), ("", "/"), ("c/", "/"), ("a", nil), ("q", nil), ("", "b"),
-            ] as [(String, String?)] {
+            for (prefix, delimiter) in [("", nil), ("", "/"), ("c/", "/"), ("a", nil), ("q", nil), ("", "b")]
+                as [(String, String?)]
+            {
                 let expected = Self.expected(versions, prefix, delimiter)
                 for limit in [1, 2, 7, 1_000] {
-                    let listed = try await Self.list(
-                        cluster[limit],
-                        prefix: prefix,
-                        delimiter: delimiter,
-                        limit: limit
-                    )
+                    let listed = try await Self.list(cluster[limit], prefix: prefix, delimiter: delimiter, limit: limit)
                     #expect(listed == expected, "\(prefix) \(delimiter ?? "-") by \(limit)")
                 }
             }
         }
     }
 
-    private static func expected(
-        _ versions: [String: [String]],
-        _ prefix: String,
-        _ delimiter: String?
-    ) -> [String] {
+    private static func expected(_ versions: [String: [String]], _ prefix: String, _ delimiter: String?) -> [String] {
         var entries: [String] = []
         let keys = versions.keys.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
         for key in keys where key.hasPrefix(prefix) {
@@ -355,10 +307,7 @@ struct VersionTests {
         }
     }
 
-    @Test(
-        "After versioning is enabled no write destroys a version, not even a concurrent one",
-        arguments: 0..<6
-    )
+    @Test("After versioning is enabled no write destroys a version, not even a concurrent one", arguments: 0..<6)
     func race(group: UInt64) throws {
         for seed in group * 8..<group * 8 + 8 {
             try TestCluster.run(seed: 1_000 + seed) { cluster in
@@ -379,11 +328,11 @@ struct VersionTests {
         }
     }
 
-    /// Puts through all nodes while versioning is enabled: versions that are put after that has
-    /// returned stay, and so does the last one before.
+    /// Puts through all nodes while versioning is enabled: versions that are put after that has returned stay, and so
+    /// does the last one before.
     ///
-    /// To a key that all write, and to keys that one node writes alone: its accepts are sent
-    /// without revalidating the bucket.
+    /// To a key that all write, and to keys that one node writes alone: its accepts are sent without revalidating the
+    /// bucket.
     private static func race(_ cluster: TestCluster, _ seed: UInt64) async throws {
         let progress = RaceProgress()
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -403,9 +352,7 @@ struct VersionTests {
                                 content(size, seed: UInt64(writer * 100 + round))
                             )
                             await progress.end(key.key, put, isLate: isLate)
-                        } catch let error as ClusterError
-                            where [.busy, .outcomeUnknown].contains(error.code)
-                        {
+                        } catch let error as ClusterError where [.busy, .outcomeUnknown].contains(error.code) {
                             continue
                         }
                     }

@@ -53,10 +53,7 @@ struct RebuildTests {
         cluster.nodes[index].storage.chunkStatistics.chunks
     }
 
-    @Test(
-        "A round that finds nothing sends at most 10 messages for 1,000 chunks",
-        arguments: [3, 5]
-    )
+    @Test("A round that finds nothing sends at most 10 messages for 1,000 chunks", arguments: [3, 5])
     func quietRound(nodes: Int) throws {
         try TestCluster.run(nodes, disks: 2) { cluster in
             for node in cluster.nodes { await node.coordinator.membership.raiseFormat() }
@@ -141,10 +138,7 @@ struct RebuildTests {
     func scrubAfterRestart() throws {
         try TestCluster.run(1) { cluster in
             for number in 0..<12 {
-                try await cluster[0].put(
-                    object("\(number)"),
-                    content(1 << 20, seed: UInt64(number))
-                )
+                try await cluster[0].put(object("\(number)"), content(1 << 20, seed: UInt64(number)))
             }
             await cluster.wait()
             #expect(await !cluster[0].maintenance.repair.scrubChunks())
@@ -249,8 +243,7 @@ struct RebuildTests {
             faults.delayMicroseconds = 100_000...100_000
             cluster.network.setFaults(faults)
             let repair = cluster[0].maintenance.repair
-            let share = try #require(await repair.redundancy.check())
-                .share(of: cluster.nodes[0].storage.id)
+            let share = try #require(await repair.redundancy.check()).share(of: cluster.nodes[0].storage.id)
             cluster.nodes[0].start([RepairRoundWorker(repair)])
             for _ in 0..<60 {
                 await cluster.wait(.seconds(3))

@@ -32,10 +32,7 @@ struct SurveyTests {
 
     private static func put(_ count: Int, _ cluster: TestCluster) async throws {
         for number in 0..<count {
-            try await cluster[0].put(
-                object("k\(number)"),
-                content(Self.bytes, seed: UInt64(number))
-            )
+            try await cluster[0].put(object("k\(number)"), content(Self.bytes, seed: UInt64(number)))
         }
         await cluster.wait()
     }
@@ -87,16 +84,12 @@ struct SurveyTests {
             }
             cluster.clearLedgers()
             _ = try await cluster[0].complete(upload, [part])
-            #expect(
-                !cluster.nodes[0].ledger.entries.contains { $0.request.hasPrefix("have chunks") }
-            )
+            #expect(!cluster.nodes[0].ledger.entries.contains { $0.request.hasPrefix("have chunks") })
             #expect(try await cluster[2].get(object("a")) == content(Self.bytes))
         }
     }
 
-    @Test(
-        "A completion with a lost part is refused, before and after a round, until it is sent again"
-    )
+    @Test("A completion with a lost part is refused, before and after a round, until it is sent again")
     func lostPart() throws {
         try Self.run { cluster in
             let upload = try await cluster[0].createUpload(object("a"))
@@ -117,9 +110,7 @@ struct SurveyTests {
         }
     }
 
-    @Test(
-        "Lost objects and their copies are listed, block no stop, and count until they are deleted"
-    )
+    @Test("Lost objects and their copies are listed, block no stop, and count until they are deleted")
     func lostObjects() throws {
         try Self.run { cluster in
             try await Self.put(2, cluster)

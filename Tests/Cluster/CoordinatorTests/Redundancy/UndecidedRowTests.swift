@@ -14,10 +14,7 @@ import Testing
 
 /// Rows that some replicas lack: the write of a minority, and the rows of a full node.
 struct UndecidedRowTests {
-    @Test(
-        "Anti-entropy decides the write of one replica, on that replica or on another",
-        arguments: 0...2
-    )
+    @Test("Anti-entropy decides the write of one replica, on that replica or on another", arguments: 0...2)
     func decided(comparing index: Int) throws {
         try TestCluster.run { cluster in
             try await cluster[0].put(object("a"), content(10))

@@ -135,9 +135,11 @@ struct RestoreTests {
     private struct MarkingAuthority: JobAuthority {
         func accepts(_ sender: JobSender) -> Bool { true }
 
-        func rights(of job: JobRecord, source: BucketSummary, target: BucketSummary) -> Result<
-            any JobRights, JobProblem
-        > { .success(AllRights()) }
+        func rights(
+            of job: JobRecord,
+            source: BucketSummary,
+            target: BucketSummary
+        ) -> Result<any JobRights, JobProblem> { .success(AllRights()) }
 
         func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList {
             AccessList(owner: settings[.publicAccessBlock] == nil ? "open" : "blocked")
@@ -171,10 +173,7 @@ struct RestoreTests {
             try await cluster.put(["a": 1])
             let snapshot = try await cluster.snapshot()
             let rule = LockConfiguration.DefaultRetention(.compliance, count: 1, isInYears: false)
-            try await cluster[0].set(
-                .document(.objectLock, LockConfiguration(rule).encoded),
-                of: photos
-            )
+            try await cluster[0].set(.document(.objectLock, LockConfiguration(rule).encoded), of: photos)
             try await cluster.put(["a": 2, "b": 3])
             try await cluster.end(of: cluster.rollBack(to: snapshot).job)
             #expect(try await cluster.sizes() == ["a": 1])
@@ -198,18 +197,13 @@ struct RestoreTests {
             try await cluster.put(["a": 1])
             let snapshot = try await cluster.snapshot()
             let held = try await cluster[0].edit(object("a"), nil, .legalHold(true), ifStill: nil)
-            #expect(
-                try await cluster.end(of: cluster.rollBack(to: snapshot).job).progress.total.keys
-                    == 0
-            )
+            #expect(try await cluster.end(of: cluster.rollBack(to: snapshot).job).progress.total.keys == 0)
             #expect(try await cluster[1].open(object("a")).summary == held)
 
             // That also holds for what an earlier rollback has restored, but not after new tags.
             try await cluster.put(["a": 2])
             try await cluster.end(of: cluster.rollBack(to: snapshot).job)
-            for (edit, keys) in [
-                (VersionEdit.legalHold(true), 0), (.tags([Tag(key: "k", value: "v")]), 1),
-            ] {
+            for (edit, keys) in [(VersionEdit.legalHold(true), 0), (.tags([Tag(key: "k", value: "v")]), 1)] {
                 _ = try await cluster[0].edit(object("a"), nil, edit, ifStill: nil)
                 let job = try await cluster.end(of: cluster.rollBack(to: snapshot).job)
                 #expect(job.progress.total.keys == keys)
@@ -278,9 +272,7 @@ struct RestoreTests {
             let failpoints = DelayedFailpoints(of: 0, in: cluster)
             failpoints.arm(.job, after: 13)
             let job =
-                forks
-                ? try await Self.startFork(cluster, at: snapshot)
-                : try await cluster.rollBack(to: snapshot).job
+                forks ? try await Self.startFork(cluster, at: snapshot) : try await cluster.rollBack(to: snapshot).job
             await failpoints.reached(.job)
             cluster.nodes[0].machine.crash()
             cluster.network.crashed(cluster.nodes[0].storage.id)
@@ -293,14 +285,7 @@ struct RestoreTests {
         #expect(await code { try await node.put(object("b"), content(bytes)) } == .quotaExceeded)
     }
 
-    private static func startFork(_ cluster: TestCluster, at snapshot: Snapshot? = nil) async throws
-        -> JobRecord
-    {
-        try await cluster[0].snapshots.fork(
-            photos,
-            at: snapshot?.version,
-            as: Self.fork,
-            for: .administrator
-        )
+    private static func startFork(_ cluster: TestCluster, at snapshot: Snapshot? = nil) async throws -> JobRecord {
+        try await cluster[0].snapshots.fork(photos, at: snapshot?.version, as: Self.fork, for: .administrator)
     }
 }

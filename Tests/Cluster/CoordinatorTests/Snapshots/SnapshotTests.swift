@@ -40,9 +40,7 @@ struct SnapshotTests {
             try await cluster.delete(first)
             await cluster.collectAll()
             #expect(await code { _ = try await cluster.sizes(in: first) } == .snapshotNotFound)
-            #expect(
-                try await cluster.sizes(in: second) == ["a": 31_000, "b": 40_000, "c": 10, "d": 20]
-            )
+            #expect(try await cluster.sizes(in: second) == ["a": 31_000, "b": 40_000, "c": 10, "d": 20])
             #expect(cluster.chunks == 2 * 3)
             try await cluster.delete(second)
             await cluster.collectAll()
@@ -51,10 +49,7 @@ struct SnapshotTests {
         }
     }
 
-    @Test(
-        "Messages, round trips and syncs of a snapshot do not depend on the number of keys",
-        .slow
-    )
+    @Test("Messages, round trips and syncs of a snapshot do not depend on the number of keys", .slow)
     func cost() throws {
         try TestCluster.runWithSnapshots(countsRoundTrips: true) { cluster in
             var costs: [[String: Int]] = []
@@ -74,8 +69,8 @@ struct SnapshotTests {
             #expect(costs[0] == costs[1])
             #expect(
                 costs[0] == [
-                    "digests": 6, "read bucket": 2, "prepare bucket": 6, "accept bucket": 9,
-                    "fence": 3, "round trips": 9, "syncs": 18,
+                    "digests": 6, "read bucket": 2, "prepare bucket": 6, "accept bucket": 9, "fence": 3,
+                    "round trips": 9, "syncs": 18,
                 ]
             )
         }
@@ -127,10 +122,7 @@ struct SnapshotTests {
             try await cluster.put(["hot": 1])
             let isDone = Atomic(false)
             let seen = Mutex<[(Snapshot, [String: Int])]>([])
-            let codes = await cluster.simulator.environment().background.map(
-                Array(0...9),
-                width: 10
-            ) { role in
+            let codes = await cluster.simulator.environment().background.map(Array(0...9), width: 10) { role in
                 await code {
                     defer { isDone.store(true, ordering: .relaxed) }
                     var round = 0
@@ -154,10 +146,7 @@ struct SnapshotTests {
         }
     }
 
-    @Test(
-        "If its coordinator crashes at any step, writes go on and no snapshot is half made",
-        .slow
-    )
+    @Test("If its coordinator crashes at any step, writes go on and no snapshot is half made", .slow)
     func crashes() throws {
         let count = Mutex(0)
         try TestCluster.runWithSnapshots { cluster in
@@ -225,17 +214,14 @@ struct SnapshotTests {
     func priority() throws {
         try TestCluster.runWithSnapshots { cluster in
             let isDone = Atomic(false)
-            _ = await cluster.simulator.environment().background.map(Array(0...12), width: 13) {
-                role in
+            _ = await cluster.simulator.environment().background.map(Array(0...12), width: 13) { role in
                 while role > 0, !isDone.load(ordering: .relaxed) {
                     try? await cluster.delete(cluster.snapshot(at: role))
                 }
                 guard role == 0 else { return }
                 let request = SnapshotRequest(of: photos, name: nil, isProtected: true)
                 for _ in 0..<5 {
-                    #expect(
-                        await code { _ = try await cluster[0].snapshots.create(request) } == nil
-                    )
+                    #expect(await code { _ = try await cluster[0].snapshots.create(request) } == nil)
                 }
                 isDone.store(true, ordering: .relaxed)
             }
@@ -255,17 +241,11 @@ struct SnapshotTests {
             let kept = try await cluster[0].snapshots.create(protected).snapshot
             #expect(
                 await code {
-                    try await cluster[0].snapshots.delete(
-                        kept.version,
-                        of: photos,
-                        asAdministrator: false
-                    )
+                    try await cluster[0].snapshots.delete(kept.version, of: photos, asAdministrator: false)
                 } == .snapshotProtected
             )
             try await cluster[1].delete(object("a"))
-            #expect(
-                try await cluster.sizes(in: snapshots[7]) == ["a": Limit.versionedInlineBytes - 7]
-            )
+            #expect(try await cluster.sizes(in: snapshots[7]) == ["a": Limit.versionedInlineBytes - 7])
         }
     }
 

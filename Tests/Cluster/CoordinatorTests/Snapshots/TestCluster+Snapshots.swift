@@ -39,9 +39,7 @@ extension TestCluster {
     }
 
     /// The sizes of all objects of a bucket or a snapshot, by key; each object is also read.
-    func sizes(of name: BucketName = photos, in snapshot: Snapshot? = nil) async throws -> [String:
-        Int]
-    {
+    func sizes(of name: BucketName = photos, in snapshot: Snapshot? = nil) async throws -> [String: Int] {
         var request = ListRequest(bucket: name)
         request.snapshot = snapshot?.generation
         var sizes: [String: Int] = [:]
@@ -95,9 +93,11 @@ extension TestCluster {
     }
 
     /// Starts a rollback of all keys with a prefix.
-    func rollBack(_ prefix: String = "", to snapshot: Snapshot, keepsUndo: Bool = true) async throws
-        -> (job: JobRecord, undo: Snapshot?)
-    {
+    func rollBack(
+        _ prefix: String = "",
+        to snapshot: Snapshot,
+        keepsUndo: Bool = true
+    ) async throws -> (job: JobRecord, undo: Snapshot?) {
         try await self[0].snapshots.rollBack(
             try #require(KeyPrefix(prefix, in: photos)),
             to: snapshot.version,

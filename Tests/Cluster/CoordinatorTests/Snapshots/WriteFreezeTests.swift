@@ -12,9 +12,10 @@ import Testing
 /// What others may do during a rollback: the rules RESTORE-6 and RESTORE-7.
 struct WriteFreezeTests {
     /// Starts a rollback of `p/` on node 0, which waits before it restores `p/a` from 2 bytes to 1.
-    private static func begin(_ cluster: TestCluster, keepsUndo: Bool = true) async throws -> (
-        job: JobRecord, failpoints: DelayedFailpoints
-    ) {
+    private static func begin(
+        _ cluster: TestCluster,
+        keepsUndo: Bool = true
+    ) async throws -> (job: JobRecord, failpoints: DelayedFailpoints) {
         try await cluster.put(["p/a": 1, "q": 1])
         let snapshot = try await cluster.snapshot()
         try await cluster.put(["p/a": 2])
@@ -29,13 +30,13 @@ struct WriteFreezeTests {
         await code { try await node.put(object("p/new"), content(3)) }
     }
 
-    private static func rename(_ source: String, to target: String, through node: Coordinator) async
-        -> ClusterError.Code?
-    {
+    private static func rename(
+        _ source: String,
+        to target: String,
+        through node: Coordinator
+    ) async -> ClusterError.Code? {
         await code {
-            _ = try await node.rename(
-                RenameRequest(object(source).key, to: object(target).key, in: photos)
-            )
+            _ = try await node.rename(RenameRequest(object(source).key, to: object(target).key, in: photos))
         }
     }
 
@@ -44,10 +45,7 @@ struct WriteFreezeTests {
         cluster.network.crashed(cluster.nodes[0].storage.id)
     }
 
-    @Test(
-        "Every node refuses writes of its keys, and only those, until it ends",
-        arguments: [true, false]
-    )
+    @Test("Every node refuses writes of its keys, and only those, until it ends", arguments: [true, false])
     func refusal(keepsUndo: Bool) throws {
         try TestCluster.runWithSnapshots { cluster in
             let (job, failpoints) = try await Self.begin(cluster, keepsUndo: keepsUndo)
@@ -59,9 +57,7 @@ struct WriteFreezeTests {
                         _ = try await node.edit(object("p/a"), nil, .tags([]), ifStill: nil)
                     },
                     await code {
-                        _ = try await node.copy(
-                            CopyRequest(source: object("q"), target: object("p/b"))
-                        )
+                        _ = try await node.copy(CopyRequest(source: object("q"), target: object("p/b")))
                     },
                     await Self.rename("q", to: "p/b", through: node),
                     await Self.rename("p/a", to: "r", through: node),
@@ -107,10 +103,7 @@ struct WriteFreezeTests {
             failpoints.open(.job)
             #expect(try await cluster.end(of: job).progress.done.keys == 1)
             #expect(try await cluster.sizes() == ["p/a": 1, "q": 1])
-            #expect(
-                try await cluster[2].open(object("p/a"), version: held.name).summary.lock
-                    == held.lock
-            )
+            #expect(try await cluster[2].open(object("p/a"), version: held.name).summary.lock == held.lock)
         }
     }
 
@@ -123,15 +116,8 @@ struct WriteFreezeTests {
             for key in ["a", "b"] {
                 try await cluster[0].put(object(key), content(2))
                 cluster.nodes[0].machine.setFailpointHandler { step in
-                    guard step == .job,
-                        let lock = try? await cluster[1].open(object(key)).summary.lock
-                    else { return }
-                    _ = try? await cluster[1].edit(
-                        object(key),
-                        nil,
-                        .legalHold(lock.legalHold != true),
-                        ifStill: nil
-                    )
+                    guard step == .job, let lock = try? await cluster[1].open(object(key)).summary.lock else { return }
+                    _ = try? await cluster[1].edit(object(key), nil, .legalHold(lock.legalHold != true), ifStill: nil)
                 }
                 try await cluster.end(of: cluster.rollBack(to: snapshot).job)
                 #expect(try await cluster.sizes() == ["a": 1])
@@ -207,9 +193,7 @@ struct WriteFreezeTests {
         try TestCluster.runWithSnapshots { cluster in
             let snapshot = try await cluster.snapshot()
             cluster.isolate(2)
-            #expect(
-                await code { _ = try await cluster.rollBack(to: snapshot) } == .snapshotUnavailable
-            )
+            #expect(await code { _ = try await cluster.rollBack(to: snapshot) } == .snapshotUnavailable)
             #expect(await Self.put(through: cluster[1]) == nil)
         }
     }
@@ -217,20 +201,19 @@ struct WriteFreezeTests {
     @Test("A job that would write its keys does not start, and one that runs fails")
     func otherJobs() throws {
         try TestCluster.runWithSnapshots { cluster in
-            func start(_ operation: JobDefinition.Operation, from source: String, to target: String)
-                async -> ClusterError.Code?
-            {
+            func start(
+                _ operation: JobDefinition.Operation,
+                from source: String,
+                to target: String
+            ) async -> ClusterError.Code? {
                 await code {
                     let definition = JobDefinition(
                         operation,
                         try #require(KeyPrefix(source, in: photos)),
                         to: KeyPrefix(target, in: photos)
                     )
-                    _ = try await cluster[1].jobs.start(
-                        definition,
-                        in: definition.source.bucket,
-                        for: .administrator
-                    ).get()
+                    _ = try await cluster[1].jobs.start(definition, in: definition.source.bucket, for: .administrator)
+                        .get()
                 }
             }
             try await cluster.put(["s/k": 5])

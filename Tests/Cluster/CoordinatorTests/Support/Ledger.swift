@@ -16,8 +16,8 @@ final class Ledger: Sendable {
         var bodyBytes: Int
         /// All other bytes of the request.
         let headBytes: Int
-        /// Frames in which request and reply cross the network, credit for what is beyond the
-        /// window included; 0 for the own node.
+        /// Frames in which request and reply cross the network, credit for what is beyond the window included; 0 for
+        /// the own node.
         var frames: Int
         /// Where in memory the blocks of the request lie; 0 without blocks.
         let bodyAddress: UInt
@@ -30,10 +30,8 @@ final class Ledger: Sendable {
 
         /// Whether the reply waits for a sync: a promise of an object or an upload does not.
         var isDurable: Bool {
-            (self.request.hasPrefix("prepare")
-                && !["prepare object", "prepare upload"].contains(self.request))
-                || self.request.hasPrefix("accept")
-                || self.request.hasPrefix("write chunk")
+            (self.request.hasPrefix("prepare") && !["prepare object", "prepare upload"].contains(self.request))
+                || self.request.hasPrefix("accept") || self.request.hasPrefix("write chunk")
         }
     }
 
@@ -257,17 +255,12 @@ struct CountingStorage: LocalStorage {
         try await self.node.settle(tombstones, under: epoch)
     }
 
-    func perform(
-        _ request: PeerRequest,
-        under epoch: UInt64?
-    ) async throws(PeerCallError) -> PeerReply {
+    func perform(_ request: PeerRequest, under epoch: UInt64?) async throws(PeerCallError) -> PeerReply {
         _ = self.ledger.note(request.message(epoch: epoch ?? 0), isRemote: false)
         return try await self.node.perform(request, under: epoch)
     }
 
-    func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64)
-        -> RegisterReply?
-    {
+    func tryExecute(_ request: RegisterRequest, on key: RegisterKey, under epoch: UInt64) -> RegisterReply? {
         guard let reply = self.node.tryExecute(request, on: key, under: epoch) else { return nil }
         let message = PeerRequest.register(key, request).message(epoch: epoch)
         _ = self.ledger.note(message, isRemote: false)

@@ -28,14 +28,8 @@ extension TestCluster {
     }
 
     @discardableResult
-    func ask(
-        _ index: Int,
-        _ request: RegisterRequest,
-        about key: RegisterKey
-    ) async -> RegisterReply? {
-        guard case .register(let reply)? = await self.ask(index, .register(key, request)) else {
-            return nil
-        }
+    func ask(_ index: Int, _ request: RegisterRequest, about key: RegisterKey) async -> RegisterReply? {
+        guard case .register(let reply)? = await self.ask(index, .register(key, request)) else { return nil }
         return reply
     }
 
@@ -59,8 +53,7 @@ extension TestCluster {
             var count = 0
             for index in self.nodes.indices {
                 for key in self.keys(at: index) {
-                    guard case .part = key,
-                        case .row(_, let value?)? = await self.ask(index, .read, about: key),
+                    guard case .part = key, case .row(_, let value?)? = await self.ask(index, .read, about: key),
                         !value.isTombstone
                     else { continue }
                     count += 1

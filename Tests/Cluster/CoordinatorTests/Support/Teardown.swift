@@ -4,8 +4,8 @@ import Synchronization
 
 /// Collects all nodes that a test starts, and frees them at its end.
 ///
-/// A suspended task keeps its node in memory, and so do the reference cycles through the network.
-/// Each node holds the content of its simulated disks.
+/// A suspended task keeps its node in memory, and so do the reference cycles through the network. Each node holds the
+/// content of its simulated disks.
 final class Teardown: Sendable {
     private struct Node {
         let storage: StorageNode

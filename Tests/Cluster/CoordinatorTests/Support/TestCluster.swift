@@ -39,8 +39,7 @@ struct TestCluster: Sendable {
         }
     }
 
-    /// Latency of a message where round trips are counted: long enough for all other delays not
-    /// to count.
+    /// Latency of a message where round trips are counted: long enough for all other delays not to count.
     static let countingDelay = Duration.milliseconds(100)
 
     let simulator: Simulator
@@ -124,14 +123,7 @@ struct TestCluster: Sendable {
         return cluster
     }
 
-    private mutating func open(
-        _ count: Int,
-        rows: RowSettings,
-        zones: String? = nil,
-        disks: Int = 0
-    )
-        async throws
-    {
+    private mutating func open(_ count: Int, rows: RowSettings, zones: String? = nil, disks: Int = 0) async throws {
         for number in 1...count {
             let machine = self.simulator.machine("n\(number)")
             machine.addDisks(disks)
@@ -180,8 +172,7 @@ struct TestCluster: Sendable {
         return cluster
     }
 
-    /// Starts another node, on a machine of its own or on one that has lost its disk; does not wait
-    /// until it serves.
+    /// Starts another node, on a machine of its own or on one that has lost its disk; does not wait until it serves.
     func adding(_ machine: SimulatedMachine) async throws -> TestCluster {
         var cluster = self
         let node = try await self.open(machine)
@@ -210,12 +201,7 @@ struct TestCluster: Sendable {
         _ settings: CoordinatorSettings,
         _ log: NodeLog?
     ) -> Node {
-        let peers = network.join(
-            machine,
-            as: storage.id,
-            address: storage.settings.address,
-            handler: storage
-        )
+        let peers = network.join(machine, as: storage.id, address: storage.settings.address, handler: storage)
         let time = machine.environment.time
         let (ledger, pulls) = (Ledger(time), Ledger(time))
         var overrides = ClusterNode.Overrides()
@@ -252,12 +238,7 @@ struct TestCluster: Sendable {
     func join(_ index: Int) async throws {
         let node = self.nodes[index]
         let address = node.storage.settings.address
-        let peers = self.network.join(
-            node.machine,
-            as: node.storage.id,
-            address: address,
-            handler: node.storage
-        )
+        let peers = self.network.join(node.machine, as: node.storage.id, address: address, handler: node.storage)
         try await node.coordinator.membership.formCluster(
             seeds: self.nodes.map(\.storage.settings.address).filter { $0 != address },
             own: node.storage.description,
@@ -309,8 +290,7 @@ struct TestCluster: Sendable {
     /// The indices of the nodes that are replicas of an object, and those of the others.
     func replicas(of name: ObjectName) async throws -> (replicas: [Int], others: [Int]) {
         let metadata = self[0].metadata
-        let key = ObjectLocation(name: name, bucket: try await metadata.bucketRecord(name.bucket))
-            .key
+        let key = ObjectLocation(name: name, bucket: try await metadata.bucketRecord(name.bucket)).key
         let ids = self.nodes.map(\.storage.id)
         let layout = try #require(metadata.layouts.layout)
         let replicas = layout.replicaSet(of: key.partition).compactMap(ids.firstIndex(of:))

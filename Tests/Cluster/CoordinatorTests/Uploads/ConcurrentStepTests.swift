@@ -11,10 +11,8 @@ import Testing
 
 /// Steps of uploads that run at the same time; each test shows a rule, and the bug that breaks it.
 struct ConcurrentStepTests {
-    private static func run(
-        _ bug: InjectedBug?,
-        _ body: @escaping @Sendable (TestCluster) async throws -> Void
-    ) throws {
+    private static func run(_ bug: InjectedBug?, _ body: @escaping @Sendable (TestCluster) async throws -> Void) throws
+    {
         try TestCluster.run {
             $0.partBytesMin = 0
             if let bug { $0.injectedBugs = [bug] }
@@ -24,10 +22,7 @@ struct ConcurrentStepTests {
         }
     }
 
-    @Test(
-        "An upload is not open before its manifest exists (U1)",
-        arguments: [nil, InjectedBug.uploadBeforeManifest]
-    )
+    @Test("An upload is not open before its manifest exists (U1)", arguments: [nil, InjectedBug.uploadBeforeManifest])
     func manifestFirst(bug: InjectedBug?) throws {
         try Self.run(bug) { cluster in
             let node = DelayedFailpoints(of: 0, in: cluster)

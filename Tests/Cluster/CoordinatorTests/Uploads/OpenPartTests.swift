@@ -52,10 +52,7 @@ struct OpenPartTests {
                 #expect(try await Self.read(2, of: upload, at: cluster[0]) == nil)
             }
             try await cluster[0].delete(object("a"))
-            #expect(
-                await code { _ = try await cluster[2].openPart(part(1), of: upload) }
-                    == .uploadNotFound
-            )
+            #expect(await code { _ = try await cluster[2].openPart(part(1), of: upload) } == .uploadNotFound)
         }
     }
 
@@ -85,11 +82,7 @@ struct OpenPartTests {
             // Too many segments for the version, which then has no list of its own.
             for number in 1...Limit.inlineRuns + 1 {
                 let checksum = Checksum(algorithm: .crc32, value: [0, 0, 0, UInt8(number)])
-                let request = PutPartRequest(
-                    upload: upload,
-                    number: part(2 * number),
-                    checksums: [checksum]
-                )
+                let request = PutPartRequest(upload: upload, number: part(2 * number), checksums: [checksum])
                 let body = TestBody(content(number))
                 parts.append(try await cluster[number].putPart(request, body: body))
             }
@@ -142,13 +135,9 @@ struct OpenPartTests {
             let upload = try await cluster[0].createUpload(object("a"))
             let body = content(2 * Limit.chunkBytes)
             let request = PutPartRequest(upload: upload, number: part(1))
-            let sources: [any BodySource] = [
-                TestBody(body, breaksOff: true), AbandonedBody(body),
-            ]
+            let sources: [any BodySource] = [TestBody(body, breaksOff: true), AbandonedBody(body)]
             for source in sources {
-                #expect(
-                    await code { _ = try await cluster[1].putPart(request, body: source) } != nil
-                )
+                #expect(await code { _ = try await cluster[1].putPart(request, body: source) } != nil)
                 await cluster.wait()
                 #expect(cluster.chunks == 0)
                 #expect(await cluster.parts == 0)
@@ -187,9 +176,7 @@ struct OpenPartTests {
             let upload = try await cluster[0].createUpload(object("a"))
             try await cluster[1].put(1, of: upload, content(50_000))
             await cluster.wait()
-            let row = try #require(
-                cluster.keys(at: 0).first { if case .part = $0 { true } else { false } }
-            )
+            let row = try #require(cluster.keys(at: 0).first { if case .part = $0 { true } else { false } })
             // Damaged copies do not count.
             for index in 1...2 { try await cluster.damage(row, at: index) }
             for seed in UInt64(2)...3 {

@@ -27,12 +27,7 @@ struct PartChecksumTests {
         let upload = try await cluster[0].createUpload(object("d"))
         var parts: [PartSummary] = []
         for (index, range) in ranges.enumerated() {
-            let copy = CopyPartRequest(
-                source: object("s"),
-                upload: upload,
-                number: part(index + 1),
-                range: range
-            )
+            let copy = CopyPartRequest(source: object("s"), upload: upload, number: part(index + 1), range: range)
             parts.append(try await cluster[index].copyPart(copy).part)
         }
         return parts

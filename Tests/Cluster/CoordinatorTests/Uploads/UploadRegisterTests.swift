@@ -16,14 +16,8 @@ import Testing
 
 /// Uploads with registers of their own, beside those in records.
 struct UploadRegisterTests {
-    private static func list(_ coordinator: Coordinator, _ delimiter: String?, limit: Int)
-        async throws -> [String]
-    {
-        var request = ListUploadsRequest(
-            bucket: photos,
-            delimiter: delimiter.map { Array($0.utf8) },
-            limit: limit
-        )
+    private static func list(_ coordinator: Coordinator, _ delimiter: String?, limit: Int) async throws -> [String] {
+        var request = ListUploadsRequest(bucket: photos, delimiter: delimiter.map { Array($0.utf8) }, limit: limit)
         var names: [String] = []
         repeat {
             let page = try await coordinator.listUploads(request)
@@ -39,18 +33,13 @@ struct UploadRegisterTests {
         return names
     }
 
-    @Test(
-        "Uploads are listed once each, in order",
-        .slow,
-        arguments: [nil, "/", "p"],
-        [1, 2, 3, 1_000]
-    )
+    @Test("Uploads are listed once each, in order", .slow, arguments: [nil, "/", "p"], [1, 2, 3, 1_000])
     func listing(delimiter: String?, limit: Int) throws {
         try TestCluster.run { cluster in
             var uploads: [UploadName] = []
-            for (node, keys) in [
-                ["a", "a", "a\0", "ab", "d/", "d/1", "e/1", "z"], ["a", "a", "b", "d/2", "f/1"],
-            ].enumerated() {
+            for (node, keys) in [["a", "a", "a\0", "ab", "d/", "d/1", "e/1", "z"], ["a", "a", "b", "d/2", "f/1"]]
+                .enumerated()
+            {
                 for key in keys {
                     uploads.append(try await cluster[node].createUpload(object(key)))
                 }
@@ -58,9 +47,7 @@ struct UploadRegisterTests {
             var expected: [String] = []
             for upload in uploads.sorted(by: { ($0.object.key, $0.id) < ($1.object.key, $1.id) }) {
                 let key = upload.object.key.description
-                let name =
-                    delimiter == "/" && key.contains("/")
-                    ? String(key.prefix(2)) : "\(key) \(upload.id)"
+                let name = delimiter == "/" && key.contains("/") ? String(key.prefix(2)) : "\(key) \(upload.id)"
                 if name != expected.last { expected.append(name) }
             }
             #expect(try await Self.list(cluster[2], delimiter, limit: limit) == expected)
@@ -83,10 +70,7 @@ struct UploadRegisterTests {
         }
     }
 
-    @Test(
-        "Concurrent completions of one upload all return the same version",
-        arguments: UInt64(1)...10
-    )
+    @Test("Concurrent completions of one upload all return the same version", arguments: UInt64(1)...10)
     func concurrent(seed: UInt64) throws {
         try TestCluster.run(seed: seed) { cluster in
             try await cluster[0].set(.versioning(.enabled), of: photos)

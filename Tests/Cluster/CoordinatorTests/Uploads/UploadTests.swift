@@ -29,15 +29,8 @@ extension Coordinator {
     }
 
     @discardableResult
-    func put(
-        _ number: Int,
-        of upload: UploadName,
-        _ content: ByteBuffer
-    ) async throws -> PartSummary {
-        try await self.putPart(
-            PutPartRequest(upload: upload, number: part(number)),
-            body: TestBody(content)
-        )
+    func put(_ number: Int, of upload: UploadName, _ content: ByteBuffer) async throws -> PartSummary {
+        try await self.putPart(PutPartRequest(upload: upload, number: part(number)), body: TestBody(content))
     }
 
     func complete(
@@ -45,10 +38,7 @@ extension Coordinator {
         _ parts: [PartSummary],
         _ change: (inout CompleteUploadRequest) -> Void = { _ in }
     ) async throws -> ObjectSummary {
-        var request = CompleteUploadRequest(
-            upload: upload,
-            parts: parts.map { PartClaim($0.number, etag: $0.etag) }
-        )
+        var request = CompleteUploadRequest(upload: upload, parts: parts.map { PartClaim($0.number, etag: $0.etag) })
         change(&request)
         guard case .completed(let summary) = try await self.completeUpload(request) else {
             throw ClusterError(.internalError, "the list is right")
@@ -88,9 +78,7 @@ struct UploadTests {
             #expect(made.storageClass == .reducedRedundancy)
             #expect(made.parts == [PartRun](sizes: sizes.map(UInt64.init)))
             #expect(try await cluster[2].open(object("a")).summary.parts == made.parts)
-            _ = try await cluster[2].copy(
-                CopyRequest(source: object("a"), target: object("copy"))
-            )
+            _ = try await cluster[2].copy(CopyRequest(source: object("a"), target: object("copy")))
             #expect(try await cluster[0].open(object("copy")).summary.parts == made.parts)
             try await cluster[1].delete(object("copy"))
             var whole = ByteBuffer()
@@ -98,10 +86,7 @@ struct UploadTests {
             #expect(try await cluster[0].get(object("a")) == whole)
             let start = UInt64(90)
             let range = start..<(start + 40 + UInt64(Limit.chunkBytes))
-            #expect(
-                try await cluster[2].get(object("a"), range)
-                    == whole.getSlice(at: 90, length: range.count)
-            )
+            #expect(try await cluster[2].get(object("a"), range) == whole.getSlice(at: 90, length: range.count))
             try await cluster[0].delete(object("a"))
             await cluster.collectAll()
             #expect(cluster.chunks == 0)
@@ -125,13 +110,9 @@ struct UploadTests {
             #expect(list.parts == [new, unlisted])
             await cluster.wait()
             #expect(cluster.chunks == 9)
-            let stale = CompleteUploadRequest(
-                upload: upload,
-                parts: [PartClaim(old.number, etag: old.etag)]
-            )
+            let stale = CompleteUploadRequest(upload: upload, parts: [PartClaim(old.number, etag: old.etag)])
             #expect(
-                try await cluster[2].completeUpload(stale)
-                    == .refused(.invalid(PartClaim(old.number, etag: old.etag)))
+                try await cluster[2].completeUpload(stale) == .refused(.invalid(PartClaim(old.number, etag: old.etag)))
             )
             _ = try await cluster[2].complete(upload, [new])
             await cluster.collectAll()
@@ -147,14 +128,9 @@ struct UploadTests {
             let upload = try await cluster[0].createUpload(object("a"))
             let small = try await cluster[0].put(1, of: upload, content(100))
             let last = try await cluster[0].put(2, of: upload, content(100))
-            let (first, second) = (
-                PartClaim(small.number, etag: small.etag), PartClaim(last.number, etag: last.etag)
-            )
+            let (first, second) = (PartClaim(small.number, etag: small.etag), PartClaim(last.number, etag: last.etag))
             let missing = PartClaim(part(3), etag: small.etag)
-            func outcome(
-                _ parts: [PartClaim],
-                _ size: UInt64? = nil
-            ) async throws -> CompleteUploadOutcome {
+            func outcome(_ parts: [PartClaim], _ size: UInt64? = nil) async throws -> CompleteUploadOutcome {
                 var request = CompleteUploadRequest(upload: upload, parts: parts)
                 request.size = size
                 return try await cluster[1].completeUpload(request)
@@ -164,10 +140,7 @@ struct UploadTests {
             #expect(try await outcome([first, first]) == .refused(.notAscending))
             #expect(try await outcome([first, missing]) == .refused(.invalid(missing)))
             let least = Limit.partBytesMin
-            #expect(
-                try await outcome([first, second])
-                    == .refused(.tooSmall(first, size: 100, least: least))
-            )
+            #expect(try await outcome([first, second]) == .refused(.tooSmall(first, size: 100, least: least)))
             #expect(try await outcome([second], 99) == .refused(.otherSize(100)))
             let page = try await cluster[2].listParts(ListPartsRequest(upload: upload))
             #expect(page.parts == [small, last])
@@ -189,19 +162,11 @@ struct UploadTests {
             #expect(try await cluster[2].complete(upload, [one, two]) == made)
             await cluster.collectAll()
             #expect(try await cluster[0].complete(upload, [one, two]) == made)
-            #expect(
-                await code { _ = try await cluster[2].complete(upload, [one]) } == .uploadNotFound
-            )
-            #expect(
-                await code { try await cluster[2].put(1, of: upload, content(1)) }
-                    == .uploadNotFound
-            )
+            #expect(await code { _ = try await cluster[2].complete(upload, [one]) } == .uploadNotFound)
+            #expect(await code { try await cluster[2].put(1, of: upload, content(1)) } == .uploadNotFound)
             #expect(await code { try await cluster[2].abortUpload(upload) } == .uploadNotFound)
             try await cluster[0].put(object("a"), content(5))
-            #expect(
-                await code { _ = try await cluster[1].complete(upload, [one, two]) }
-                    == .uploadNotFound
-            )
+            #expect(await code { _ = try await cluster[1].complete(upload, [one, two]) } == .uploadNotFound)
         }
     }
 
@@ -234,9 +199,7 @@ struct UploadTests {
             let one = try await cluster[0].put(1, of: upload, content(50_000))
             try await cluster[1].abortUpload(upload)
             #expect(await code { try await cluster[2].abortUpload(upload) } == .uploadNotFound)
-            #expect(
-                await code { _ = try await cluster[0].complete(upload, [one]) } == .uploadNotFound
-            )
+            #expect(await code { _ = try await cluster[0].complete(upload, [one]) } == .uploadNotFound)
             #expect(
                 await code {
                     _ = try await cluster[0].listParts(ListPartsRequest(upload: upload))
@@ -294,9 +257,7 @@ struct UploadTests {
             var found: [Int] = []
             var after: PartNumber?
             repeat {
-                let page = try await cluster[1].listParts(
-                    ListPartsRequest(upload: upload, after: after, limit: 3)
-                )
+                let page = try await cluster[1].listParts(ListPartsRequest(upload: upload, after: after, limit: 3))
                 #expect(page.parts.count <= 3)
                 found += page.parts.map { Int($0.number.value) }
                 after = page.next
@@ -334,9 +295,7 @@ struct UploadTests {
             )
             #expect(groups.entries.count == 6)
             #expect(groups.entries[1] == .commonPrefix(Array("b/".utf8)))
-            let prefixed = try await cluster[0].listUploads(
-                ListUploadsRequest(bucket: photos, prefix: Array("b".utf8))
-            )
+            let prefixed = try await cluster[0].listUploads(ListUploadsRequest(bucket: photos, prefix: Array("b".utf8)))
             #expect(prefixed.entries.count == 2)
             let objects = try await cluster[0].list(ListRequest(bucket: photos))
             #expect(objects.entries.count == 1)
@@ -370,9 +329,7 @@ struct UploadTests {
             }
             _ = try await cluster[0].complete(upload, parts)
             #expect(try await cluster[1].get(object("a")) == whole)
-            let reference = try await cluster[2].copy(
-                CopyRequest(source: object("a"), target: object("b"))
-            )
+            let reference = try await cluster[2].copy(CopyRequest(source: object("a"), target: object("b")))
             #expect(reference.mode == .reference)
             let independent = try await cluster[1].copy(
                 CopyRequest(source: object("b"), target: object("c"), mode: .independent)

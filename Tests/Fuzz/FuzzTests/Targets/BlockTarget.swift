@@ -32,10 +32,7 @@ enum BlockTarget {
         reader = ByteReader(header)
         let sound = try ChunkSliceHeader(from: &reader)
         guard let slice = try? ChunkSlice(header: sound, blocks: ByteBuffer(bytes: blocks)) else {
-            try require(
-                sound.storedBytes != blocks.count,
-                "refused although it has the announced length"
-            )
+            try require(sound.storedBytes != blocks.count, "refused although it has the announced length")
             return
         }
         try Self.checkSlice(slice)
@@ -61,11 +58,7 @@ enum BlockTarget {
     }
 
     /// Corrects the checksum of each block.
-    private static func repair(
-        _ header: inout [UInt8],
-        _ slice: ChunkSliceHeader,
-        _ blocks: [UInt8]
-    ) {
+    private static func repair(_ header: inout [UInt8], _ slice: ChunkSliceHeader, _ blocks: [UInt8]) {
         var start = 0
         var place = header.count - slice.table.flatMap(\.encoded).count
         for entry in slice.table {

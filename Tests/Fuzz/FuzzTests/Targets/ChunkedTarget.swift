@@ -20,8 +20,7 @@ enum ChunkedTarget {
         )
         let request = SignableRequest(method: "PUT", target: target, headers: headers)
         let key = SigningKey(SignatureTarget.secret, SignatureTarget.scope)
-        return try? SignatureClaim.find(in: request)?
-            .verify(request, with: key, at: SignatureTarget.time)
+        return try? SignatureClaim.find(in: request)?.verify(request, with: key, at: SignatureTarget.time)
     }
 
     private static let signed = Self.verified(.signedChunks(trailer: false))
@@ -70,11 +69,7 @@ enum ChunkedTarget {
         }
     }
 
-    private static func decode(
-        _ decoder: ChunkedDecoder,
-        _ body: [UInt8],
-        cuts: UInt8
-    ) -> Decoded {
+    private static func decode(_ decoder: ChunkedDecoder, _ body: [UInt8], cuts: UInt8) -> Decoded {
         var decoder = decoder
         var decoded = Decoded()
         do throws(S3Error) {
@@ -89,10 +84,7 @@ enum ChunkedTarget {
         return decoded
     }
 
-    private static func step(
-        _ decoder: inout ChunkedDecoder,
-        _ piece: [UInt8]
-    ) throws(S3Error) -> ChunkedDecoder.Step {
+    private static func step(_ decoder: inout ChunkedDecoder, _ piece: [UInt8]) throws(S3Error) -> ChunkedDecoder.Step {
         let result = unsafe piece.withUnsafeBytes { bytes in
             Result { () throws(S3Error) in try unsafe decoder.decode(bytes) }
         }

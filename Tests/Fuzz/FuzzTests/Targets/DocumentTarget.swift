@@ -26,10 +26,7 @@ enum DocumentTarget {
         var writer = XMLWriter()
         Self.write(root, into: &writer)
         let again = try XMLNode(parsing: writer.bytes)
-        try require(
-            again == root,
-            "the documents differ: \(String(decoding: writer.bytes, as: UTF8.self))"
-        )
+        try require(again == root, "the documents differ: \(String(decoding: writer.bytes, as: UTF8.self))")
     }
 
     private static func write(_ node: XMLNode, into writer: inout XMLWriter) {
@@ -49,11 +46,7 @@ enum DocumentTarget {
             guard let parts = try? CompletedParts(parsing: bytes).parts else { return }
             try require((1...Limit.parts).contains(parts.count), "too many parts")
         case "Tagging":
-            try Self.checkAgain(
-                bytes,
-                read: { try TagSet.read(document: $0, of: .bucket) },
-                write: TagSet.document
-            )
+            try Self.checkAgain(bytes, read: { try TagSet.read(document: $0, of: .bucket) }, write: TagSet.document)
         case "CORSConfiguration":
             try Self.checkAgain(bytes, read: CORSRules.init(parsing:), write: \.document)
         case "NotificationConfiguration":
@@ -104,10 +97,7 @@ enum DocumentTarget {
         guard let rules = try? LifecycleDocument.read(bytes, []) else { return }
         let again = try LifecycleDocument.read(LifecycleDocument.document(rules), [])
         try require(again == rules, "the rules differ: \(rules), \(again)")
-        try require(
-            try LifecycleRules(decoding: rules.encoded) == rules,
-            "the encoded rules differ: \(rules)"
-        )
+        try require(try LifecycleRules(decoding: rules.encoded) == rules, "the encoded rules differ: \(rules)")
     }
 
     // MARK: JSON
@@ -139,19 +129,14 @@ enum DocumentTarget {
     }
 
     private static func checkGrants(_ bytes: [UInt8]) throws {
-        guard let bucket = BucketName(Self.bucket),
-            let grants = try? BucketGrants(policy: bytes, of: bucket),
+        guard let bucket = BucketName(Self.bucket), let grants = try? BucketGrants(policy: bytes, of: bucket),
             (try? grants.policy(of: bucket)) != nil
         else { return }
         var changed = grants
-        guard (try? changed.grant([.read, .write], to: "fuzz")) != nil,
-            let policy = try? changed.policy(of: bucket)
+        guard (try? changed.grant([.read, .write], to: "fuzz")) != nil, let policy = try? changed.policy(of: bucket)
         else { return }
         var stored = try BucketGrants(policy: policy, of: bucket)
-        try require(
-            Set(stored.permissions(of: "fuzz")).isSuperset(of: [.read, .write]),
-            "a grant that does not hold"
-        )
+        try require(Set(stored.permissions(of: "fuzz")).isSuperset(of: [.read, .write]), "a grant that does not hold")
         try stored.revoke([.read, .write, .owner], of: "fuzz")
         try require(stored.permissions(of: "fuzz") == [], "a grant remains after its revocation")
         try require(

@@ -47,34 +47,23 @@ enum FormTarget {
         }
         guard let claim = try? FormClaim.find(in: decoded.fields) else { return }
         let key = SigningKey(SecretKey("unknown"), claim.scope)
-        try require(
-            (try? claim.verify(with: key)) == nil,
-            "a signature with an unknown secret is accepted"
-        )
+        try require((try? claim.verify(with: key)) == nil, "a signature with an unknown secret is accepted")
     }
 
     private static func checkPolicy(_ text: String, _ fields: [HeaderField]) throws {
-        guard let policy = try? PostPolicy(parsing: text), let bucket = BucketName("photos")
-        else { return }
+        guard let policy = try? PostPolicy(parsing: text), let bucket = BucketName("photos") else { return }
         let late = CalendarTime(seconds: policy.expiration.seconds + 1)
         let isLate = (try? policy.check(fields, bucket: bucket, at: late)) != nil
         try require(!isLate, "an expired policy is accepted")
         let extra = fields + [HeaderField("x-amz-meta-surely-not-there", "")]
         let time = policy.expiration
         guard let sizes = try? policy.check(fields, bucket: bucket, at: time) else { return }
-        try require(
-            sizes.upperBound <= max(Limit.objectBytes, sizes.lowerBound),
-            "the policy allows any size"
-        )
+        try require(sizes.upperBound <= max(Limit.objectBytes, sizes.lowerBound), "the policy allows any size")
         let isExtra = (try? policy.check(extra, bucket: bucket, at: time)) != nil
         try require(!isExtra, "a field without a condition is accepted")
     }
 
-    private static func decode(
-        _ decoder: FormDecoder,
-        _ body: [UInt8],
-        cuts: UInt8
-    ) -> Decoded {
+    private static func decode(_ decoder: FormDecoder, _ body: [UInt8], cuts: UInt8) -> Decoded {
         var decoder = decoder
         var decoded = Decoded()
         do throws(S3Error) {
@@ -91,10 +80,7 @@ enum FormTarget {
         return decoded
     }
 
-    private static func step(
-        _ decoder: inout FormDecoder,
-        _ piece: [UInt8]
-    ) throws(S3Error) -> FormDecoder.Step {
+    private static func step(_ decoder: inout FormDecoder, _ piece: [UInt8]) throws(S3Error) -> FormDecoder.Step {
         let result = unsafe piece.withUnsafeBytes { bytes in
             Result { () throws(S3Error) in try unsafe decoder.decode(bytes) }
         }

@@ -6,8 +6,7 @@ import Wire
 
 /// Input of the peer port: a byte of flags, one for cuts, the bytes of a connection.
 ///
-/// With the first flag, the checksums of frames are corrected first, so that inputs reach the
-/// decoder.
+/// With the first flag, the checksums of frames are corrected first, so that inputs reach the decoder.
 ///
 /// * Cuts between reads change neither the frames nor the error.
 /// * Decoding, encoding and decoding again gives an equal frame.
@@ -45,9 +44,7 @@ enum FrameTarget {
             checksum.update(Array(bytes[start..<(start + 20)]))
             checksum.update(Array(bytes[(start + FrameHeader.byteCount)..<end]))
             for index in 0..<4 {
-                bytes[start + 20 + index] = UInt8(
-                    truncatingIfNeeded: checksum.value >> UInt32(24 - 8 * index)
-                )
+                bytes[start + 20 + index] = UInt8(truncatingIfNeeded: checksum.value >> UInt32(24 - 8 * index))
             }
             start = end
         }
@@ -64,9 +61,7 @@ enum FrameTarget {
         var complete: [FrameDecoder.Part] {
             var joined: [FrameDecoder.Part] = []
             for part in self.parts {
-                if case .data(let stream, var piece) = part,
-                    case .data(stream, let before)? = joined.last
-                {
+                if case .data(let stream, var piece) = part, case .data(stream, let before)? = joined.last {
                     joined.removeLast()
                     var both = before
                     both.writeBuffer(&piece)
@@ -113,8 +108,7 @@ enum FrameTarget {
         do throws(FrameError) {
             for part in parts {
                 switch part {
-                case .frame(let kind, let stream, let payload)
-                where kind == .request || kind == .reply:
+                case .frame(let kind, let stream, let payload) where kind == .request || kind == .reply:
                     var message = try IncomingMessage(stream: stream, payload: payload)
                     if grants, message.prefix.creditBytes > 0, granted < Self.grantsMax {
                         message.grant()
@@ -162,17 +156,13 @@ enum FrameTarget {
             }
         }
         try require(again?.isComplete == true, "the message is incomplete")
-        try require(
-            again?.head == message.head && again?.body == message.body,
-            "the decoded message differs"
-        )
+        try require(again?.head == message.head && again?.body == message.body, "the decoded message differs")
     }
 
     // MARK: Handshake
 
     private static func checkHandshake(_ bytes: [UInt8]) throws {
-        guard
-            bytes.count >= HandshakeHello.byteCount + NodeProgress.byteCount + Handshake.proofBytes,
+        guard bytes.count >= HandshakeHello.byteCount + NodeProgress.byteCount + Handshake.proofBytes,
             let secret = ClusterSecret("an unknown secret")
         else { return }
         var buffer = ByteBuffer(bytes: bytes)

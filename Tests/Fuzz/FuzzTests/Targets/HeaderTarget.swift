@@ -27,9 +27,7 @@ enum HeaderTarget {
         }
         _ = try? AccessHeaders.read(headers)
         _ = FormParameters(headers.first("content-type") ?? "")
-        if let text = headers.first("x-amz-content-sha256"),
-            let payload = try? PayloadHash(parsing: text)
-        {
+        if let text = headers.first("x-amz-content-sha256"), let payload = try? PayloadHash(parsing: text) {
             try require(payload.text == text, "the payload hash differs")
         }
     }
@@ -41,10 +39,7 @@ enum HeaderTarget {
         for size in [0, 1, 2, 10, 1_000, 5 << 30, UInt64.max] {
             let bytes = range?.resolved(size: size)
             if let bytes {
-                try require(
-                    !bytes.isEmpty && bytes.upperBound <= size,
-                    "outside of the object: \(text), \(size)"
-                )
+                try require(!bytes.isEmpty && bytes.upperBound <= size, "outside of the object: \(text), \(size)")
             }
             if let copied, let part = try? copied.resolved(size: size) {
                 try require(part == bytes, "copies read another range: \(text), \(size)")
@@ -54,9 +49,7 @@ enum HeaderTarget {
     }
 
     private static func checkTime(_ text: String) throws {
-        let times = [
-            CalendarTime(httpDate: text), CalendarTime(basic: text), CalendarTime(iso8601: text),
-        ]
+        let times = [CalendarTime(httpDate: text), CalendarTime(basic: text), CalendarTime(iso8601: text)]
         for time in times.compactMap(\.self) {
             try require(CalendarTime(basic: time.basic) == time, "basic: \(text), \(time.basic)")
             try require(CalendarTime(iso8601: time.iso8601) == time, "\(text), \(time.iso8601)")
@@ -76,10 +69,7 @@ enum HeaderTarget {
         }
         guard case .matches(let etag)? = condition else { return }
         let tags = EntityTags(parsing: headers.first("if-match") ?? "")
-        try require(
-            tags.matches(etag, strongly: false),
-            "a write is bound to another tag: \(etag)"
-        )
+        try require(tags.matches(etag, strongly: false), "a write is bound to another tag: \(etag)")
     }
 
     private static func checkMetadata(_ headers: [HeaderField]) throws {
@@ -95,9 +85,6 @@ enum HeaderTarget {
         // Responses always have a content type.
         if metadata.contentType == nil { given.contentType = nil }
         try require(given == metadata, "the returned metadata differs: \(metadata), \(given)")
-        try require(
-            try ObjectMetadata(decoding: metadata.encoded) == metadata,
-            "the encoded metadata differs"
-        )
+        try require(try ObjectMetadata(decoding: metadata.encoded) == metadata, "the encoded metadata differs")
     }
 }

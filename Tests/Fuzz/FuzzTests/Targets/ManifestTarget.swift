@@ -27,13 +27,8 @@ enum ManifestTarget {
             try require(before + UInt64(run.bytes(ofChunk: last)) == run.length, "length: \(run)")
             _ = run.chunk(last)
         }
-        for chunk in record.ownRuns(of: segments.first?.manifest ?? Self.id).replicatedChunks
-            .prefix(Self.chunksMax)
-        {
-            try require(
-                chunk.manifest == segments.first?.manifest,
-                "a chunk belongs to another manifest"
-            )
+        for chunk in record.ownRuns(of: segments.first?.manifest ?? Self.id).replicatedChunks.prefix(Self.chunksMax) {
+            try require(chunk.manifest == segments.first?.manifest, "a chunk belongs to another manifest")
         }
         try Self.checkRules(record)
     }
@@ -45,10 +40,7 @@ enum ManifestTarget {
         var held = record
         guard case .added = held.addReference(reference, digest: record.list.digest) else { return }
         held.checkInvariants()
-        try require(
-            try ManifestRecord(decoding: held.encoded) == held,
-            "the encoded record differs: \(held)"
-        )
+        try require(try ManifestRecord(decoding: held.encoded) == held, "the encoded record differs: \(held)")
         guard !isHolder else { return }
         let fence = Ballot(round: 1, node: 0, incarnation: 0, sequence: 0)
         guard case .removed = held.release(owner, fence: fence) else {
@@ -58,17 +50,9 @@ enum ManifestTarget {
     }
 
     private static func checkSplit(_ bytes: [UInt8]) throws {
-        let value = RegisterValue(
-            changeNumber: 1,
-            recentOperations: [],
-            body: bytes,
-            hasGarbage: false
-        )
+        let value = RegisterValue(changeNumber: 1, recentOperations: [], body: bytes, hasGarbage: false)
         guard let split = value.split(.manifest(Self.id), from: 1) else { return }
-        try require(
-            split.head.joined(split.detachedList) == value,
-            "the joined value differs"
-        )
+        try require(split.head.joined(split.detachedList) == value, "the joined value differs")
         let head = try RegisterValue(decoding: split.head.encoded)
         try require(head == split.head, "the head differs")
     }

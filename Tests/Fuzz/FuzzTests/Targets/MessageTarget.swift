@@ -4,8 +4,8 @@ import Runtime
 import StoreModel
 import Wire
 
-/// Messages between nodes: a byte for request or reply, the kind, the length of the head in two
-/// bytes, the head, and the body.
+/// Messages between nodes: a byte for request or reply, the kind, the length of the head in two bytes, the head, and
+/// the body.
 ///
 /// An accepted message has one encoding.
 enum MessageTarget {

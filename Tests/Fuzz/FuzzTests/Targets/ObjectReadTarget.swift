@@ -8,8 +8,8 @@ import StoreModel
 @testable import Coordinator
 @testable import S3Gateway
 
-/// Reads and part copies of inline, chunked and multipart objects: a query, a line feed, and
-/// headers such as `Range`, `If-Range` and `x-amz-copy-source-range`.
+/// Reads and part copies of inline, chunked and multipart objects: a query, a line feed, and headers such as `Range`,
+/// `If-Range` and `x-amz-copy-source-range`.
 ///
 /// * `Content-Range` matches the returned bytes, which are within the object.
 /// * The parts of an object are adjacent and cover it.
@@ -42,9 +42,9 @@ enum ObjectReadTarget {
     }
 
     private static let shapes: [Shape] = [
-        Shape(size: 0), Shape(size: 1), Shape(size: Limit.objectBytes),
-        Shape(size: Limit.assembledBytes), Shape(parts: [PartRun(size: 0, count: 1)]),
-        Shape(parts: [PartRun(size: 0, count: 3)]), Shape(parts: [PartRun(size: 1, count: 1)]),
+        Shape(size: 0), Shape(size: 1), Shape(size: Limit.objectBytes), Shape(size: Limit.assembledBytes),
+        Shape(parts: [PartRun(size: 0, count: 1)]), Shape(parts: [PartRun(size: 0, count: 3)]),
+        Shape(parts: [PartRun(size: 1, count: 1)]),
         Shape(parts: [PartRun(size: 5 << 20, count: 2), PartRun(size: 0, count: 1)]),
         Shape(parts: [PartRun(size: 5 << 20, count: 9), PartRun(size: 7, count: 1)]),
         Shape(parts: [PartRun(size: Limit.partBytesMax, count: UInt16(Limit.parts))]),
@@ -61,20 +61,11 @@ enum ObjectReadTarget {
         }
     }
 
-    private static func checkRead(
-        _ shape: Shape,
-        _ target: RequestTarget,
-        _ headers: [HeaderField]
-    ) throws {
+    private static func checkRead(_ shape: Shape, _ target: RequestTarget, _ headers: [HeaderField]) throws {
         let object = shape.object
-        guard
-            let response = try? ObjectResponse(object, target, headers, at: SignatureTarget.time)
-        else { return }
+        guard let response = try? ObjectResponse(object, target, headers, at: SignatureTarget.time) else { return }
         let range = response.range
-        try require(
-            range.upperBound <= object.size,
-            "outside of the object of \(object.size) B: \(range)"
-        )
+        try require(range.upperBound <= object.size, "outside of the object of \(object.size) B: \(range)")
         let shown = response.headers.fields.first { $0.name == "Content-Range" }?.value
         switch response.status {
         case .partialContent:
@@ -98,19 +89,14 @@ enum ObjectReadTarget {
         _ headers: [HeaderField],
         end: UInt64
     ) throws {
-        guard let number = target["partNumber"].flatMap({ Int($0) }),
-            number <= shape.object.parts.parts
-        else { return }
+        guard let number = target["partNumber"].flatMap({ Int($0) }), number <= shape.object.parts.parts else { return }
         let next = RequestTarget(
             path: target.path,
             query: [RequestTarget.Item(name: "partNumber", value: "\(number + 1)")]
         )
-        if let response = try? ObjectResponse(
-            shape.object,
-            next,
-            headers,
-            at: SignatureTarget.time
-        ), response.status != .notModified {
+        if let response = try? ObjectResponse(shape.object, next, headers, at: SignatureTarget.time),
+            response.status != .notModified
+        {
             try require(response.range.lowerBound == end, "a gap after part \(number)")
         } else if number == shape.object.parts.parts, headers.isEmpty {
             try require(end == shape.object.size, "the last part ends at \(end)")

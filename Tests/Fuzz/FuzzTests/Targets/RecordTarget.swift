@@ -15,8 +15,7 @@ enum RecordTarget {
     static func check(_ bytes: [UInt8]) throws {
         var input = FuzzInput(SlowRuleTarget.expand(FuzzInput(bytes).text, upTo: 16 << 10))
         let headers = SignatureTarget.headers(&input)
-        guard let metadata = try? MetadataHeaders.read(headers),
-            let tags = try? TagSet.read(headers),
+        guard let metadata = try? MetadataHeaders.read(headers), let tags = try? TagSet.read(headers),
             let key = ObjectKey("key")
         else { return }
         let now = HybridTime(microseconds: 1)
@@ -31,10 +30,8 @@ enum RecordTarget {
         )
         let ballot = Ballot(round: 1, node: 0, incarnation: 1, sequence: 0)
         guard
-            case .write(let body?, _, _, _, _) = try PutChange(version, condition: .none).apply(
-                to: nil,
-                ballot: ballot
-            ),
+            case .write(let body?, _, _, _, _) =
+                try PutChange(version, condition: .none).apply(to: nil, ballot: ballot),
             let stored = try ObjectRecord(decoding: body).current
         else { throw FuzzFailure(description: "the version is not stored") }
         try require(stored.metadata == metadata && stored.tags == tags, "the version differs")
@@ -42,10 +39,7 @@ enum RecordTarget {
             try ObjectRecord.listed(in: body) == .version(stored.withoutContent.encoded),
             "the listed version differs"
         )
-        let usage = Usage(
-            of: .object(BucketID(1), key),
-            .first(body: body, operation: OperationID(1))
-        )
+        let usage = Usage(of: .object(BucketID(1), key), .first(body: body, operation: OperationID(1)))
         try require(usage.bytes == 1, "the quota does not count the version")
 
         var response: [HeaderField] = []

@@ -32,9 +32,6 @@ enum RemoteTarget {
             content: .inline([]),
             attributes: object.attributes
         )
-        try require(
-            (try? Version(decoding: version.encoded)) == version,
-            "the version cannot be decoded"
-        )
+        try require((try? Version(decoding: version.encoded)) == version, "the version cannot be decoded")
     }
 }

@@ -19,17 +19,16 @@ enum ResponseTarget {
             do {
                 let (status, count) = try await Self.request(choice % 8, to: endpoint, path: path)
                 try require((200...999).contains(status), "the status \(status) is not final")
-                try require(
-                    endpoint.reusesConnections || count <= bytes.count,
-                    "the body is too long"
-                )
+                try require(endpoint.reusesConnections || count <= bytes.count, "the body is too long")
             } catch is HTTPFailure {}
         }
     }
 
-    private static func request(_ kind: UInt8, to endpoint: HTTPEndpoint, path: String)
-        async throws -> (status: UInt, bodyBytes: Int)
-    {
+    private static func request(
+        _ kind: UInt8,
+        to endpoint: HTTPEndpoint,
+        path: String
+    ) async throws -> (status: UInt, bodyBytes: Int) {
         let short = ByteBuffer(string: "content")
         let (method, body): (HTTPMethod, HTTPEndpoint.Body?)
         switch kind {
@@ -68,14 +67,14 @@ final class ScriptedServer: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private static let scripts = Mutex<(count: Int, byPath: [String: [[UInt8]]])>((0, [:]))
-    private static let listener = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-        .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-        .childChannelInitializer { channel in
-            channel.eventLoop.makeCompletedFuture {
-                try channel.pipeline.syncOperations.addHandler(ScriptedServer())
-            }
+    private static let listener = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton).childChannelOption(
+        .tcpOption(.tcp_nodelay),
+        value: 1
+    ).childChannelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+            try channel.pipeline.syncOperations.addHandler(ScriptedServer())
         }
-        .bind(host: "127.0.0.1", port: 0)
+    }.bind(host: "127.0.0.1", port: 0)
 
     private var hasAnswered = false
 
@@ -83,9 +82,7 @@ final class ScriptedServer: ChannelInboundHandler {
     static func answering<Value>(
         _ pieces: [[UInt8]],
         _ request: (HTTPEndpoint, String) async throws -> Value
-    )
-        async throws -> Value
-    {
+    ) async throws -> Value {
         let path = Self.scripts.withLock { scripts in
             scripts.count += 1
             scripts.byPath["/\(scripts.count)"] = pieces

@@ -17,10 +17,8 @@ enum RowTarget {
     private struct Sort: Sendable {
         let check: @Sendable ([UInt8]) throws -> Void
 
-        init<Record: BinaryRecord>(
-            _ record: Record.Type,
-            _ use: @escaping @Sendable (Record) throws -> Void = { _ in }
-        ) {
+        init<Record: BinaryRecord>(_ record: Record.Type, _ use: @escaping @Sendable (Record) throws -> Void = { _ in })
+        {
             self.check = { bytes in
                 guard let record = try? Record(decoding: bytes) else { return }
                 try require(record.encoded == bytes, "the encoding differs: \(record)")
@@ -97,10 +95,7 @@ enum RowTarget {
     private static func checkObject(_ record: ObjectRecord) throws {
         try record.versions.forEach(Self.checkVersion)
         let outline = try RecordOutline(of: record.encoded)
-        try require(
-            outline.versions == record.versions.count,
-            "the outline has other versions: \(record)"
-        )
+        try require(outline.versions == record.versions.count, "the outline has other versions: \(record)")
         let ballot = Ballot(round: 1 << 60, node: 1, incarnation: 1, sequence: 1)
         let value = RegisterValue(
             changeNumber: 1,
@@ -122,10 +117,7 @@ enum RowTarget {
                 let decision = try change.apply(to: value, ballot: ballot)
                 guard case .write(let body?, _, _, _, _) = decision else { continue }
                 let written = try ObjectRecord(decoding: body)
-                try require(
-                    written.modified >= record.modified,
-                    "the modification time decreases: \(record)"
-                )
+                try require(written.modified >= record.modified, "the modification time decreases: \(record)")
             }
         }
     }
@@ -149,9 +141,6 @@ enum RowTarget {
         try require(opened.left == bytes.count, "wrong length")
         let index = bytes.reduce(0) { ($0 &* 31 &+ Int($1)) & 0xFFFF } % sealed.count
         sealed[index] ^= 1 << (UInt8(truncatingIfNeeded: bytes.count) & 7)
-        try require(
-            (try? SealedRow.open(sealed, under: key)) == nil,
-            "a row with flipped bit \(index) is accepted"
-        )
+        try require((try? SealedRow.open(sealed, under: key)) == nil, "a row with flipped bit \(index) is accepted")
     }
 }

@@ -3,8 +3,7 @@ import S3Protocol
 /// Request lines and headers, signed and unsigned: `METHOD target`, then `name: value` lines.
 ///
 /// * A target has one canonical form; parsing it again gives an equal target.
-/// * The verifier accepts the signer's requests, with headers and presigned, and no other
-///   signature.
+/// * The verifier accepts the signer's requests, with headers and presigned, and no other signature.
 /// * A generated claim is never accepted.
 /// * The query of a presigned request cannot replace headers such as `Host` or `Content-Length`.
 enum SignatureTarget {
@@ -21,9 +20,7 @@ enum SignatureTarget {
     static func check(_ bytes: [UInt8]) throws {
         var input = FuzzInput(bytes)
         let line = input.line().split(separator: " ", maxSplits: 1)
-        guard line.count == 2, let target = try? RequestTarget(parsing: String(line[1])) else {
-            return
-        }
+        guard line.count == 2, let target = try? RequestTarget(parsing: String(line[1])) else { return }
         try Self.checkTarget(target)
         let headers = Self.headers(&input)
         let request = SignableRequest(
@@ -49,9 +46,7 @@ enum SignatureTarget {
                 byte > 0x20 && byte < 0x7F && !"\"(),/:;<=>?@[\\]{}".utf8.contains(byte)
             }
             let value = line[line.utf8.index(after: colon)...]
-            guard isToken, !name.isEmpty, value.utf8.allSatisfy({ $0 >= 0x20 || $0 == 9 }) else {
-                continue
-            }
+            guard isToken, !name.isEmpty, value.utf8.allSatisfy({ $0 >= 0x20 || $0 == 9 }) else { continue }
             headers.append(HeaderField(String(name), String(value.drop { $0 == " " })))
         }
         return headers

@@ -5,9 +5,9 @@ import StoreModel
 
 /// Searches for rules and requests that take long: the fuzzer's time limit is the property.
 ///
-/// An input is a line with a value of the request, and then a document. Slow inputs are large and
-/// repetitive, which a fuzzer does not find; so `«text»N` stands for the text repeated 2^N times,
-/// with N a hexadecimal digit, and `#` in it for the number of the repetition.
+/// An input is a line with a value of the request, and then a document. Slow inputs are large and repetitive, which a
+/// fuzzer does not find; so `«text»N` stands for the text repeated 2^N times, with N a hexadecimal digit, and `#` in it
+/// for the number of the repetition.
 enum SlowRuleTarget {
     static func checkPolicy(_ bytes: [UInt8]) throws {
         let (value, document) = Self.expand(bytes, documentBytes: BucketPolicy.bytesMax)
@@ -28,11 +28,7 @@ enum SlowRuleTarget {
     static func checkCORS(_ bytes: [UInt8]) throws {
         let (value, document) = Self.expand(bytes, documentBytes: 64 << 10)
         let headers = value.split(separator: ",").map(String.init)
-        _ = try? CORSRules(parsing: document).responseHeaders(
-            origin: value,
-            method: "GET",
-            headers: headers
-        )
+        _ = try? CORSRules(parsing: document).responseHeaders(origin: value, method: "GET", headers: headers)
     }
 
     static func checkLifecycle(_ bytes: [UInt8]) throws {
@@ -44,9 +40,7 @@ enum SlowRuleTarget {
     private static func expand(_ bytes: [UInt8], documentBytes: Int) -> (String, [UInt8]) {
         var input = FuzzInput(bytes)
         let value = Self.expand(input.line(), upTo: 64 << 10)
-        return (
-            String(decoding: value, as: UTF8.self), Self.expand(input.text, upTo: documentBytes)
-        )
+        return (String(decoding: value, as: UTF8.self), Self.expand(input.text, upTo: documentBytes))
     }
 
     static func expand(_ text: String, upTo bytesMax: Int) -> [UInt8] {

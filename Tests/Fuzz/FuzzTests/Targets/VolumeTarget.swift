@@ -8,8 +8,7 @@ import Wire
 
 /// Volumes with arbitrary content: a byte of flags, one for the known prefix, the volume.
 ///
-/// With the first flag, headers of records are corrected first for their offset, so that inputs
-/// pass the checksums.
+/// With the first flag, headers of records are corrected first for their offset, so that inputs pass the checksums.
 ///
 /// * Recovered records are within the volume, in order, and match its bytes.
 /// * Recovery finds no records in the known prefix; torn ranges overlap neither.
@@ -45,20 +44,12 @@ enum VolumeTarget {
         var taken = scan.known.map { $0.key..<($0.key + $0.value) }
         for found in scan.found {
             let start = found.row.place.offset
-            try require(
-                start >= end && start.isMultiple(of: UInt64(Self.sector)),
-                "out of order: \(found)"
-            )
+            try require(start >= end && start.isMultiple(of: UInt64(Self.sector)), "out of order: \(found)")
             end = found.row.extent.upperBound
             let shape = found.row.shape
-            try require(
-                Int(start) + shape.usedBytes <= volume.count,
-                "outside of the volume: \(found)"
-            )
+            try require(Int(start) + shape.usedBytes <= volume.count, "outside of the volume: \(found)")
             // The attachment precedes the header's checksum.
-            let attachment = volume[Int(start)...].prefix(shape.headerBytes - 4).suffix(
-                shape.attachmentBytes
-            )
+            let attachment = volume[Int(start)...].prefix(shape.headerBytes - 4).suffix(shape.attachmentBytes)
             let header = RecordHeader(
                 nonce: Self.header.nonce,
                 offset: start,
@@ -66,18 +57,12 @@ enum VolumeTarget {
                 chunk: shape.chunk,
                 attachment: Array(attachment)
             )
-            try require(
-                volume[Int(start)...].starts(with: header.encoded),
-                "differs from the volume: \(found)"
-            )
+            try require(volume[Int(start)...].starts(with: header.encoded), "differs from the volume: \(found)")
             taken.append(start..<end)
         }
         try require(scan.end >= end, "ends before its last record")
         for torn in scan.torn {
-            try require(
-                !torn.isEmpty && torn.upperBound <= scan.size,
-                "a torn range outside of the volume: \(torn)"
-            )
+            try require(!torn.isEmpty && torn.upperBound <= scan.size, "a torn range outside of the volume: \(torn)")
             try require(!taken.contains { $0.overlaps(torn) }, "torn and found: \(torn)")
         }
     }
@@ -86,27 +71,18 @@ enum VolumeTarget {
     private static func repair(_ volume: inout [UInt8]) {
         for start in stride(from: VolumeHeader.byteCount, to: volume.count, by: Self.sector) {
             var reader = ByteReader(Array(volume[start...].prefix(Self.page)))
-            guard (try? reader.read(UInt32.self)) == RecordHeader.magic,
-                let version = try? reader.read(UInt8.self),
-                (try? reader.readRaw(8 + 8)) != nil,
-                let name = try? ChunkName(from: &reader),
+            guard (try? reader.read(UInt32.self)) == RecordHeader.magic, let version = try? reader.read(UInt8.self),
+                (try? reader.readRaw(8 + 8)) != nil, let name = try? ChunkName(from: &reader),
                 let chunk = try? ChunkHeader(from: &reader),
-                let attachment = try? reader.readRaw(
-                    version == 2 ? reader.readAttachmentBytes() : 0
-                )
+                let attachment = try? reader.readRaw(version == 2 ? reader.readAttachmentBytes() : 0)
             else { continue }
-            var place =
-                start + RecordShape(chunk: chunk, attachmentBytes: attachment.count).headerBytes
+            var place = start + RecordShape(chunk: chunk, attachmentBytes: attachment.count).headerBytes
             guard place + chunk.storedBytes <= volume.count else { continue }
             var table: [BlockEntry] = []
             for entry in chunk.table {
                 let block = Array(volume[place..<(place + entry.storedBytes)])
                 table.append(
-                    BlockEntry(
-                        codec: entry.codec,
-                        storedBytes: entry.storedBytes,
-                        checksum: CRC32C.checksum(of: block)
-                    )
+                    BlockEntry(codec: entry.codec, storedBytes: entry.storedBytes, checksum: CRC32C.checksum(of: block))
                 )
                 place += entry.storedBytes
             }
@@ -121,10 +97,7 @@ enum VolumeTarget {
         }
     }
 
-    private static func scan(
-        _ volume: [UInt8],
-        _ known: [UInt64: UInt64]
-    ) throws -> VolumeScan {
+    private static func scan(_ volume: [UInt8], _ known: [UInt64: UInt64]) throws -> VolumeScan {
         let scan = VolumeScan(
             file: MemoryFile(bytes: ByteBuffer(bytes: volume)),
             header: Self.header,
@@ -170,11 +143,7 @@ private struct MemoryFile: DiskFile {
 
     func size() async throws(DiskError) -> UInt64 { UInt64(self.bytes.readableBytes) }
 
-    func read(
-        _ count: Int,
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) -> ByteBuffer {
+    func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer {
         guard let part = self.bytes.getSlice(at: Int(offset), length: count) else {
             preconditionFailure("A read beyond the end: \(count) bytes at \(offset)")
         }
@@ -182,11 +151,7 @@ private struct MemoryFile: DiskFile {
     }
 
     func preallocate(to size: UInt64) async throws(DiskError) {}
-    func write(
-        _ buffers: [ByteBuffer],
-        at offset: UInt64,
-        _ cache: CacheUse
-    ) async throws(DiskError) {}
+    func write(_ buffers: [ByteBuffer], at offset: UInt64, _ cache: CacheUse) async throws(DiskError) {}
     func sync() async throws(DiskError) {}
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {}
     func close() async {}
