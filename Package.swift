@@ -70,7 +70,7 @@ let package = Package(
         ),
         .target(
             name: "Wire",
-            dependencies: ["CChecksum", "CErasure", "CLibdeflate", "CZstd", "StoreModel", .nioCore],
+            dependencies: ["CChecksum", "CErasure", "CLibdeflate", "CZstd", "Cryptography", "StoreModel", .nioCore],
             path: "Sources/Base/Wire"
         ),
         .target(
@@ -225,19 +225,11 @@ let package = Package(
             path: "Sources/Cluster/Membership"
         ),
         .target(
-            name: "Feed",
-            dependencies: [
-                "Content", "Encryption", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register",
-                "Runtime", "StoreModel", .logging, .metrics,
-            ],
-            path: "Sources/Cluster/Feed"
-        ),
-        .target(
             name: "Coordinator",
             dependencies: [
-                "ChunkClient", "Content", "Cryptography", "Encryption", "Feed", "Maintenance", "Manifests",
-                "Membership", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime",
-                "StoreModel", "Wire", .nioCore, .logging, .metrics,
+                "ChunkClient", "Content", "Cryptography", "Encryption", "Maintenance", "Manifests", "Membership",
+                "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+                "Wire", .nioCore, .logging, .metrics,
             ],
             path: "Sources/Cluster/Coordinator"
         ),
@@ -252,10 +244,10 @@ let package = Package(
         .testTarget(
             name: "CoordinatorTests",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption", "Feed",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node", "ObjectStore",
-                "PeerProtocol", "Placement", "Register", "Runtime", "Salvage", "SimulatedRuntime", "Simulation",
-                "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore, .logging,
+                "ChunkClient", "ChunkStore", "ClusterSupport", "Content", "Coordinator", "Cryptography", "Encryption",
+                "Jobs", "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "Salvage", "SimulatedRuntime",
+                "Simulation", "Snapshots", "StorageNode", "StoreModel", "TestSupport", "Wire", .nioCore, .logging,
             ],
             path: "Tests/Cluster/CoordinatorTests"
         ),
@@ -264,23 +256,28 @@ let package = Package(
         // What users meet.
         .target(
             name: "HTTPServer",
-            dependencies: ["Runtime", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .lifecycle],
+            dependencies: ["Platform", "Runtime", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .lifecycle],
             path: "Sources/API/HTTPServer"
         ),
         .target(name: "S3Protocol", dependencies: ["Cryptography", "StoreModel"], path: "Sources/API/S3Protocol"),
         .target(
+            name: "AccessPolicy",
+            dependencies: ["Platform", "S3Protocol", "StoreModel"],
+            path: "Sources/API/AccessPolicy"
+        ),
+        .target(
             name: "S3Gateway",
             dependencies: [
-                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
-                "StoreModel", .nioCore, .nioHTTP1, .logging, .metrics, .lifecycle,
+                "AccessPolicy", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol",
+                "StoreModel", "Wire", .nioCore, .nioHTTP1, .logging, .metrics, .lifecycle,
             ],
             path: "Sources/API/S3Gateway"
         ),
         .target(
             name: "AdminAPI",
             dependencies: [
-                "HTTPServer", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging, .coreMetrics,
-                .lifecycle,
+                "HTTPServer", "ObjectStore", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging,
+                .coreMetrics, .lifecycle,
             ],
             path: "Sources/API/AdminAPI"
         ),
@@ -295,13 +292,33 @@ let package = Package(
         ),
         .target(
             name: "OutgoingHTTP",
-            dependencies: [.httpClient, .nioCore, .nioPosix, .nioHTTP1, .nioSSL] + Target.Dependency.ofHTTPClient,
+            dependencies: ["Platform", .httpClient, .nioCore, .nioPosix, .nioHTTP1, .nioSSL]
+                + Target.Dependency.ofHTTPClient,
             path: "Sources/API/OutgoingHTTP"
         ),
         .target(
             name: "S3Client",
-            dependencies: ["Cryptography", "OutgoingHTTP", "S3Protocol", .nioCore, .nioHTTP1],
+            dependencies: [
+                "Cryptography", "Encryption", "ObjectStore", "OutgoingHTTP", "Runtime", "S3Protocol", "StoreModel",
+                "Wire", .nioCore, .nioHTTP1,
+            ],
             path: "Sources/API/S3Client"
+        ),
+        .target(
+            name: "CommandSupport",
+            dependencies: [
+                "AdminAPI", "OutgoingHTTP", "Platform", "S3Client", "S3Protocol", "StoreModel", .arguments, .nioCore,
+                .nioHTTP1, .nioPosix,
+            ],
+            path: "Sources/API/CommandSupport"
+        ),
+        .target(
+            name: "AdminCore",
+            dependencies: [
+                "AccessPolicy", "AdminAPI", "CommandSupport", "Content", "Coordinator", "Cryptography", "Encryption",
+                "HTTPServer", "MetadataClient", "ObjectStore", "Runtime", "S3Gateway", "S3Protocol", "StoreModel",
+            ],
+            path: "Sources/API/AdminCore"
         ),
         .testTarget(
             name: "S3ProtocolTests",
@@ -311,9 +328,9 @@ let package = Package(
         .testTarget(
             name: "S3GatewayTests",
             dependencies: [
-                "CChecksum", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Gateway",
-                "S3Protocol", "StoreModel", "TestSupport", .nioCore, .nioPosix, .nioHTTP1, .nioSSL, .nioEmbedded,
-                .logging, .lifecycle,
+                "AccessPolicy", "CChecksum", "Cryptography", "Encryption", "EnvironmentSupport", "HTTPServer",
+                "ObjectStore", "Platform", "Runtime", "S3Gateway", "S3Protocol", "StoreModel", "TestSupport", .nioCore,
+                .nioPosix, .nioHTTP1, .nioSSL, .nioEmbedded, .logging, .lifecycle,
             ],
             path: "Tests/API/S3GatewayTests"
         ),
@@ -325,45 +342,177 @@ let package = Package(
             ],
             path: "Tests/API/AdminAPITests"
         ),
-        .testTarget(name: "S3ClientTests", dependencies: ["S3Client"], path: "Tests/API/S3ClientTests"),
+        .testTarget(
+            name: "S3ClientTests",
+            dependencies: ["EnvironmentSupport", "ObjectStore", "S3Client", "S3Protocol", "StoreModel", .nioCore],
+            path: "Tests/API/S3ClientTests"
+        ),
+
+        // MARK: Features
+        // What stands on the store. An engine runs in the simulation; an API has operations, endpoints and commands.
+        .target(
+            name: "Jobs",
+            dependencies: [
+                "ChunkClient", "Content", "Coordinator", "Manifests", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "StoreModel", .logging,
+            ],
+            path: "Sources/Features/Jobs/Engine"
+        ),
+        .target(
+            name: "JobsAPI",
+            dependencies: [
+                "AccessPolicy", "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "Cryptography", "Jobs",
+                "ObjectStore", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StoreModel", .arguments, .nioCore,
+                .nioHTTP1,
+            ],
+            path: "Sources/Features/Jobs/API"
+        ),
+        .target(
+            name: "Snapshots",
+            dependencies: [
+                "Content", "Coordinator", "Jobs", "Maintenance", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Runtime", "StoreModel", .logging, .metrics,
+            ],
+            path: "Sources/Features/Snapshots/Engine"
+        ),
+        .target(
+            name: "SnapshotsAPI",
+            dependencies: [
+                "AccessPolicy", "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "HTTPServer", "Jobs",
+                "JobsAPI", "MetadataClient", "ObjectStore", "Runtime", "S3Gateway", "S3Protocol", "Snapshots",
+                "StoreModel", .arguments, .nioHTTP1,
+            ],
+            path: "Sources/Features/Snapshots/API"
+        ),
+        .target(
+            name: "RemotesAPI",
+            dependencies: [
+                "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "MetadataClient", "ObjectStore",
+                "OutgoingHTTP", "S3Client", "S3Gateway", "S3Protocol", "StoreModel", .arguments, .nioCore, .nioHTTP1,
+            ],
+            path: "Sources/Features/Remotes/API"
+        ),
+        .target(
+            name: "Import",
+            dependencies: [
+                "ChunkClient", "Content", "Coordinator", "Encryption", "Jobs", "Maintenance", "Manifests",
+                "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register", "Runtime", "StoreModel",
+                .logging, .metrics, .nioCore,
+            ],
+            path: "Sources/Features/Import/Engine"
+        ),
+        .target(
+            name: "ImportAPI",
+            dependencies: [
+                "AccessPolicy", "AdminAPI", "AdminCore", "CLibdeflate", "CommandSupport", "Coordinator", "Encryption",
+                "IdentityAPI", "Import", "Jobs", "MetadataClient", "ObjectStore", "OutgoingHTTP", "Placement",
+                "Platform", "RemotesAPI", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StoreModel", .arguments,
+                .nioHTTP1,
+            ],
+            path: "Sources/Features/Import/API"
+        ),
+        .target(
+            name: "Events",
+            dependencies: [
+                "Content", "Encryption", "MetadataClient", "ObjectStore", "PeerProtocol", "Placement", "Register",
+                "Runtime", "StoreModel", .logging, .metrics,
+            ],
+            path: "Sources/Features/Events/Engine"
+        ),
+        .target(
+            name: "EventsAPI",
+            dependencies: [
+                "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "Cryptography", "Encryption", "Events",
+                "HTTPServer", "MetadataClient", "ObjectStore", "OutgoingHTTP", "Runtime", "S3Gateway", "S3Protocol",
+                "StoreModel", .arguments, .nioCore, .nioHTTP1,
+            ],
+            path: "Sources/Features/Events/API"
+        ),
+        .target(
+            name: "Replication",
+            dependencies: [
+                "Content", "Coordinator", "Jobs", "Manifests", "MetadataClient", "ObjectStore", "PeerProtocol",
+                "Placement", "Register", "Runtime", "Snapshots", "StoreModel", .logging, .metrics, .nioCore,
+            ],
+            path: "Sources/Features/Replication/Engine"
+        ),
+        .target(
+            name: "ReplicationAPI",
+            dependencies: [
+                "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "Cryptography", "Encryption", "HTTPServer",
+                "ImportAPI", "MetadataClient", "ObjectStore", "PeerProtocol", "RemotesAPI", "Replication", "Runtime",
+                "S3Client", "S3Gateway", "S3Protocol", "SnapshotsAPI", "StoreModel", .arguments, .nioCore, .nioHTTP1,
+            ],
+            path: "Sources/Features/Replication/API"
+        ),
+        .target(
+            name: "IdentityAPI",
+            dependencies: [
+                "AccessPolicy", "AdminAPI", "AdminCore", "CommandSupport", "Console", "Content", "Coordinator",
+                "Cryptography", "HTTPServer", "MetadataClient", "ObjectStore", "OutgoingHTTP", "Platform", "Runtime",
+                "S3Gateway", "S3Protocol", "StoreModel", .arguments, .nioCore, .nioHTTP1,
+            ],
+            path: "Sources/Features/Identity/API"
+        ),
+        .testTarget(
+            name: "FeatureTests",
+            dependencies: [
+                "ChunkStore", "ClusterSupport", "Content", "Coordinator", "Encryption", "Events", "Import", "Jobs",
+                "Maintenance", "Manifests", "Membership", "MetadataClient", "Node", "ObjectStore", "PeerProtocol",
+                "Register", "Replication", "Runtime", "SimulatedRuntime", "Simulation", "Snapshots", "StorageNode",
+                "StoreModel", "TestSupport", .nioCore,
+            ],
+            path: "Tests/Features/FeatureTests"
+        ),
+        .testTarget(
+            name: "FeatureAPITests",
+            dependencies: [
+                "AdminAPI", "EnvironmentSupport", "EventsAPI", "IdentityAPI", "ImportAPI", "OutgoingHTTP",
+                "ReplicationAPI", "Runtime", "S3Gateway", "S3Protocol", "StoreModel",
+            ],
+            path: "Tests/Features/FeatureAPITests"
+        ),
 
         // MARK: Program
         // The composition of a node, and the executable.
         .target(
             name: "NodeSettings",
             dependencies: [
-                "CYAML", "ChunkClient", "ChunkStore", "Console", "Content", "Coordinator", "Cryptography", "Encryption",
-                "Feed", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "MetadataStore", "Platform",
-                "S3Gateway", "StoreModel", "Wire", .nioCore, .nioPosix, .logging,
+                "CYAML", "ChunkClient", "ChunkStore", "CommandSupport", "Console", "Content", "Coordinator",
+                "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership", "MetadataClient",
+                "MetadataStore", "Platform", "S3Gateway", "StoreModel", "Wire", .logging,
             ],
             path: "Sources/Program/NodeSettings"
         ),
         .target(
             name: "Node",
             dependencies: [
-                "Coordinator", "Feed", "Maintenance", "Membership", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Runtime", "StorageNode", "StoreModel", .logging,
+                "Coordinator", "Events", "Import", "Jobs", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
+                "PeerProtocol", "Placement", "Replication", "Runtime", "Snapshots", "StorageNode", "StoreModel",
+                .logging,
             ],
             path: "Sources/Program/Node"
         ),
         .target(
             name: "Administration",
             dependencies: [
-                "AdminAPI", "CLibdeflate", "ChunkStore", "Console", "Content", "Coordinator", "Cryptography",
-                "Encryption", "Feed", "HTTPServer", "Maintenance", "Membership", "MetadataClient", "Node",
-                "NodeSettings", "ObjectStore", "PeerProtocol", "Placement", "Platform", "Runtime", "S3Gateway",
-                "S3Protocol", "StorageNode", "StoreModel", .nioHTTP1, .logging, .metrics, .nioCore,
+                "AdminAPI", "AdminCore", "ChunkStore", "CommandSupport", "Console", "Content", "Coordinator",
+                "Cryptography", "Encryption", "Events", "EventsAPI", "HTTPServer", "IdentityAPI", "ImportAPI", "Jobs",
+                "JobsAPI", "Maintenance", "Membership", "MetadataClient", "Node", "NodeSettings", "ObjectStore",
+                "PeerProtocol", "Placement", "Platform", "RemotesAPI", "Replication", "ReplicationAPI", "Runtime",
+                "S3Client", "S3Gateway", "S3Protocol", "SnapshotsAPI", "StorageNode", "StoreModel", .nioHTTP1, .logging,
+                .metrics,
             ],
             path: "Sources/Program/Administration"
         ),
         .target(
             name: "NodeProcess",
             dependencies: [
-                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Encryption", "Feed",
-                "HTTPServer", "MetadataClient", "MetadataStore", "Node", "NodeSettings", "ObjectStore", "OutgoingHTTP",
-                "PeerCertificates", "PeerProtocol", "Peering", "Placement", "Platform", "Runtime", "S3Gateway",
-                "S3Protocol", "StorageNode", "StoreModel", .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle,
-                .unixSignals, .nioHTTP1,
+                "AdminAPI", "Administration", "ChunkStore", "CommandSupport", "Console", "Coordinator", "Encryption",
+                "Events", "EventsAPI", "HTTPServer", "IdentityAPI", "JobsAPI", "MetadataClient", "MetadataStore",
+                "Node", "NodeSettings", "ObjectStore", "PeerCertificates", "PeerProtocol", "Peering", "Placement",
+                "Platform", "RemotesAPI", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StorageNode", "StoreModel",
+                .nioCore, .nioPosix, .nioSSL, .logging, .metrics, .lifecycle, .unixSignals,
             ],
             path: "Sources/Program/NodeProcess"
         ),
@@ -375,11 +524,12 @@ let package = Package(
         .executableTarget(
             name: "triolet",
             dependencies: [
-                "AdminAPI", "Administration", "ChunkStore", "Console", "Coordinator", "Cryptography", "Encryption",
-                "Feed", "LoadGenerator", "MetadataClient", "MetadataStore", "Node", "NodeProcess", "NodeSettings",
-                "ObjectStore", "OutgoingHTTP", "Platform", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage",
-                "StorageNode", "StoreModel", .nioCore, .nioPosix, .nioHTTP1, .logging, .unixSignals, .arguments,
-                .asyncAlgorithms, .atomics, .deque, .numerics,
+                "AdminAPI", "AdminCore", "Administration", "ChunkStore", "CommandSupport", "Console", "Coordinator",
+                "Cryptography", "Encryption", "EventsAPI", "IdentityAPI", "ImportAPI", "JobsAPI", "LoadGenerator",
+                "MetadataClient", "MetadataStore", "Node", "NodeProcess", "NodeSettings", "ObjectStore", "OutgoingHTTP",
+                "Platform", "RemotesAPI", "ReplicationAPI", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage",
+                "SnapshotsAPI", "StorageNode", "StoreModel", "Wire", .nioCore, .nioHTTP1, .logging, .unixSignals,
+                .arguments,
             ],
             path: "Sources/Program/triolet",
             linkerSettings: [.staticRuntime]
@@ -392,9 +542,9 @@ let package = Package(
         .testTarget(
             name: "TrioletTests",
             dependencies: [
-                "AdminAPI", "Administration", "Coordinator", "LoadGenerator", "Maintenance", "NodeProcess",
-                "NodeSettings", "Placement", "Runtime", "S3Protocol", "StoreModel", "TestSupport", "triolet", .nioCore,
-                .nioHTTP1, .logging, .arguments,
+                "AdminAPI", "AdminCore", "Administration", "CommandSupport", "Coordinator", "LoadGenerator",
+                "Maintenance", "NodeProcess", "NodeSettings", "Placement", "Runtime", "S3Gateway", "S3Protocol",
+                "StoreModel", "TestSupport", "triolet", .nioCore, .nioHTTP1, .logging, .arguments,
             ],
             path: "Tests/Program/TrioletTests"
         ),
@@ -409,10 +559,10 @@ let package = Package(
         .target(
             name: "Simulation",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption", "Feed",
-                "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node", "ObjectStore",
-                "PeerProtocol", "Placement", "Register", "Runtime", "SimulatedRuntime", "StorageNode", "StoreModel",
-                "Wire", .nioCore, .logging,
+                "ChunkClient", "ChunkStore", "Content", "Coordinator", "Cryptography", "Encryption", "Events", "Import",
+                "Jobs", "Maintenance", "Manifests", "Membership", "MetadataClient", "MetadataStore", "Node",
+                "ObjectStore", "PeerProtocol", "Placement", "Register", "Replication", "Runtime", "SimulatedRuntime",
+                "Snapshots", "StorageNode", "StoreModel", "Wire", .nioCore, .logging,
             ],
             path: "Sources/Simulation/Simulation"
         ),
@@ -469,6 +619,17 @@ let package = Package(
         .systemLibrary(name: "CRocksDB", path: "Sources/C/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
 
         // MARK: Tests across layers
+        .testTarget(
+            name: "ClusterSupport",
+            dependencies: [
+                "ChunkClient", "ChunkStore", "Coordinator", "Cryptography", "Encryption", "Jobs", "Maintenance",
+                "Membership", "MetadataClient", "MetadataStore", "Node", "ObjectStore", "PeerProtocol", "Placement",
+                "Register", "Runtime", "SimulatedRuntime", "Simulation", "Snapshots", "StorageNode", "StoreModel",
+                "Wire", .logging, .nioCore,
+            ],
+            path: "Tests/Support/ClusterSupport"
+        ),
+        .testTarget(name: "EnvironmentSupport", dependencies: ["Runtime"], path: "Tests/Support/EnvironmentSupport"),
         .target(name: "TestSupport", dependencies: ["StoreModel"], path: "Tests/Support/TestSupport"),
         .target(name: "EventLoopSupport", dependencies: [.nioCore], path: "Tests/Support/EventLoopSupport"),
         .executableTarget(
@@ -488,10 +649,10 @@ let package = Package(
         .testTarget(
             name: "FuzzTests",
             dependencies: [
-                "ChunkClient", "ChunkStore", "Content", "Coordinator", "HTTPServer", "Maintenance", "Manifests",
-                "Membership", "MetadataClient", "MetadataStore", "ObjectStore", "OutgoingHTTP", "PeerProtocol",
-                "Peering", "Register", "Runtime", "S3Gateway", "S3Protocol", "StoreModel", "TestSupport", "Wire",
-                .nioCore, .nioHTTP1, .nioPosix,
+                "AccessPolicy", "ChunkClient", "ChunkStore", "Content", "Coordinator", "EventsAPI", "HTTPServer",
+                "IdentityAPI", "MetadataStore", "ObjectStore", "OutgoingHTTP", "PeerProtocol", "Peering", "Platform",
+                "Register", "ReplicationAPI", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StoreModel",
+                "TestSupport", "Wire", .nioCore, .nioHTTP1, .nioPosix,
             ],
             path: "Tests/Fuzz/FuzzTests",
             exclude: ["Corpus", "Runner.swift"]

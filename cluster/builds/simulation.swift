@@ -4,6 +4,7 @@
 package.keep([
     "triolet-sim", "StoreModelTests", "PlacementTests", "RegisterTests", "ContentTests", "WireTests",
     "SimulatedRuntimeTests", "ChunkStoreTests", "MetadataStoreTests", "StorageNodeTests", "CoordinatorTests",
+    "FeatureTests",
     "SimulationTests",
 ])
 

@@ -661,7 +661,8 @@ def cases_of(declaration):
 
 @pytest.mark.quick
 def test_a_new_way_or_rule_needs_its_cells():
-    operations = re.findall(r'S3Operation\(\s*"(\w+)",(.*?)\) \{', source_text("API/S3Gateway/**/*"), re.S)
+    text = source_text("API/S3Gateway/**/*") + source_text("Features/*/API/**/*")
+    operations = re.findall(r'S3Operation\(\s*"(\w+)",(.*?)\) \{', text, re.S)
     marks = r'"s3:PutObject"|effect: \.(creates|renames|prepares)Object|authority: \.object\(\.read\)'
     entries = {name for name, text in operations if re.search(marks, text)} | cases_of("struct JobDefinition:")
     assert entries == {entry for way in [*WRITES.values(), *READS.values()] for entry in way.entries} | set(NO_WAYS)

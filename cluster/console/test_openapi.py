@@ -64,7 +64,7 @@ def test_schemathesis_finds_no_server_error_and_no_undocumented_answer(fresh_clu
 def test_the_pages_use_only_documented_paths(cluster):
     documents = [cluster.admin(1, "/v1/openapi.json"), request(address(cluster) + "/api/openapi.json")[2]]
     documented = [re.sub(r"{\w+}", "x", path) for document in documents for path in json.loads(document)["paths"]]
-    sources = "".join(file.read_text() for file in (REPOSITORY / "Sources/API/Console/Web").glob("*.js"))
+    sources = "".join(file.read_text() for file in REPOSITORY.glob("Sources/*/*/Web/*.js"))
     used = set(re.findall(r"[\"`](/(?:v1|api)/[^\"`?]+)", sources))
     assert len(used) > 10
     for path in used:

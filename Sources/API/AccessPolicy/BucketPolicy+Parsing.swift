@@ -1,11 +1,11 @@
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 extension BucketPolicy {
     /// Longest policy, in bytes.
     ///
     /// Source: S3 User Guide, "Bucket policies".
-    static let bytesMax = 20 << 10
+    package static let bytesMax = 20 << 10
 
     /// What a policy is attached to.
     enum Holder {
@@ -19,7 +19,7 @@ extension BucketPolicy {
     /// Parses the body of a PutBucketPolicy.
     ///
     /// - Throws: `MalformedPolicy` for what S3 rejects, and for what cannot be evaluated as in S3.
-    init(parsing bytes: [UInt8], bucket: String) throws(S3Error) {
+    package init(parsing bytes: [UInt8], bucket: String) throws(S3Error) {
         try self.init(parsing: bytes, of: .bucket(bucket))
     }
 
@@ -41,7 +41,7 @@ extension BucketPolicy {
     }
 
     /// Parses the stored policy of a bucket; one that is invalid denies everything.
-    init(stored bytes: [UInt8], bucket: String) {
+    package init(stored bytes: [UInt8], bucket: String) {
         self = (try? Self(parsing: bytes, bucket: bucket)) ?? .denial
     }
 }

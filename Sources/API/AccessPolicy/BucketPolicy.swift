@@ -3,8 +3,8 @@ import S3Protocol
 /// Bucket policy: allows or denies actions on a bucket and its objects, in addition to ACLs.
 ///
 /// Source: IAM User Guide, "Policy evaluation logic" and "IAM JSON policy elements".
-struct BucketPolicy: Hashable, Sendable {
-    enum Decision: Hashable, Sendable {
+package struct BucketPolicy: Hashable, Sendable {
+    package enum Decision: Hashable, Sendable {
         case allowed
         /// Regardless of ACLs and other statements.
         case denied
@@ -13,23 +13,37 @@ struct BucketPolicy: Hashable, Sendable {
     }
 
     /// The request that a policy is evaluated for.
-    struct DecisionRequest: Sendable {
+    package struct DecisionRequest: Sendable {
         /// Nil for a request without a signature.
         let principal: Principal?
         /// The action's name in policies: `s3:GetObject`.
-        var action: String
+        package var action: String
         /// Further actions that the request includes, such as `s3:PutObjectAcl`, and for which it may be denied.
         var furtherActions: [String] = []
         /// The ARN of the bucket or object: `arn:aws:s3:::photos/cat.jpg`.
         let resource: String
-        var context: PolicyContext
+        package var context: PolicyContext
+
+        package init(
+            principal: Principal?,
+            action: String,
+            furtherActions: [String] = [],
+            resource: String,
+            context: PolicyContext
+        ) {
+            self.principal = principal
+            self.action = action
+            self.furtherActions = furtherActions
+            self.resource = resource
+            self.context = context
+        }
 
         /// The action in lower case, without `s3:`.
         var actionName: String { String(self.action.lowercased().dropFirst("s3:".count)) }
     }
 
     /// A user, by the identifiers that policies can have.
-    struct Principal: Hashable, Sendable {
+    package struct Principal: Hashable, Sendable {
         let canonicalID: String
         let name: String
         let account: String
@@ -37,24 +51,38 @@ struct BucketPolicy: Hashable, Sendable {
         var role: String?
         /// The name of the role that a user has named in AssumeRole.
         var narrowingRole: String?
+
+        package init(
+            canonicalID: String,
+            name: String,
+            account: String,
+            role: String? = nil,
+            narrowingRole: String? = nil
+        ) {
+            self.canonicalID = canonicalID
+            self.name = name
+            self.account = account
+            self.role = role
+            self.narrowingRole = narrowingRole
+        }
     }
 
     /// The elements of one statement, all of which have to match.
-    struct Statement: Hashable, Sendable {
-        var isAllowing: Bool
+    package struct Statement: Hashable, Sendable {
+        package var isAllowing: Bool
         var principals: PolicyPrincipals
         /// In lower case.
-        var actions: PatternSet
-        var resources: PatternSet
+        package var actions: PatternSet
+        package var resources: PatternSet
         var conditions: [PolicyCondition]
         /// The `Sid`; it may be empty.
-        var id = ""
+        package var id = ""
     }
 
     /// Value of `Action` or `Resource`: one pattern has to match, or none if it is negated.
-    struct PatternSet: Hashable, Sendable {
-        var patterns: [PolicyPattern]
-        var isNegated: Bool
+    package struct PatternSet: Hashable, Sendable {
+        package var patterns: [PolicyPattern]
+        package var isNegated: Bool
 
         /// Whether the element matches a value of the request.
         ///
@@ -78,17 +106,17 @@ struct BucketPolicy: Hashable, Sendable {
         }
     }
 
-    var statements: [Statement]
+    package var statements: [Statement]
 
     /// Evaluates all statements: an explicit denial takes precedence.
     ///
     /// - Returns: `denied` also if the budget is exceeded.
-    func decision(on request: DecisionRequest, _ budget: inout PolicyBudget) -> Decision {
+    package func decision(on request: DecisionRequest, _ budget: inout PolicyBudget) -> Decision {
         Self.decision(of: self.statements, on: request, &budget)
     }
 
     /// The same for the statements of any number of policies.
-    static func decision(
+    package static func decision(
         of statements: some Collection<Statement>,
         on request: DecisionRequest,
         _ budget: inout PolicyBudget
@@ -133,22 +161,22 @@ struct BucketPolicy: Hashable, Sendable {
     }
 
     /// Whether a decision may depend on tags that the object has or that the request gives it.
-    var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
+    package var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
 
     /// Whether a statement has a condition on such a key.
-    func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
+    package func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
         self.statements.contains { $0.conditions.contains { matches($0.key) } }
     }
 
     /// Whether the request is denied regardless of tags.
-    func deniesRegardlessOfTags(_ request: DecisionRequest, budget: inout PolicyBudget) -> Bool {
+    package func deniesRegardlessOfTags(_ request: DecisionRequest, budget: inout PolicyBudget) -> Bool {
         Self.denies(request, by: self.statements.filter { !$0.dependsOnTags }, budget: &budget)
     }
 
     /// Whether a statement allows something to the public.
     ///
     /// Source: S3 User Guide, "The meaning of public".
-    var isPublic: Bool {
+    package var isPublic: Bool {
         self.statements.contains { statement in
             statement.isAllowing && statement.principals.isPublic && !statement.conditions.contains(where: \.isNarrow)
         }

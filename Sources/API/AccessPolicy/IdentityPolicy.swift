@@ -2,18 +2,18 @@ package import S3Protocol
 package import StoreModel
 
 /// A parsed policy of a user, group, role, key or session.
-final class IdentityPolicy: Sendable {
+package final class IdentityPolicy: Sendable {
     /// What the sessions and service accounts of root have in place of its exemption.
-    static let ofRoot = IdentityPolicy(.readWrite, origin: "the rights of root")
+    package static let ofRoot = IdentityPolicy(.readWrite, origin: "the rights of root")
 
     /// Names the policy in explanations: `the policy readonly`.
-    let origin: String
-    let stored: StoredPolicy
-    let parsed: BucketPolicy
+    package let origin: String
+    package let stored: StoredPolicy
+    package let parsed: BucketPolicy
     let conditionKeys: Set<PolicyConditionKey>
 
     /// A policy that is invalid denies everything.
-    init(_ stored: StoredPolicy, origin: String) {
+    package init(_ stored: StoredPolicy, origin: String) {
         self.origin = origin
         self.stored = stored
         self.parsed = (try? stored.parsed()) ?? .denial
@@ -21,7 +21,7 @@ final class IdentityPolicy: Sendable {
     }
 
     /// One policy with the statements of all; its text serves only for comparisons.
-    init(uniting policies: [IdentityPolicy], origin: String) {
+    package init(uniting policies: [IdentityPolicy], origin: String) {
         self.origin = origin
         self.stored = StoredPolicy(
             policies.map(\.stored.text).joined(separator: "\n"),
@@ -44,22 +44,28 @@ extension StoredPolicy {
 /// The policies that a sender brings to every bucket.
 ///
 /// Source: IAM User Guide, "Policy evaluation logic" and "Session policies".
-struct IdentityRules: Sendable {
+package struct IdentityRules: Sendable {
     /// The policies of the user and its groups, or of the role: an Allow of any one permits.
-    var policies: [IdentityPolicy] = []
+    package var policies: [IdentityPolicy]
     /// The policies of the key and the session: they permit nothing, and each has to allow.
-    var boundaries: [IdentityPolicy] = []
+    package var boundaries: [IdentityPolicy]
     /// See `UserRecord.createsBuckets`.
-    var createsBuckets = true
+    package var createsBuckets: Bool
 
-    var hasPolicy: Bool { !self.policies.isEmpty || !self.boundaries.isEmpty }
+    package init(policies: [IdentityPolicy] = [], boundaries: [IdentityPolicy] = [], createsBuckets: Bool = true) {
+        self.policies = policies
+        self.boundaries = boundaries
+        self.createsBuckets = createsBuckets
+    }
 
-    func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
+    package var hasPolicy: Bool { !self.policies.isEmpty || !self.boundaries.isEmpty }
+
+    package func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
         self.policies.contains { $0.conditionKeys.contains(where: matches) }
             || self.boundaries.contains { $0.conditionKeys.contains(where: matches) }
     }
 
-    func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
+    package func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         self.boundaries.allSatisfy { boundary in
             guard boundary.parsed.decision(on: request, &budget) == .allowed else { return false }
             // Tags can open an object to others, so they need their own Allow, except in MinIO.
@@ -71,14 +77,16 @@ struct IdentityRules: Sendable {
     }
 
     /// The decision of all policies; a request outside a boundary is denied.
-    func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> BucketPolicy.Decision {
+    package func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
+        -> BucketPolicy.Decision
+    {
         guard self.isWithinBoundaries(request, &budget) else { return .denied }
         guard !self.policies.isEmpty else { return .silent }
         return BucketPolicy.decision(of: self.policies.lazy.flatMap { $0.parsed.statements }, on: request, &budget)
     }
 
     /// Whether a Deny statement matches, for the actions that need no Allow.
-    func hasDenial(of request: BucketPolicy.DecisionRequest) -> Bool {
+    package func hasDenial(of request: BucketPolicy.DecisionRequest) -> Bool {
         var budget = PolicyBudget()
         return (self.policies + self.boundaries).contains {
             $0.parsed.decision(on: request, &budget) == .denied

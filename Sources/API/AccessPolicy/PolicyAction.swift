@@ -2,17 +2,17 @@
 ///
 /// Includes actions that this server does not implement: policies may have them, and they match no request. Source:
 /// Service Authorization Reference, "Actions, resources, and condition keys for Amazon S3".
-struct PolicyAction: Hashable, Sendable {
-    enum Resource: Hashable, Sendable {
+package struct PolicyAction: Hashable, Sendable {
+    package enum Resource: Hashable, Sendable {
         case bucket, object
     }
 
     /// In lower case, without `s3:`.
     let name: String
-    let resource: Resource
+    package let resource: Resource
 
     /// The actions that a pattern matches; `pattern` in lower case, with `s3:` or `*`.
-    static func matching(_ pattern: String) -> [PolicyAction] {
+    package static func matching(_ pattern: String) -> [PolicyAction] {
         let elements = Wildcard.elements(pattern)
         return zip(Self.all, Self.texts).filter { Wildcard.matches(elements, $1) }.map(\.0)
     }

@@ -1,4 +1,4 @@
-import HTTPServer
+import Platform
 import S3Protocol
 import StoreModel
 

@@ -1,32 +1,34 @@
+import S3Protocol
+
 /// A condition key whose value is defined for requests to this server.
 ///
 /// Some have values only in AWS and are absent here: no request comes from a VPC or a service. Policies with other keys
 /// are rejected.
 /// Source: IAM User Guide, "AWS global condition context keys"; Service Authorization Reference, "Actions, resources,
 /// and condition keys for Amazon S3".
-struct PolicyConditionKey: Hashable, Sendable {
+package struct PolicyConditionKey: Hashable, Sendable {
     /// Prefix before the key of a tag that the object has.
     static let existingTag = "s3:existingobjecttag/"
     /// Prefix before the key of a tag that the request sets.
     static let requestTag = "s3:requestobjecttag/"
     /// The only key that may have several values in one request.
     static let requestTagKeys = "s3:requestobjecttagkeys"
-    static let copySource = "s3:x-amz-copy-source"
-    static let versionID = "s3:versionid"
+    package static let copySource = "s3:x-amz-copy-source"
+    package static let versionID = "s3:versionid"
     /// The algorithm of a new object, and the prefix of all other keys on its encryption.
-    static let encryption = "s3:" + EncryptionHeaders.algorithm
-    static let keyID = "s3:" + EncryptionHeaders.keyID
-    static let customerAlgorithm = "s3:" + EncryptionHeaders.customer + "algorithm"
+    package static let encryption = "s3:" + EncryptionHeaders.algorithm
+    package static let keyID = "s3:" + EncryptionHeaders.keyID
+    package static let customerAlgorithm = "s3:" + EncryptionHeaders.customer + "algorithm"
 
     /// In lower case.
-    let name: String
+    package let name: String
     /// The actions whose requests may have the key, as in ``applies(to:)``; empty for all.
     let actions: Set<String>
     /// Whether the value depends on the object's tags, which are read after the bucket's policy.
-    let dependsOnTags: Bool
+    package let dependsOnTags: Bool
 
     /// - Returns: nil for an unknown key.
-    init?(_ name: String) {
+    package init?(_ name: String) {
         let name = name.lowercased()
         let family = Self.family(of: name)
         guard let actions = Self.actions[family], !family.hasSuffix("/") || name != family else { return nil }
@@ -57,7 +59,7 @@ struct PolicyConditionKey: Hashable, Sendable {
     }
 
     /// Whether the key describes the encryption of a new object.
-    var isOfEncryption: Bool { self.name.hasPrefix(Self.encryption) }
+    package var isOfEncryption: Bool { self.name.hasPrefix(Self.encryption) }
 
     /// Names of all keys of the same service as `name`, for errors.
     static func valid(like name: String) -> String {

@@ -1,22 +1,22 @@
-import StoreModel
+package import StoreModel
 
 /// Request context of a policy evaluation: the values of condition keys.
-struct PolicyContext: Hashable, Sendable {
+package struct PolicyContext: Hashable, Sendable {
     /// By names in lower case: condition keys are not case-sensitive.
     private var values: [ExactText: [String]] = [:]
 
     /// What the new object inherits from a source or an upload that has not been read yet.
-    var pending: Set<Inheritance> = []
+    package var pending: Set<Inheritance> = []
 
     /// A property that a copy or a rename takes from its source, or a part from its upload.
-    enum Inheritance: Hashable, Sendable {
+    package enum Inheritance: Hashable, Sendable {
         case tags, accessList, storageClass, websiteRedirect, encryption, lock
     }
 
-    init() {}
+    package init() {}
 
     /// Whether the value of the key is not known yet.
-    func isPending(_ key: PolicyConditionKey) -> Bool {
+    package func isPending(_ key: PolicyConditionKey) -> Bool {
         self.pending.contains { inherited in
             switch inherited {
             case .tags: key.dependsOnTags
@@ -30,25 +30,25 @@ struct PolicyContext: Hashable, Sendable {
     }
 
     /// The values of a key; nil if the request has none.
-    subscript(key: String) -> [String]? {
+    package subscript(key: String) -> [String]? {
         get { self.values[ExactText(key.lowercased())] }
         set { self.values[ExactText(key.lowercased())] = newValue }
     }
 
     /// The same context with one value for a key, or with none.
-    func with(_ key: String, _ value: String?) -> PolicyContext {
+    package func with(_ key: String, _ value: String?) -> PolicyContext {
         var context = self
         context[key] = value.map { [$0] }
         return context
     }
 
     /// Adds the tags that the object has.
-    mutating func add(existingTags tags: [Tag]) {
+    package mutating func add(existingTags tags: [Tag]) {
         self.add(tags, prefix: PolicyConditionKey.existingTag)
     }
 
     /// Sets the tags that the request gives the object, replacing earlier ones.
-    mutating func set(requestTags tags: [Tag]) {
+    package mutating func set(requestTags tags: [Tag]) {
         self.values = self.values.filter {
             !$0.key.text.utf8.starts(with: PolicyConditionKey.requestTag.utf8)
         }

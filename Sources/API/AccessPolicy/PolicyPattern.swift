@@ -4,14 +4,14 @@ import S3Protocol
 ///
 /// It has wildcards if its element allows them, and in version 2012-10-17 variables such as `${aws:username}`. Source:
 /// IAM User Guide, "IAM policy elements: Variables and tags".
-struct PolicyPattern: Hashable, Sendable {
+package struct PolicyPattern: Hashable, Sendable {
     private enum Part: Hashable, Sendable {
         case elements([Wildcard.Element])
         /// The name of a condition key, and the value for requests without it.
         case variable(String, fallback: String?)
     }
 
-    let text: String
+    package let text: String
     private var parts: [Part] = []
 
     /// - Throws: `MalformedPolicy` for an unknown variable.

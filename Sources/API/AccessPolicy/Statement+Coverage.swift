@@ -4,7 +4,7 @@
 /// also if the budget is exceeded.
 extension BucketPolicy.Statement {
     /// False only if the statement matches no object; conditions on objects count as true.
-    func mayMatchAnObject(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
+    package func mayMatchAnObject(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         let start = Wildcard.characters(request.resource + "/")
         let mayMatch =
             self.matchesApartFromObjects(request, &budget)
@@ -18,7 +18,7 @@ extension BucketPolicy.Statement {
     }
 
     /// True only if the statement matches every object.
-    func matchesAllObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
+    package func matchesAllObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         let start = Wildcard.characters(request.resource + "/")
         return self.matchesApartFromObjects(request, &budget) && self.conditions.allSatisfy(\.key.actions.isEmpty)
             && !self.resources.isNegated

@@ -1,7 +1,7 @@
 /// Wildcard pattern of a policy: `*` matches any number of characters, `?` one.
-enum Wildcard {
+package enum Wildcard {
     /// One element of a pattern, or one character of a text.
-    struct Element: Hashable, Sendable {
+    package struct Element: Hashable, Sendable {
         /// A Unicode scalar, or a number above all of them.
         private let value: UInt32
 
@@ -18,19 +18,19 @@ enum Wildcard {
     }
 
     /// The elements of a pattern.
-    static func elements(_ text: some StringProtocol) -> [Element] {
+    package static func elements(_ text: some StringProtocol) -> [Element] {
         text.unicodeScalars.map { $0 == "*" ? .any : $0 == "?" ? .one : .exactly($0) }
     }
 
     /// The characters of a text, in which `*` and `?` stand for themselves.
-    static func characters(_ text: some StringProtocol) -> [Element] {
+    package static func characters(_ text: some StringProtocol) -> [Element] {
         text.unicodeScalars.map(Element.exactly)
     }
 
     /// Whether the pattern matches the whole text; false if the budget is exceeded.
     ///
     /// - Complexity: both lengths multiplied.
-    static func matches(_ pattern: [Element], _ text: [Element], _ budget: inout PolicyBudget) -> Bool {
+    package static func matches(_ pattern: [Element], _ text: [Element], _ budget: inout PolicyBudget) -> Bool {
         var index = 0
         var at = 0
         // Backtracking point: the last star, and the end of its current match.
@@ -56,7 +56,7 @@ enum Wildcard {
     }
 
     /// Whether the pattern matches a short text that the sender has not chosen.
-    static func matches(_ pattern: [Element], _ text: [Element]) -> Bool {
+    package static func matches(_ pattern: [Element], _ text: [Element]) -> Bool {
         var budget = PolicyBudget(steps: .max)
         return Self.matches(pattern, text, &budget)
     }

@@ -32,3 +32,7 @@ package enum AdminJSON {
         return try decoder.decode(type, from: data)
     }
 }
+
+extension String {
+    package var unlessEmpty: String? { self.isEmpty ? nil : self }
+}

@@ -41,7 +41,7 @@ extension String {
     /// A URL without what may be a secret: empty if it has a password, and without its query.
     ///
     /// Such URLs are refused, but refusals are audited, too.
-    var urlWithoutSecrets: String {
+    package var urlWithoutSecrets: String {
         // A password may have slashes, so each `@` counts.
         guard !self.utf8.contains(UInt8(ascii: "@")) else { return "" }
         return String(decoding: self.utf8.prefix { !"?#".utf8.contains($0) }, as: UTF8.self)

@@ -1,8 +1,7 @@
-package import AdminAPI
 import HTTPServer
 package import NIOHTTP1
 import ObjectStore
-import S3Protocol
+package import S3Protocol
 
 /// The body of a request or a response that has none.
 package struct EmptyBody: Codable, Sendable {
@@ -12,26 +11,27 @@ package struct EmptyBody: Codable, Sendable {
 /// An operation of the admin API, declared once: the server answers it, commands call it, the OpenAPI document
 /// describes it, and a test compares docs/reference/admin-api.md with it.
 ///
-/// `Body` and `Response` travel as JSON. Recipe: CONTRIBUTING.md, "An admin endpoint".
-package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>: AnyEndpoint {
+/// The handler gets the `Owner`, which is a feature or the administrator of the store. `Body` and `Response` travel as
+/// JSON. Recipe: CONTRIBUTING.md, "An admin endpoint".
+package struct Endpoint<Owner: Sendable, Body: Codable & Sendable, Response: Codable & Sendable>: AnyEndpoint {
     /// One request, as its handler sees it.
     package struct Call: Sendable {
-        let body: Body
+        package let body: Body
         /// The segments of the path that match a `{name}`, in order.
-        let names: [String]
+        package let names: [String]
         /// Subscripts give the parameters of the query.
-        let query: RequestTarget
-        let audit: AuditNote
+        package let query: RequestTarget
+        package let audit: AuditNote
         /// The status of the response, if the handler succeeds.
-        var status: HTTPResponseStatus
+        package var status: HTTPResponseStatus
 
         /// Whether the request has the parameter `only_new`.
-        var wantsOnlyNew: Bool { self.query["only_new"] == "true" }
+        package var wantsOnlyNew: Bool { self.query["only_new"] == "true" }
 
         /// Refuses a change that may lose something, unless the request confirms it.
         ///
         /// `risk` says what may be lost, or returns nil. So every client has the safeguard.
-        func confirm(_ risk: () async throws -> String?) async throws {
+        package func confirm(_ risk: () async throws -> String?) async throws {
             guard self.query[OperationDescription.Parameter.confirmName] != "true", let text = try await risk() else {
                 return
             }
@@ -42,25 +42,29 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
     package let method: HTTPMethod
     package let path: String
     package let access: AdminRoute.Access
+    /// Whether the response may have to wait for another server, and so take minutes.
+    package let asksOtherServer: Bool
     private let bodyBytesMax: Int
     private let description: OperationDescription
-    private let handler: @Sendable (Administrator, inout Call) async throws -> Response
+    private let handler: @Sendable (Owner, inout Call) async throws -> Response
 
     /// The first status of `description` is that of a success, unless the handler sets another; a response without a
     /// body has 204.
     ///
     /// The handler throws ``AdminError``, `ClusterError` or `RemoteError`; any other gives 500.
-    init(
+    package init(
         _ method: HTTPMethod,
         _ path: String,
         access: AdminRoute.Access,
         _ description: OperationDescription,
         bodyBytesMax: Int = AdminRequest.bodyBytesMax,
-        handler: @escaping @Sendable (Administrator, inout Call) async throws -> Response
+        asksOtherServer: Bool = false,
+        handler: @escaping @Sendable (Owner, inout Call) async throws -> Response
     ) {
         self.method = method
         self.path = path
         self.access = access
+        self.asksOtherServer = asksOtherServer
         self.bodyBytesMax = bodyBytesMax
         var description = description
         description.request = Body.self == EmptyBody.self ? nil : Body.self
@@ -76,7 +80,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
         return zip(parts, names + [""]).map { $0 + PercentEncoding.encode($1.utf8) }.joined()
     }
 
-    package func route(to administrator: Administrator) -> AdminRoute {
+    package func route(to owner: Owner) -> AdminRoute {
         AdminRoute(self.method, self.path, access: self.access, description: self.description) { request in
             let body =
                 if let none = EmptyBody() as? Body { none } else {
@@ -91,7 +95,7 @@ package struct Endpoint<Body: Codable & Sendable, Response: Codable & Sendable>:
                 status: self.description.statuses[0]
             )
             let response: Response
-            do { response = try await self.handler(administrator, &call) } catch let error as ClusterError {
+            do { response = try await self.handler(owner, &call) } catch let error as ClusterError {
                 throw AdminError(error)
             } catch let error as RemoteError { throw AdminError(error) }
             guard !(response is EmptyBody) else { return HTTPResponse(.noContent) }
@@ -109,44 +113,34 @@ extension OperationDescription.Parameter {
     package static let confirmName = "confirm"
 
     /// The parameter of the endpoints that call `Endpoint.Call.confirm`.
-    static let confirm = Self(confirmName, "true accepts the loss that the status 428 has named.")
+    package static let confirm = Self(confirmName, "true accepts the loss that the status 428 has named.")
+    /// The parameter of the endpoints that return one page of a list.
+    package static let after = Self("after", "The next of the last response; by default the beginning.")
     /// The parameter with which a request that would replace an entry is refused.
-    static let onlyNew = Self("only_new", "true refuses a name that is taken, with 409.")
+    package static let onlyNew = Self("only_new", "true refuses a name that is taken, with 409.")
 }
 
 /// An ``Endpoint`` without the types of its bodies.
-package protocol AnyEndpoint: Sendable {
+package protocol AnyEndpoint<Owner>: Sendable {
+    associatedtype Owner
+
     var method: HTTPMethod { get }
     /// The path, with a `{name}` for each segment that is a name.
     var path: String { get }
     var access: AdminRoute.Access { get }
 
-    func route(to administrator: Administrator) -> AdminRoute
+    func route(to owner: Owner) -> AdminRoute
 }
 
-/// The response of an endpoint that is all of a command: `triolet NAME` requests it and prints it.
-package protocol CommandReport: Codable, Sendable {
-    static var endpoint: Endpoint<EmptyBody, Self> { get }
-    /// The name of the command, and its line in `triolet --help`.
-    static var command: (name: String, abstract: String) { get }
-    /// The text output, with the header as the first row.
-    var table: [[String]] { get }
-    /// Whether the report shows a failure, so that the command exits with 3.
-    var hasFailed: Bool { get }
+/// A type that declares endpoints as its static members, and answers them.
+package protocol EndpointOwner: Sendable {
+    static var endpoints: [any AnyEndpoint<Self>] { get }
 }
 
-/// All endpoints of the admin API.
-package enum Endpoints {
-    /// The endpoints that are commands, too.
-    package static let reports: [any CommandReport.Type] = [WorkerList.self]
+extension EndpointOwner {
+    package typealias Endpoint<Body: Codable & Sendable, Response: Codable & Sendable> = AdminAPI.Endpoint<
+        Self, Body, Response
+    >
 
-    package static let all: [any AnyEndpoint] =
-        Self.ofCluster + Self.ofNodes + Self.ofAccess + Self.ofIdentities + Self.ofSnapshots + Self.ofStorage
-        + Self.ofImports + Self.ofEvents + Self.ofReplication + Self.reports.map { $0.anyEndpoint }
-}
-
-extension CommandReport {
-    package var hasFailed: Bool { false }
-
-    fileprivate static var anyEndpoint: any AnyEndpoint { self.endpoint }
+    package var routes: [AdminRoute] { Self.endpoints.map { $0.route(to: self) } }
 }

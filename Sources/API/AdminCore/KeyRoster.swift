@@ -1,14 +1,19 @@
-import AdminAPI
-import NodeSettings
-import StoreModel
+package import AdminAPI
+package import CommandSupport
+import Cryptography
+import S3Gateway
+package import StoreModel
 
 /// All valid access keys of a node: those of its settings and those of the cluster.
 ///
 /// Resolves names and validates new keys.
-struct KeyRoster {
-    struct Settings: Sendable {
-        let rootKey: String
-        let users: [UsersFile.User]
+package struct KeyRoster {
+    /// A user of the users file, with the ids of its keys.
+    package typealias FileUser = (user: KeyReport.User, keys: [String])
+
+    package struct Settings: Sendable {
+        package let rootKey: String
+        package let users: [FileUser]
     }
 
     /// Shortest valid prefix of an id.
@@ -16,17 +21,17 @@ struct KeyRoster {
 
     private let settings: Settings
     /// The root key, then those of the users file, then those of the cluster, each sorted by id.
-    let keys: [KeyReport]
+    package let keys: [KeyReport]
     /// The users of the users file, root, and the users of the cluster; one may occur twice.
-    let users: [KeyReport.User]
+    package let users: [KeyReport.User]
 
-    init(_ settings: Settings, _ record: AccessKeysRecord) {
+    package init(_ settings: Settings, _ record: AccessKeysRecord) {
         self.settings = settings
         let root = KeyReport(id: settings.rootKey, name: "", user: Self.root(settings), source: .root)
         var filed: [KeyReport] = []
-        for user in settings.users {
-            for key in user.keys where key.accessKey != root.id {
-                filed.append(KeyReport(id: key.accessKey, name: "", user: .init(user), source: .file))
+        for (user, keys) in settings.users {
+            for key in keys where key != root.id {
+                filed.append(KeyReport(id: key, name: "", user: user, source: .file))
             }
         }
         filed.sort { $0.id < $1.id }
@@ -34,7 +39,7 @@ struct KeyRoster {
         // Keys of the settings take precedence, as in the gateway.
         let others = record.keys.filter { !known.contains($0.id) }.map(KeyReport.init)
         self.keys = [root] + filed + others
-        self.users = settings.users.map(KeyReport.User.init) + [root.user] + record.users.map(KeyReport.User.init)
+        self.users = settings.users.map(\.user) + [root.user] + record.users.map(KeyReport.User.init)
     }
 
     private static func root(_ settings: Settings) -> KeyReport.User {
@@ -42,7 +47,7 @@ struct KeyRoster {
     }
 
     /// The user with an id as records store it; empty means root.
-    func user(_ recordID: String) -> KeyReport.User {
+    package func user(_ recordID: String) -> KeyReport.User {
         if recordID.isEmpty { return Self.root(self.settings) }
         let known = self.users.first { $0.id == recordID }
         return known ?? KeyReport.User(id: recordID, name: "", account: "")
@@ -51,7 +56,7 @@ struct KeyRoster {
     /// The id under which records store the user with this name or canonical id.
     ///
     /// An id of the default form need not be known: the last key of its user may be deleted.
-    func recordID(ofUser name: String) throws(AdminError) -> String {
+    package func recordID(ofUser name: String) throws(AdminError) -> String {
         if name == "root" || name == self.settings.rootKey { return "" }
         if let user = self.users.first(where: { $0.name == name || $0.id == name }) {
             return user.id
@@ -79,7 +84,7 @@ struct KeyRoster {
     }
 
     /// Validates a new key; `generated` is the default of its id and secret.
-    func newKey(
+    package func newKey(
         _ request: KeyRequest,
         generated: (accessKey: String, secretKey: Secret),
         allowsRoot: Bool = false
@@ -129,10 +134,10 @@ struct KeyRoster {
         return try self.user(named: name)
     }
 
-    func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }
+    package func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }
 
     /// The user with a name, or a new one; never root.
-    func user(named name: String) throws(AdminError) -> KeyUser {
+    package func user(named name: String) throws(AdminError) -> KeyUser {
         guard name != "root" else {
             throw AdminError(.invalid, "no policy, group or status applies to root")
         }
@@ -142,7 +147,7 @@ struct KeyRoster {
         guard Self.isNewName(name) else {
             throw AdminError(.invalid, "invalid user name (expected 1 to 64 letters, digits and +=,.@_-)")
         }
-        let made = UsersFile.identity(of: name)
+        let made = KeyUser.identity(of: name)
         if let other = self.users.first(where: { $0.id == made.id || $0.account == made.account }) {
             throw AdminError(.conflict, "the user \(other.name) has the same id or account: choose another name")
         }
@@ -150,7 +155,7 @@ struct KeyRoster {
     }
 
     /// Source: AWS Identity and Access Management, CreateUser.
-    static func isNewName(_ name: String) -> Bool {
+    package static func isNewName(_ name: String) -> Bool {
         KeyUser.isName(name) && name != "anonymous" && name != "." && name != ".."
             && name.utf8.allSatisfy { byte in
                 switch byte {
@@ -179,9 +184,5 @@ extension KeyReport {
 }
 
 extension KeyReport.User {
-    init(_ user: KeyUser) { self.init(id: user.id, name: user.name, account: user.account) }
-
-    init(_ user: UsersFile.User) {
-        self.init(id: user.id, name: user.name, account: user.account)
-    }
+    package init(_ user: KeyUser) { self.init(id: user.id, name: user.name, account: user.account) }
 }

@@ -60,7 +60,7 @@ extension NodeAccess {
     /// Pages of 1,000 versions that one request lists.
     private static let lockPagesMax = 20
 
-    func locks(in bucket: String, after: String?) async throws -> LockReport {
+    package func locks(in bucket: String, after: String?) async throws -> LockReport {
         var request = ListVersionsRequest(bucket: try Self.bucketName(bucket, kind: .unknown))
         request.after = try after.map(ListVersionsRequest.Marker.init(token:))
         var report = LockReport()

@@ -1,15 +1,17 @@
-import AdminAPI
+import AccessPolicy
+package import AdminAPI
 import Coordinator
 import Encryption
-import ObjectStore
+import MetadataClient
+package import ObjectStore
 import S3Gateway
-import StoreModel
+package import StoreModel
 
 extension NodeAccess {
     /// Attempts to change grants while others change the bucket's policy.
     private static let attemptsMax = 10
 
-    func buckets() async throws -> BucketList {
+    package func buckets() async throws -> BucketList {
         let roster = try await self.roster()
         let buckets = try await self.store.bucketsWithDocuments()
         let sizes = await self.bucketSizes()
@@ -22,7 +24,7 @@ extension NodeAccess {
         )
     }
 
-    func bucket(_ name: String) async throws -> BucketReport {
+    package func bucket(_ name: String) async throws -> BucketReport {
         let bucket = try await self.store.bucket(try Self.bucketName(name, kind: .unknown))
         let roster = try await self.roster()
         var report = BucketReport(bucket, roster)
@@ -32,7 +34,7 @@ extension NodeAccess {
         return report
     }
 
-    func createBucket(_ request: BucketRequest) async throws -> BucketReport {
+    package func createBucket(_ request: BucketRequest) async throws -> BucketReport {
         let name = try Self.bucketName(request.name, kind: .invalid)
         var owner = ""
         if let key = request.owner {
@@ -49,7 +51,7 @@ extension NodeAccess {
         return try await self.bucket(request.name)
     }
 
-    func deleteBucket(_ name: String) async throws {
+    package func deleteBucket(_ name: String) async throws {
         let name = try Self.bucketName(name, kind: .unknown)
         try await self.store.deleteBucket(name)
     }
@@ -57,7 +59,7 @@ extension NodeAccess {
     /// Grants or revokes permissions of a key's user on a bucket.
     ///
     /// - Returns: the permissions in force afterwards.
-    func change(
+    package func change(
         _ permissions: GrantPermissions,
         of key: String,
         on bucket: String,
@@ -93,7 +95,7 @@ extension NodeAccess {
         throw AdminError(.unavailable, "too many concurrent changes of the bucket's policy: retry")
     }
 
-    static func bucketName(_ text: String, kind: AdminError.Kind) throws(AdminError) -> BucketName {
+    package static func bucketName(_ text: String, kind: AdminError.Kind) throws(AdminError) -> BucketName {
         guard let name = BucketName(text) else {
             throw AdminError(kind, "invalid bucket name: \(text)")
         }
@@ -101,7 +103,7 @@ extension NodeAccess {
     }
 
     /// Grants by user.
-    static func grants(of bucket: BucketSummary, _ roster: KeyRoster) -> [GrantReport] {
+    package static func grants(of bucket: BucketSummary, _ roster: KeyRoster) -> [GrantReport] {
         // A policy that is not valid grants nothing.
         guard let grants = try? BucketGrants(policy: bucket.settings[.policy], of: bucket.name) else { return [] }
         return grants.users.map { id in
@@ -157,6 +159,18 @@ extension AdminError {
             self.init(.conflict, "the bucket's policy has another statement with the Sid \(sid): change that Sid")
         case .tooLong:
             self.init(.conflict, "the bucket's policy would be too long: revoke other grants first")
+        }
+    }
+}
+
+extension NodeAccess {
+    /// The record of a bucket; nil if there is no such bucket.
+    package func existingBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord? {
+        do throws(ClusterError) {
+            return try await self.store.metadata.bucketRecord(name)
+        } catch {
+            guard error.code == .bucketNotFound else { throw error }
+            return nil
         }
     }
 }

@@ -1,19 +1,19 @@
-import AdminAPI
+package import AdminAPI
 import Coordinator
-import MetadataClient
+package import MetadataClient
 import ObjectStore
-import StoreModel
+package import StoreModel
 
 /// Sizes and quotas of all buckets and of their owners.
-struct ClusterSizes: Sendable {
-    struct Account: Sendable {
-        let report: AccountList.Account
-        let usage: Usage
+package struct ClusterSizes: Sendable {
+    package struct Account: Sendable {
+        package let report: AccountList.Account
+        package let usage: Usage
 
-        var used: QuotaLedger.Amount { QuotaLedger.Amount(self.usage) }
+        package var used: QuotaLedger.Amount { QuotaLedger.Amount(self.usage) }
 
         /// The used share of the nearer limit; nil without a quota.
-        var usedRatio: Double? {
+        package var usedRatio: Double? {
             [(self.used.bytes, self.report.quota.bytes), (self.used.objects, self.report.quota.objects)].compactMap {
                 used,
                 limit in
@@ -23,17 +23,17 @@ struct ClusterSizes: Sendable {
     }
 
     /// Buckets, then users.
-    var accounts: [Account] = []
-    var total = Usage.zero
+    package var accounts: [Account] = []
+    package var total = Usage.zero
 
     /// Logical bytes without content of their own.
-    var savedBytes: Int64 {
+    package var savedBytes: Int64 {
         max(0, self.total.bytes &+ self.total.oldBytes &- self.total.ownedBytes)
     }
 }
 
 extension NodeAccess {
-    func sizes() async throws -> ClusterSizes {
+    package func sizes() async throws -> ClusterSizes {
         let roster = try await self.roster()
         let buckets = try await self.store.metadata.listing().readableBuckets().buckets
         let quotas = try await self.store.metadata.quotas()
@@ -66,7 +66,7 @@ extension NodeAccess {
     /// Sets the quota of a bucket, which need not exist yet, or of a user.
     ///
     /// With `isUserKnown` a user is named by a canonical id, which is not looked up.
-    func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws {
+    package func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws {
         guard quota.buckets == nil || quota.bucket == nil else {
             throw AdminError(.invalid, "only the quota of a user can limit buckets")
         }
@@ -88,7 +88,7 @@ extension NodeAccess {
 }
 
 extension UsageReport {
-    init(_ usage: Usage) {
+    package init(_ usage: Usage) {
         self.init()
         self.objects = usage.objects
         self.bytes = usage.bytes
@@ -102,7 +102,7 @@ extension UsageReport {
 
 extension QuotaReport {
     /// A user is named as in records.
-    init(_ quota: Quota) {
+    package init(_ quota: Quota) {
         self.init(bytes: quota.bytes, objects: quota.objects, buckets: quota.buckets)
         switch quota.subject {
         case .bucket(let name): self.bucket = name.text

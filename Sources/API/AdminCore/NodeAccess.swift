@@ -1,32 +1,49 @@
-import AdminAPI
-import Coordinator
+package import AdminAPI
+import CommandSupport
+package import Coordinator
+package import HTTPServer
 import MetadataClient
-import Node
-import NodeSettings
 import ObjectStore
 import Runtime
 package import S3Gateway
-import StoreModel
+package import StoreModel
 
-/// Access keys, identities, grants and buckets of the cluster, for administrators.
+/// Access keys, grants, buckets and quotas of the cluster, for administrators.
 package struct NodeAccess: Sendable {
-    let store: Coordinator
-    let settings: KeyRoster.Settings
-    let tokens: SecurityTokenService
-    let connector: S3Connector
+    package typealias ChangeDescriber =
+        @Sendable (_ old: AccessKeysRecord, _ new: AccessKeysRecord) -> [AuditEvent.Change]
 
-    package init(_ startup: NodeStartup, tokens: SecurityTokenService, connector: S3Connector) {
-        self.store = startup.node.coordinator
-        self.settings = KeyRoster.Settings(rootKey: tokens.keys.root.id, users: startup.configuration.users.users)
-        self.tokens = tokens
-        self.connector = connector
+    package let store: Coordinator
+    package let settings: KeyRoster.Settings
+    package let keyDirectory: KeyDirectory
+    package let auditLog: AuditLog
+    /// Describes the difference between two records, without secrets, for the audit log.
+    let describeChanges: ChangeDescriber
+    /// Asks all nodes to drop their caches of keys and identities; it returns within a second.
+    let announceChange: @Sendable () async -> Void
+
+    /// `fileUsers` are the users of this node's users file.
+    package init(
+        store: Coordinator,
+        keyDirectory: KeyDirectory,
+        fileUsers: [KeyRoster.FileUser],
+        auditLog: AuditLog,
+        describeChanges: @escaping ChangeDescriber,
+        announceChange: @escaping @Sendable () async -> Void
+    ) {
+        self.store = store
+        self.settings = KeyRoster.Settings(rootKey: keyDirectory.root.id, users: fileUsers)
+        self.keyDirectory = keyDirectory
+        self.auditLog = auditLog
+        self.describeChanges = describeChanges
+        self.announceChange = announceChange
     }
 
-    func keys() async throws -> KeyList {
+    package func keys() async throws -> KeyList {
         KeyList(keys: try await self.roster().keys)
     }
 
-    func key(_ name: String) async throws -> KeyReport {
+    package func key(_ name: String) async throws -> KeyReport {
         let roster = try await self.roster()
         var key = try roster.key(name)
         guard key.source != .root else { return key }
@@ -38,11 +55,11 @@ package struct NodeAccess: Sendable {
     }
 
     /// `isOfMinIO` gives the key's policy MinIO's meaning, and needs an existing user or root.
-    func createKey(_ request: KeyRequest, isOfMinIO: Bool = false) async throws -> NewKey {
+    package func createKey(_ request: KeyRequest, isOfMinIO: Bool = false) async throws -> NewKey {
         let roster = try await self.roster()
         var key = try roster.newKey(
             request,
-            generated: (RootKeyFile.newAccessKey(), SecretFile.random(40)),
+            generated: (AccessKey.randomID(), SecretFile.random(40)),
             allowsRoot: isOfMinIO
         )
         key.expiry = request.expires
@@ -65,7 +82,7 @@ package struct NodeAccess: Sendable {
         return NewKey(key: made, secretKey: key.secret.revealed)
     }
 
-    func deleteKey(_ name: String) async throws -> KeyReport {
+    package func deleteKey(_ name: String) async throws -> KeyReport {
         let key = try await self.roster().key(name)
         switch key.source {
         case .cluster: break
@@ -81,53 +98,7 @@ package struct NodeAccess: Sendable {
         return key
     }
 
-    func roster() async throws -> KeyRoster {
+    package func roster() async throws -> KeyRoster {
         KeyRoster(self.settings, try await self.store.accessKeys())
-    }
-}
-
-extension AdminError {
-    init(_ error: ClusterError) {
-        let name = (error.facts["bucket"] ?? error.facts["snapshot"]).map { " \($0)" } ?? ""
-        switch error.code {
-        case .bucketNotFound:
-            self.init(.unknown, "no such bucket\(name) (list all with: triolet bucket list)")
-        case .objectNotFound, .versionNotFound, .versionIsMarker:
-            self.init(.unknown, "no such object or version")
-        case .bucketAlreadyOwned: self.init(.conflict, "the bucket\(name) already exists")
-        case .invalidBucketName: self.init(.invalid, "the bucket\(name) has a dash beside a dot")
-        case .lockNeedsVersioning: self.init(.conflict, "\(error)")
-        case .bucketMovesLive, .needsUpstream:
-            self.init(.conflict, "the bucket still moves in live (see: triolet import status)")
-        case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
-        case .storageFull: self.init(.unavailable, "too few nodes have free disk space")
-        case .snapshotNotFound:
-            self.init(.unknown, "no such snapshot\(name) (list all with: triolet snapshot list BUCKET)")
-        case .snapshotUnavailable:
-            self.init(.unavailable, "\(error.detail) (check with: triolet status)")
-        case .snapshotConflict, .quotaExceeded, .tooManyBuckets, .replicaOnly:
-            self.init(.conflict, error.detail)
-        case .bucketNotEmpty where !error.detail.isEmpty: self.init(.conflict, error.detail)
-        case .bucketNotEmpty:
-            self.init(
-                .conflict,
-                "the bucket\(name) is not empty: delete its objects, versions and multipart" + " uploads first"
-            )
-        case .outcomeUnknown:
-            self.init(
-                .unavailable,
-                "the outcome is unknown: check it before a retry (triolet key list, triolet bucket" + " info)"
-            )
-        case .notReady where !error.detail.isEmpty:
-            self.init(.unavailable, "\(error.detail) (check with: triolet status)")
-        case .quorumUnavailable, .notReady:
-            self.init(
-                .unavailable,
-                "no quorum, or no free byte on the disks; nothing was changed (check with:" + " triolet status)"
-            )
-        case .internalError where error.undecodable != nil:
-            self.init(.conflict, "\(error.detail) (check with: triolet status)")
-        default: self.init(.unavailable, "nothing was changed, retry: \(error)")
-        }
     }
 }

@@ -4,7 +4,7 @@ import ObjectStore
 import StoreModel
 
 /// The nodes on which the layout places an object: `GET /v1/buckets/BUCKET/placement`.
-struct PlacementReport: Codable, Sendable {
+package struct PlacementReport: Codable, Sendable {
     struct Node: Codable, Sendable {
         let name: String
         let zone: String
@@ -21,7 +21,7 @@ struct PlacementReport: Codable, Sendable {
 }
 
 extension NodeAccess {
-    func placement(of key: String?, in bucket: String, version: String?) async throws -> PlacementReport {
+    package func placement(of key: String?, in bucket: String, version: String?) async throws -> PlacementReport {
         let bucket = try Self.bucketName(bucket, kind: .unknown)
         guard let key = key.flatMap({ ObjectKey($0) }) else {
             throw AdminError(.invalid, "invalid key (expected 1 to \(Limit.keyBytes) bytes)")

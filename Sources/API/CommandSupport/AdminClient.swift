@@ -1,16 +1,15 @@
-import ArgumentParser
+package import ArgumentParser
 import FoundationEssentials
-import NIOCore
-import NIOHTTP1
-import NodeSettings
-import OutgoingHTTP
+package import NIOCore
+package import NIOHTTP1
+package import OutgoingHTTP
 
 /// HTTP client of a node's admin port.
-struct AdminClient {
+package struct AdminClient {
     /// The status and the body of a response.
-    typealias Response = (status: Int, text: String)
+    package typealias Response = (status: Int, text: String)
 
-    static let tokenFileHelp: ArgumentHelp =
+    package static let tokenFileHelp: ArgumentHelp =
         "File whose first line is the admin token. Default: the token in this node's settings."
 
     /// An export of the settings is the longest response.
@@ -30,7 +29,7 @@ struct AdminClient {
     ///   - tokenFile: a file whose first line is the token; nil for that of the node on this machine, if the address is
     ///     its own.
     /// - Throws: ``Failure`` for an invalid address or an unreadable file.
-    init(_ admin: String, tokenFile: String?) throws(Failure) {
+    package init(_ admin: String, tokenFile: String?) throws(Failure) {
         self.address = try SocketName(argument: admin)
         if let tokenFile {
             guard let text = try? String(contentsOfFile: tokenFile, encoding: .utf8) else {
@@ -38,17 +37,16 @@ struct AdminClient {
             }
             self.token = String(text.prefix { $0 != "\n" })
         } else {
-            let environment = ProcessInfo.processInfo.environment
-            let node = NodeToken(for: self.address, environment: environment)
-            self.token = node.text
-            self.tokenError = node.error
+            let node = CommandContext.localNodes?.adminToken(for: self.address)
+            self.token = node?.text
+            self.tokenError = node?.error
         }
     }
 
     /// Sends a request with a JSON body.
     ///
     /// - Throws: ``Failure`` unless the status is one of `valid`; its exit code follows from the status.
-    func send(
+    package func send(
         _ method: HTTPMethod,
         _ target: String,
         body: String = "",
@@ -101,7 +99,7 @@ struct AdminClient {
 
 extension HTTPEndpoint {
     /// A client of an admin port.
-    static func admin(_ address: SocketName, idleTimeout: TimeAmount = .seconds(10)) -> HTTPEndpoint {
+    package static func admin(_ address: SocketName, idleTimeout: TimeAmount = .seconds(10)) -> HTTPEndpoint {
         var client = HTTPEndpoint(HTTPOrigin(host: address.host, port: address.port))
         client.idleTimeout = idleTimeout
         return client
@@ -110,7 +108,7 @@ extension HTTPEndpoint {
 
 extension SocketName {
     /// Parses an argument of the command line.
-    init(argument text: String) throws(Failure) {
+    package init(argument text: String) throws(Failure) {
         guard let name = SocketName(text) else {
             throw Failure("invalid address \"\(text)\" (expected host:port)", .usage)
         }

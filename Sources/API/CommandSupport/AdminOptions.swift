@@ -1,72 +1,34 @@
-import AdminAPI
-import Administration
-import ArgumentParser
+package import AdminAPI
+package import ArgumentParser
 import FoundationEssentials
 import NIOCore
 import NIOHTTP1
-import NodeSettings
 import S3Protocol
 
 /// Options of all commands that use the admin port of a node: its address and the output format.
-protocol AdminOptions {
+package protocol AdminOptions {
     var admin: String { get }
     var tokenFile: String? { get }
     var json: Bool { get }
 }
 
 /// The admin port as an option, for commands that have other arguments.
-struct AdminOption: ParsableArguments, AdminOptions {
+package struct AdminOption: ParsableArguments, AdminOptions {
     @OptionGroup var node: AdminAddress
 
-    var admin: String { self.node.text }
+    package var admin: String { self.node.text }
 
-    @Option(help: AdminClient.tokenFileHelp) var tokenFile: String?
+    @Option(help: AdminClient.tokenFileHelp) package var tokenFile: String?
 
-    @Flag(help: "Print JSON: one object, or one per line for lists.") var json = false
-}
+    @Flag(help: "Print JSON: one object, or one per line for lists.") package var json = false
 
-/// Options of commands that act on every member, unless one is named.
-struct NodeSelection: ParsableArguments, AdminOptions {
-    @Option(help: "Only this member: its name or a prefix of its id.") var node: String?
-
-    @OptionGroup var port: AdminOption
-
-    var admin: String { self.port.admin }
-    var tokenFile: String? { self.port.tokenFile }
-    var json: Bool { self.port.json }
-
-    /// Calls an endpoint for each selected node, whose name is the `{name}` of the path.
-    ///
-    /// A node that does not respond is reported on standard error, unless it is the only one.
-    ///
-    /// - Returns: the reports by name, and whether all nodes have responded.
-    func callEach<Report>(
-        _ endpoint: Endpoint<EmptyBody, Report>
-    ) async throws -> (reports: [(node: String, report: Report)], isComplete: Bool) {
-        if let node { return ([(node, try await self.call(endpoint, of: node))], true) }
-        let members = try await self.call(Endpoints.nodes).nodes.filter { $0.capacityBytes > 0 }
-        var reports: [(node: String, report: Report)] = []
-        for member in members.sorted(by: { $0.name < $1.name }) {
-            do {
-                reports.append((member.name, try await self.call(endpoint, of: member.id)))
-            } catch let failure as Failure where failure.kind != .usage {
-                Terminal.printError("triolet: \(failure)")
-            }
-        }
-        return (reports, reports.count == members.count)
-    }
-
-    /// Prints the report of a node; with its name if the command acts on all.
-    func print(_ report: some Encodable, of node: String, _ lines: [String]) throws {
-        guard self.node == nil else { return try self.print(report, lines) }
-        try self.print([node: report], lines.map { "\(node)  \($0)" })
-    }
+    package init() {}
 }
 
 extension AdminOptions {
     /// Calls an endpoint that takes no body; `names` replace the `{name}` of its path.
-    func call<Response>(
-        _ endpoint: Endpoint<EmptyBody, Response>,
+    package func call<Owner, Response>(
+        _ endpoint: Endpoint<Owner, EmptyBody, Response>,
         of names: String...,
         query: String = ""
     ) async throws -> Response {
@@ -74,7 +36,7 @@ extension AdminOptions {
     }
 
     /// The query with which `--yes` accepts the loss that the server would otherwise ask about.
-    func query(confirming yes: Bool) -> String {
+    package func query(confirming yes: Bool) -> String {
         yes ? "?\(OperationDescription.Parameter.confirmName)=true" : ""
     }
 
@@ -82,18 +44,18 @@ extension AdminOptions {
     ///
     /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
     @discardableResult
-    func send<Body, Response>(
+    package func send<Owner, Body, Response>(
         _ body: Body,
-        to endpoint: Endpoint<Body, Response>,
+        to endpoint: Endpoint<Owner, Body, Response>,
         of names: String...,
         query: String = ""
     ) async throws -> (response: Response, isComplete: Bool) {
         try await self.send(body, to: endpoint, at: endpoint.target(of: names) + query)
     }
 
-    private func send<Body, Response>(
+    private func send<Owner, Body, Response>(
         _ body: Body,
-        to endpoint: Endpoint<Body, Response>,
+        to endpoint: Endpoint<Owner, Body, Response>,
         at target: String
     ) async throws -> (response: Response, isComplete: Bool) {
         var client = try AdminClient(self.admin, tokenFile: self.tokenFile)
@@ -112,7 +74,7 @@ extension AdminOptions {
     }
 
     /// Repeats a request for a minute while the node is out of reach; `hint` then ends the error.
-    func outlasting<Value>(
+    package func outlasting<Value>(
         hint: String = "repeat the command",
         _ request: () async throws -> Value
     ) async throws -> Value {
@@ -126,7 +88,7 @@ extension AdminOptions {
     }
 
     /// Prints a report as JSON or as these lines.
-    func print(_ report: some Encodable, _ lines: [String]) throws {
+    package func print(_ report: some Encodable, _ lines: [String]) throws {
         if self.json {
             Terminal.print(try Self.encode(report))
         } else {
@@ -135,7 +97,7 @@ extension AdminOptions {
     }
 
     /// Prints a list as JSON, one object per line, or as a table.
-    func print(_ list: [some Encodable], _ table: [[String]], empty: String) throws {
+    package func print(_ list: [some Encodable], _ table: [[String]], empty: String) throws {
         if self.json {
             for item in list { Terminal.print(try Self.encode(item)) }
         } else {
@@ -145,14 +107,14 @@ extension AdminOptions {
     }
 
     /// The JSON of a value, in one line.
-    static func encode(_ value: some Encodable) throws -> String {
+    package static func encode(_ value: some Encodable) throws -> String {
         return String(decoding: try AdminJSON.encode(value, as: [.withoutEscapingSlashes]), as: UTF8.self)
     }
 }
 
 extension ExitCode {
     /// Ends a status command with the exit code 3 if its report shows that something has failed.
-    static func degraded(if hasFailed: Bool) throws(ExitCode) {
+    package static func degraded(if hasFailed: Bool) throws(ExitCode) {
         if hasFailed { throw ExitCode(Failure.Kind.degraded.rawValue) }
     }
 }

@@ -8,7 +8,7 @@ package enum Kubernetes {
     /// Whether a variable is one that Kubernetes sets for each Service, such as `TRIOLET_PORT`.
     ///
     /// No setting has such a name. Source: Kubernetes, "Service", "Environment variables".
-    static func isServiceLink(_ name: String) -> Bool {
+    package static func isServiceLink(_ name: String) -> Bool {
         name.contains(/_(PORT|SERVICE_HOST|SERVICE_PORT_\w+|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/)
     }
 }

@@ -4,15 +4,17 @@ import Platform
 import Synchronization
 
 /// A progress bar on standard error; shown only on a terminal, and only after a second.
-final class ProgressLine: Sendable {
+package final class ProgressLine: Sendable {
     private static let width = 20
 
-    let isTerminal = isatty(STDERR_FILENO) == 1
+    package let isTerminal = isatty(STDERR_FILENO) == 1
     private let started = ContinuousClock.now
     private let shown = Mutex<ContinuousClock.Instant?>(nil)
 
+    package init() {}
+
     /// "[#####---------------]  25 %"; `fraction` is from 0 to 1.
-    static func bar(_ fraction: Double) -> String {
+    package static func bar(_ fraction: Double) -> String {
         let fraction = min(1, max(0, fraction))
         let filled = Int(fraction * Double(Self.width))
         return "[" + String(repeating: "#", count: filled) + String(repeating: "-", count: Self.width - filled)
@@ -20,7 +22,7 @@ final class ProgressLine: Sendable {
     }
 
     /// Replaces the line, at most ten times a second.
-    func show(_ text: @autoclosure () -> String) {
+    package func show(_ text: @autoclosure () -> String) {
         let now = ContinuousClock.now
         guard self.isTerminal, now - self.started >= .seconds(1) else { return }
         let isDue = self.shown.withLock { shown in
@@ -33,7 +35,7 @@ final class ProgressLine: Sendable {
     }
 
     /// Removes the line, before other output.
-    func clear() {
+    package func clear() {
         if self.shown.withLock({ $0.take() }) != nil { Self.write("\r\u{1B}[K") }
     }
 

@@ -1,9 +1,10 @@
 import Foundation
-import NodeSettings
 import OutgoingHTTP
 import S3Client
+import S3Protocol
 
 extension S3Client {
+
     static let noEndpoint = Failure(
         "no S3 endpoint: set AWS_ENDPOINT_URL or pass --endpoint-url (\(Self.cure))",
         .usage
@@ -59,9 +60,10 @@ extension S3Client {
         }
         self.init(
             address,
-            .init(accessKey: accessKey, secretKey: Secret(secret)),
+            accessKey: accessKey,
+            secretKey: Secret(secret),
             token: key("AWS_SESSION_TOKEN"),
-            region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? profile?["region"] ?? ClientSettings.defaultRegion
+            region: variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? profile?["region"] ?? defaultRegion
         )
         guard isSecure else { return }
 
@@ -71,5 +73,20 @@ extension S3Client {
         } catch {
             throw Failure("cannot read the certificates of \(bundle ?? "the system")", .usage)
         }
+    }
+}
+
+extension S3Client {
+    package init(_ address: SocketName, accessKey: String, secretKey: Secret, token: String? = nil, region: String) {
+        self.init(
+            HTTPOrigin(host: address.host, port: address.port),
+            signer: RequestSigner(
+                accessKey: accessKey,
+                secret: SecretKey(secretKey.text),
+                token: token,
+                region: region
+            ),
+            now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
+        )
     }
 }

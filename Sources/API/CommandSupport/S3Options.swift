@@ -1,14 +1,12 @@
 import ArgumentParser
 import NIOCore
-import NodeProcess
-import NodeSettings
 import OutgoingHTTP
-import S3Client
-import S3Protocol
+package import S3Client
+package import S3Protocol
 
 /// The options of all commands on `s3://` addresses.
-struct S3Options: ParsableArguments {
-    static let otherServer = Failure("unexpected response: is the endpoint one of Triolet 0.3.0 or later?")
+package struct S3Options: ParsableArguments {
+    package static let otherServer = Failure("unexpected response: is the endpoint one of Triolet 0.3.0 or later?")
 
     @Option(
         name: [.customLong("endpoint-url"), .customLong("endpoint")],
@@ -20,10 +18,12 @@ struct S3Options: ParsableArguments {
 
     @Option(help: "The profile in ~/.aws with the key and the endpoint. Default: AWS_PROFILE.") var profile: String?
 
+    package init() {}
+
     /// A session with the configured key and endpoint, or one with the trial cluster.
-    func session() throws(Failure) -> S3Session {
+    package func session() throws(Failure) -> S3Session {
         guard let client = try S3Client(endpoint: self.endpoint, profile: self.profile) else {
-            guard let trial = try LocalCluster.trialSession() else { throw S3Client.noEndpoint }
+            guard let trial = try CommandContext.localNodes?.trialSession() else { throw S3Client.noEndpoint }
             return trial
         }
         return S3Session(client) { [endpoint = self.endpoint, profile = self.profile] in
@@ -45,7 +45,7 @@ extension S3Client {
     ///   - doubt: Ends an error after which the request may have taken effect.
     /// - Returns: the root element.
     /// - Throws: a failure whose exit code follows from the status.
-    func document(
+    package func document(
         for request: S3Request,
         about subject: String? = nil,
         doubt: String = ""
@@ -61,7 +61,7 @@ extension S3Client {
     }
 
     /// Describes the error of a request; see ``document(for:about:doubt:)``.
-    func failure(_ error: any Error, about subject: String? = nil, doubt: String = "") -> Failure {
+    package func failure(_ error: any Error, about subject: String? = nil, doubt: String = "") -> Failure {
         switch error {
         case let failure as S3Failure:
             if failure.code.isEmpty, failure.status == 404 { return S3Options.otherServer }
@@ -75,7 +75,7 @@ extension S3Client {
                 default: .failed
                 }
             let place = (failure.bucket.map { "s3://\($0)" } ?? subject).map { "\($0): " } ?? ""
-            return Failure(LogRecord.printable(place) + "\(failure)\(failure.status == 500 ? doubt : "")", kind)
+            return Failure(Terminal.printable(place) + "\(failure)\(failure.status == 500 ? doubt : "")", kind)
         case HTTPFailure.notConnected(let origin, let reason):
             return Failure("cannot connect to \(origin): \(reason)", .degraded)
         case HTTPFailure.untrusted:

@@ -1,24 +1,25 @@
-import S3Client
+package import S3Client
 import Synchronization
 
 /// The client of a command that may outlast a node of the trial cluster, or a temporary key.
-final class S3Session: Sendable {
+package final class S3Session: Sendable {
     /// Whether the server is known to have been running when the session began.
-    let wasReachable: Bool
+    package let wasReachable: Bool
     private let current: Mutex<S3Client>
     private let renewal: @Sendable () -> S3Client?
 
     /// `renewal` returns a new client of the same store, or nil to keep the current one.
-    init(_ client: S3Client, wasReachable: Bool = false, renewal: @escaping @Sendable () -> S3Client? = { nil }) {
+    package init(_ client: S3Client, wasReachable: Bool = false, renewal: @escaping @Sendable () -> S3Client? = { nil })
+    {
         self.wasReachable = wasReachable
         self.current = Mutex(client)
         self.renewal = renewal
     }
 
-    var client: S3Client { self.current.withLock { $0 } }
+    package var client: S3Client { self.current.withLock { $0 } }
 
     /// Reads the profile's key again, or chooses a running node of the trial cluster.
-    func renew() {
+    package func renew() {
         guard let client = self.renewal() else { return }
         self.current.withLock { $0 = client }
     }

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import Glibc
 import Platform
+import StoreModel
 
 /// A secret string, redacted in descriptions, so that no log line or error contains it.
 package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible {
@@ -16,6 +17,10 @@ package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugS
 package enum SecretFile {
     package struct Refused: Error, CustomStringConvertible {
         package let description: String
+
+        package init(description: String) {
+            self.description = description
+        }
     }
 
     /// The first line without surrounding blanks.
@@ -32,7 +37,7 @@ package enum SecretFile {
     /// The whole file.
     ///
     /// - Throws: if the file cannot be read, or is readable by all users.
-    static func wholeText(_ path: String) throws(Refused) -> String {
+    package static func wholeText(_ path: String) throws(Refused) -> String {
         do {
             let file = try PlainFile(path, O_RDONLY)
             guard try file.status().mode & 0o007 == 0 else {
@@ -64,5 +69,15 @@ package enum SecretFile {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
         var generator = SystemRandomNumberGenerator()
         return Secret(String((0..<count).map { _ in alphabet[Int.random(in: 0..<62, using: &generator)] }))
+    }
+}
+
+extension AccessKey {
+    /// "TRIO" and 16 random capital letters and digits.
+    package static func randomID() -> String {
+        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567")
+        var generator = SystemRandomNumberGenerator()
+        let rest = (0..<16).map { _ in alphabet[Int.random(in: 0..<32, using: &generator)] }
+        return "TRIO" + String(rest)
     }
 }

@@ -32,7 +32,7 @@ package struct SocketName: Hashable, Sendable, CustomStringConvertible {
     package var isWildcard: Bool { self.host == "0.0.0.0" || self.host == "::" }
 
     /// Whether it always refers to this machine.
-    var isLoopback: Bool {
+    package var isLoopback: Bool {
         self.host == "localhost" || self.host == "::1"
             || (self.host.hasPrefix("127.") && self.host.allSatisfy { $0.isNumber || $0 == "." })
     }

@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import Platform
 
@@ -14,5 +15,22 @@ package enum Terminal {
     /// Writes a line to standard output at once, also into a pipe.
     package static func print(_ line: String) {
         try? PlainFile.write(line + "\n", to: STDOUT_FILENO)
+    }
+
+    /// Replaces control characters: names of objects must not contain terminal escape sequences.
+    package static func printable(_ text: String) -> String {
+        let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
+            switch scalar.value {
+            // C0 and C1 controls, separators of lines, and controls of the direction of text.
+            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x061C, 0x200E, 0x200F, 0x2066...0x2069:
+                "?"
+            default: scalar
+            }
+        }
+        return String(String.UnicodeScalarView(scalars))
+    }
+
+    package static func time(_ seconds: Double?) -> String {
+        seconds.map { Date(timeIntervalSince1970: $0.rounded(.down)).ISO8601Format() } ?? "-"
     }
 }

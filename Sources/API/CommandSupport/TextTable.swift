@@ -1,7 +1,7 @@
 /// Aligns cells in columns.
-enum TextTable {
+package enum TextTable {
     /// All rows have as many cells as the first; lines have no trailing blanks.
-    static func lines(_ rows: [[String]]) -> [String] {
+    package static func lines(_ rows: [[String]]) -> [String] {
         guard let first = rows.first else { return [] }
         let widths = first.indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
         return rows.map { row in

@@ -115,7 +115,7 @@ struct ConsoleEndpoints: Sendable {
         return [
             AdminRoute(.GET, "/api/providers", access: .open, description: list) { _ in
                 // Without a quorum only the root key signs in.
-                let roles = (try? await CodeFlow.roles(of: self.sessions.tokens)) ?? []
+                let roles = (try? await self.sessions.providers.roles()) ?? []
                 return try .json(ProviderList(providers: roles.map { .init(role: $0.role, issuer: $0.issuer) }))
             },
             AdminRoute(.GET, "/api/providers/{role}", access: .open, description: begin) {
@@ -133,15 +133,13 @@ struct ConsoleEndpoints: Sendable {
 
     private func redirect(_ request: AdminRequest) async throws(AdminError) -> ProviderRedirect {
         let verifier = Base64.urlText((0..<32).map { _ in UInt8.random(in: 0...255) })
-        let flow = CodeFlow(
+        let attempt = SignInAttempt(
             role: request.parameters[0],
             redirectURI: request.target["redirect_uri"] ?? "",
-            verifier: verifier,
-            service: self.sessions.tokens
+            verifier: verifier
         )
-        do throws(STSError) {
-            return ProviderRedirect(url: try await flow.authorizationURL(), state: flow.state, verifier: verifier)
-        } catch { throw AdminError(error) }
+        let (url, state) = try await self.sessions.providers.begin(attempt)
+        return ProviderRedirect(url: url, state: state, verifier: verifier)
     }
 
     /// A page of another site cannot send JSON as such, and so cannot use up the attempts.
@@ -295,7 +293,7 @@ struct ConsoleEndpoints: Sendable {
         let token = SessionToken(
             claims,
             secrets: [session.credential.secret],
-            cluster: self.sessions.tokens.keys.clusterSecrets()[0]
+            cluster: self.sessions.keys.clusterSecrets()[0]
         )
         return Link(url: "/download/" + token.text)
     }

@@ -58,25 +58,27 @@ package struct ConsoleServer: Service, HTTPResponder {
     private let admin: AdminRouter
     private let logger: Logger
 
-    /// `adminRoutes` are those of the admin port; `tokens` is that of `s3`.
+    /// `adminRoutes` are those of the admin port; `keys` are the credentials of `s3`.
     package init(
         settings: ConsoleSettings,
         s3: S3Service,
-        tokens: SecurityTokenService,
+        keys: KeyDirectory,
+        providers: any SignInProviders,
+        audit: AuditLog,
         adminRoutes: [AdminRoute],
         cluster: any ConsoleCluster,
         time: any TimeSource,
         logger: Logger
     ) {
-        let sessions = Sessions(settings: settings, tokens: tokens, cluster: cluster, time: time)
+        let sessions = Sessions(settings: settings, keys: keys, providers: providers, cluster: cluster, time: time)
         let endpoints = ConsoleEndpoints(settings: settings, sessions: sessions, cluster: cluster)
         self.settings = settings
         self.s3 = s3
         self.sessions = sessions
         self.logger = logger
-        self.own = AdminRouter(routes: WebFile.routes + endpoints.routes, logger: logger, audit: tokens.audit) { _, _ in
+        self.own = AdminRouter(routes: WebFile.routes + endpoints.routes, logger: logger, audit: audit) { _, _ in
         }
-        self.admin = AdminRouter(routes: adminRoutes, logger: logger, audit: tokens.audit) { request, access in
+        self.admin = AdminRouter(routes: adminRoutes, logger: logger, audit: audit) { request, access in
             let session = try await sessions.session(in: request.headers, age: request.age)
             request.audit.event.actor = session.credential.owner.displayName
             try sessions.checkAdmin(session)

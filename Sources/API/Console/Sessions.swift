@@ -33,7 +33,8 @@ final class Sessions: Sendable {
         var failure: MonotonicInstant?
     }
 
-    let tokens: SecurityTokenService
+    let keys: KeyDirectory
+    let providers: any SignInProviders
     private let settings: ConsoleSettings
     private let cluster: any ConsoleCluster
     let time: any TimeSource
@@ -49,9 +50,16 @@ final class Sessions: Sendable {
     /// Requests in progress by user, so that no user keeps all connections of the port busy.
     private let slots = RequestSlots(count: ConsoleServer.connectionsMax)
 
-    init(settings: ConsoleSettings, tokens: SecurityTokenService, cluster: any ConsoleCluster, time: any TimeSource) {
+    init(
+        settings: ConsoleSettings,
+        keys: KeyDirectory,
+        providers: any SignInProviders,
+        cluster: any ConsoleCluster,
+        time: any TimeSource
+    ) {
         self.settings = settings
-        self.tokens = tokens
+        self.keys = keys
+        self.providers = providers
         self.cluster = cluster
         self.time = time
     }
@@ -85,7 +93,7 @@ final class Sessions: Sendable {
         }
         // An unknown access key may be a mistyped secret, so the log does not get it.
         if credential != nil { audit.event.accessKey = request.accessKey }
-        let secrets = self.tokens.keys.clusterSecrets()
+        let secrets = self.keys.clusterSecrets()
         let token = SessionToken(
             accessKey: request.accessKey,
             secret: SecretKey(request.secretKey),
@@ -127,20 +135,12 @@ final class Sessions: Sendable {
             throw AdminError(.unavailable, "too many sign-ins are in progress: try again")
         }
         defer { self.exchanges.release(for: client.limitKey) }
-        let flow = CodeFlow(
-            role: answer.role,
-            redirectURI: answer.redirectUri,
-            verifier: answer.verifier,
-            service: self.tokens
+        let key = try await self.providers.finish(
+            SignInAttempt(role: answer.role, redirectURI: answer.redirectUri, verifier: answer.verifier),
+            code: answer.code,
+            seconds: self.settings.sessionLifetime.components.seconds,
+            event: &audit.event
         )
-        let key: TemporaryKey
-        do throws(STSError) {
-            key = try await flow.finish(
-                code: answer.code,
-                seconds: self.settings.sessionLifetime.components.seconds,
-                event: &audit.event
-            )
-        } catch { throw AdminError(error) }
         audit.event.accessKey = key.accessKey
         var claims = SessionToken.Claims(
             accessKey: key.accessKey,
@@ -153,7 +153,7 @@ final class Sessions: Sendable {
             SessionToken(
                 claims,
                 secrets: [SecretKey(key.secret.revealed)],
-                cluster: self.tokens.keys.clusterSecrets()[0]
+                cluster: self.keys.clusterSecrets()[0]
             )
         )
     }
@@ -179,7 +179,7 @@ final class Sessions: Sendable {
         }
         let credential = try await self.credential(for: token.claims.accessKey, token: token.claims.provider?.token)
         let secret = credential?.secret ?? SecretKey("")
-        guard token.isSigned(by: secret, in: self.tokens.keys.clusterSecrets()), let credential,
+        guard token.isSigned(by: secret, in: self.keys.clusterSecrets()), let credential,
             credential.refusal(at: CalendarTime(seconds: arrival)) == nil,
             credential.revocation(at: CalendarTime(seconds: self.now)) == nil, credential.owner.role?.console != .off,
             token.claims.provider != nil || token.claims.generation == credential.status.generation
@@ -206,7 +206,7 @@ final class Sessions: Sendable {
         guard session.token.claimsAdmin else {
             throw AdminError(.forbidden, "this needs the admin token: sign in again with it")
         }
-        guard session.token.isSigned(byAdmin: adminToken, in: self.tokens.keys.clusterSecrets()) else {
+        guard session.token.isSigned(byAdmin: adminToken, in: self.keys.clusterSecrets()) else {
             throw AdminError(.forbidden, "wrong admin token")
         }
     }
@@ -253,7 +253,7 @@ final class Sessions: Sendable {
 
     private func credential(for accessKey: String, token: String? = nil) async throws(AdminError) -> Credential? {
         do throws(ClusterError) {
-            return try await self.tokens.keys.credential(for: accessKey, token: token)
+            return try await self.keys.credential(for: accessKey, token: token)
         } catch {
             throw AdminError(.unavailable, "too few nodes answer to check this key; the root key needs no other node")
         }
@@ -276,11 +276,5 @@ extension Session {
             token: self.token.claims.provider?.token,
             region: region
         )
-    }
-}
-
-extension AdminError {
-    init(_ error: STSError) {
-        self.init(error.status < 500 ? .unauthorized : .unavailable, error.message)
     }
 }

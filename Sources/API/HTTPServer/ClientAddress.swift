@@ -1,4 +1,5 @@
 package import NIOCore
+import Platform
 import Runtime
 
 /// A client's address, in the forms that logs, policies and limits need.

@@ -1,5 +1,6 @@
 import NIOCore
 package import NIOHTTP1
+package import Platform
 
 /// The reverse proxies that may name a client's address, and the one way in which they do.
 ///

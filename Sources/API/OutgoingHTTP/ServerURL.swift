@@ -1,5 +1,6 @@
 import FoundationEssentials
-import HTTPServer
+package import NIOCore
+import Platform
 
 /// An address of an issuer or of another store.
 package struct ServerURL: Hashable, Sendable {
@@ -31,12 +32,24 @@ package struct ServerURL: Hashable, Sendable {
     }
 
     /// The header `Host`; proxies drop a default port, which would break a signature over it.
-    var authority: String {
+    package var authority: String {
         (self.host.contains(":") ? "[\(self.host)]" : self.host)
             + (self.port == (self.isSecure ? 443 : 80) ? "" : ":\(self.port)")
     }
 
     package var isLoopback: Bool {
         ["localhost", "::1"].contains(self.host) || self.host.hasPrefix("127.") && AddressRange(self.host) != nil
+    }
+}
+
+extension HTTPEndpoint {
+    /// A server that an administrator has named; empty `authorities` stand for those of the system.
+    package init(pooledTo url: ServerURL, authorities: String, idleTimeout: TimeAmount) throws {
+        self.init(HTTPOrigin(host: url.host, port: url.port))
+        self.idleTimeout = idleTimeout
+        self.reusesConnections = true
+        if url.isSecure {
+            try self.useTLS(trusting: authorities.isEmpty ? nil : Array(authorities.utf8))
+        }
     }
 }

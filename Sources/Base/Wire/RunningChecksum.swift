@@ -26,7 +26,7 @@ package enum RunningChecksum {
         }
     }
 
-    var algorithm: Checksum.Algorithm {
+    package var algorithm: Checksum.Algorithm {
         switch self {
         case .crc32: .crc32
         case .crc32c: .crc32c
@@ -39,7 +39,7 @@ package enum RunningChecksum {
         unsafe buffer.withUnsafeReadableBytes { unsafe self.update($0) }
     }
 
-    mutating func update(_ bytes: UnsafeRawBufferPointer) {
+    package mutating func update(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }
         let first = unsafe start.assumingMemoryBound(to: UInt8.self)
         switch self {
@@ -62,7 +62,7 @@ package enum RunningChecksum {
     package var checksum: Checksum { Checksum(algorithm: self.algorithm, value: self.value) }
 
     /// The value for all bytes so far, in the byte order of headers.
-    var value: [UInt8] {
+    package var value: [UInt8] {
         switch self {
         case .crc32(let value), .crc32c(let value): value.bigEndianBytes
         case .crc64nvme(let value): value.bigEndianBytes

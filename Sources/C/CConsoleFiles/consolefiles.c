@@ -1,6 +1,6 @@
 #include "consolefiles.h"
 
-// `#embed` is C23. A test checks that every file of the folder is listed here.
+// `#embed` is C23. A test checks that every file of the folders `Web` is listed here.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const struct {
@@ -59,16 +59,16 @@ static const struct {
 #embed "../../API/Console/Web/transfer.js"
     , 0}},
     {"access.js", (const unsigned char[]){
-#embed "../../API/Console/Web/access.js"
+#embed "../../Features/Identity/Web/access.js"
     , 0}},
     {"events.js", (const unsigned char[]){
-#embed "../../API/Console/Web/events.js"
+#embed "../../Features/Events/Web/events.js"
     , 0}},
     {"replication.js", (const unsigned char[]){
-#embed "../../API/Console/Web/replication.js"
+#embed "../../Features/Replication/Web/replication.js"
     , 0}},
     {"imports.js", (const unsigned char[]){
-#embed "../../API/Console/Web/imports.js"
+#embed "../../Features/Import/Web/imports.js"
     , 0}},
     {"keys.js", (const unsigned char[]){
 #embed "../../API/Console/Web/keys.js"
@@ -80,10 +80,10 @@ static const struct {
 #embed "../../API/Console/Web/lock.js"
     , 0}},
     {"snapshots.js", (const unsigned char[]){
-#embed "../../API/Console/Web/snapshots.js"
+#embed "../../Features/Snapshots/Web/snapshots.js"
     , 0}},
     {"jobs.js", (const unsigned char[]){
-#embed "../../API/Console/Web/jobs.js"
+#embed "../../Features/Jobs/Web/jobs.js"
     , 0}},
 };
 

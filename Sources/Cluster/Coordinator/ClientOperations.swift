@@ -1,5 +1,4 @@
-import Logging
-import Maintenance
+package import Maintenance
 import Manifests
 import Membership
 import MetadataClient
@@ -8,16 +7,16 @@ import PeerProtocol
 /// The parts of a coordinator that execute client requests, one for each subject.
 ///
 /// Built once: a request allocates none of them.
-struct ClientOperations: Sendable {
-    let buckets: BucketRegistry
-    let lister: ObjectLister
+package struct ClientOperations: Sendable {
+    package let buckets: BucketRegistry
+    package let lister: ObjectLister
     let opener: ObjectOpener
     /// The other parts add versions through this one.
-    let versions: VersionWriter
-    let redundancy: RedundancyMonitor
+    package let versions: VersionWriter
+    package let redundancy: RedundancyMonitor
     let writer: ObjectWriter
-    let deleter: ObjectDeleter
-    let copier: ObjectCopier
+    package let deleter: ObjectDeleter
+    package let copier: ObjectCopier
     let renamer: ObjectRenamer
     let uploads: MultipartUploads
     let completer: UploadCompleter
@@ -32,25 +31,25 @@ struct ClientOperations: Sendable {
         membership: Membership,
         local: any LocalStorage,
         settings: CoordinatorSettings,
-        logger: Logger
+        makeUpstream: (VersionWriter) -> any UpstreamSource
     ) {
         let metadata = manifests.metadata
         let idempotency = Idempotency(metadata: metadata, local: local)
         let lifecycleDay = maintenance.lifecycle.lifecycleDay
         self.versions = VersionWriter(manifests: manifests, idempotency: idempotency)
-        let readThrough = ReadThrough(versions: self.versions, connector: settings.jobs.remotes, logger: logger)
+        let upstream = makeUpstream(self.versions)
         self.redundancy = maintenance.redundancy
         self.copies = CopyTable(metadata.environment)
         self.buckets = BucketRegistry(metadata: metadata, membership: membership)
-        self.lister = ObjectLister(archive: manifests.archive, lifecycleDay: lifecycleDay, readThrough: readThrough)
-        self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay, readThrough: readThrough)
-        self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay, readThrough: readThrough)
-        self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency, readThrough: readThrough)
+        self.lister = ObjectLister(archive: manifests.archive, lifecycleDay: lifecycleDay, upstream: upstream)
+        self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay, upstream: upstream)
+        self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay, upstream: upstream)
+        self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency, upstream: upstream)
         self.copier = ObjectCopier(
             versions: self.versions,
             table: self.copies,
             lifecycleDay: lifecycleDay,
-            readThrough: readThrough
+            upstream: upstream
         )
         self.renamer = ObjectRenamer(versions: self.versions, lifecycleDay: lifecycleDay)
         self.uploads = MultipartUploads(manifests: manifests, idempotency: idempotency, lifecycleDay: lifecycleDay)
@@ -60,7 +59,7 @@ struct ClientOperations: Sendable {
             writer: self.partWriter,
             table: self.copies,
             shortPartBytes: settings.shortPartBytes,
-            readThrough: readThrough
+            upstream: upstream
         )
         self.completer = UploadCompleter(
             materializer: PartMaterializer(
@@ -74,7 +73,7 @@ struct ClientOperations: Sendable {
             redundancy: maintenance.redundancy,
             partBytesMin: settings.partBytesMin,
             lifecycleDay: lifecycleDay,
-            readThrough: readThrough
+            upstream: upstream
         )
     }
 }

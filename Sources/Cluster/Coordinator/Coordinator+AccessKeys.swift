@@ -56,3 +56,20 @@ extension Coordinator {
         }
     }
 }
+
+extension MetadataClient {
+    /// A remote with its plain secret.
+    ///
+    /// - Throws: `RemoteError`, or a `ClusterError`.
+    package func remote(_ name: String) async throws -> RemoteRecord {
+        let body = try await self.read(.accessKeys).body
+        let record = try self.records.decoding(.accessKeys) { try AccessKeysRecord(body: body) }
+        guard let stored = record.remotes[name] else {
+            throw RemoteError(.sourceDenied, "the remote \(name) is deleted")
+        }
+        guard let remote = stored.decrypted(with: self.keyring.keys) else {
+            throw ClusterError(.keyUnavailable)
+        }
+        return remote
+    }
+}

@@ -1,5 +1,4 @@
 package import Encryption
-import Feed
 import MetadataClient
 package import ObjectStore
 package import StoreModel
@@ -36,8 +35,10 @@ extension Coordinator: ObjectStore {
         try await self.operations.buckets.bucket(name)
     }
 
-    package func webhooks(allowedFor bucket: BucketName) async throws(ClusterError) -> [String] {
-        try await self.feed.webhooks.read().sortedByName.filter { $0.value.allows(bucket) }.map(\.key)
+    package func snapshot(
+        behind name: BucketName
+    ) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)? {
+        try await self.operations.buckets.snapshot(behind: name)
     }
 
     package func usage(of bucket: some BucketSelector) async throws(ClusterError) -> Usage {
@@ -65,23 +66,23 @@ extension Coordinator: ObjectStore {
     // MARK: - Objects
 
     package func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.writer.put(request, body: body)
     }
 
     package func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.opener.open(name, version: version)
     }
 
     @discardableResult
     package func delete(_ request: DeleteRequest) async throws(ClusterError) -> DeleteResult {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.deleter.delete(request)
     }
 
     package func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return await self.operations.deleter.delete(requests)
     }
 
@@ -95,22 +96,22 @@ extension Coordinator: ObjectStore {
     }
 
     package func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.copier.copy(request)
     }
 
     package func rename(_ request: RenameRequest) async throws(ClusterError) -> ObjectSummary {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.renamer.rename(request)
     }
 
     package func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.lister.list(request)
     }
 
     package func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.lister.listVersions(request)
     }
 
@@ -125,12 +126,12 @@ extension Coordinator: ObjectStore {
     }
 
     package func putPart(_ request: PutPartRequest, body: any BodySource) async throws(ClusterError) -> PartSummary {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.partWriter.putPart(request, body: body)
     }
 
     package func copyPart(_ request: CopyPartRequest) async throws(ClusterError) -> CopyPartResult {
-        self.jobs.activity.recordRequest()
+        self.recordRequest()
         return try await self.operations.partCopier.copyPart(request)
     }
 

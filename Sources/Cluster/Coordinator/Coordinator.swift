@@ -1,5 +1,4 @@
 import ChunkClient
-package import Feed
 package import Logging
 package import Maintenance
 import Manifests
@@ -27,17 +26,14 @@ package final class Coordinator: Sendable {
     package let membership: Membership
     /// Executes the changes that other nodes forward to this one.
     package let receiver: ChangeReceiver
-    package let jobs: JobRegistry
-    package let snapshots: SnapshotRegistry
-    package let feed: ChangeFeed
-    package let replicator: Replicator
-    let operations: ClientOperations
+    package let operations: ClientOperations
+    package let inFlightOperations: InFlightOperations
 
     /// Composes a coordinator for the local node of `network`.
     ///
     /// `local` is that node, whose rows are accessed directly. `inFlightOperations` is where it answers from when
-    /// another one requests what is in flight here. `makeLogger` creates the logger of each part from its label;
-    /// nothing is logged by default.
+    /// another one requests what is in flight here. `makeUpstream` creates the source of the keys that an online import
+    /// has not brought yet. `makeLogger` creates the logger of each part from its label; nothing is logged by default.
     package init(
         network: LoopbackNetwork,
         local: any LocalStorage,
@@ -46,12 +42,14 @@ package final class Coordinator: Sendable {
         ballots: BallotGenerator,
         settings: CoordinatorSettings,
         inFlightOperations: InFlightOperations = InFlightOperations(),
+        makeUpstream: (VersionWriter) -> any UpstreamSource,
         makeLogger: (String) -> Logger = { .disabled($0) }
     ) {
         let batcher = RequestBatcher(network: network, background: environment.background)
         let caller = PeerCaller(network: network, layouts: layouts, batcher: batcher)
         let health = NodeHealth(time: environment.time, suspicion: settings.suspicion, hedgeDelay: settings.hedgeDelay)
         self.settings = settings
+        self.inFlightOperations = inFlightOperations
         self.metadata = MetadataClient(
             caller: caller,
             local: local,
@@ -102,26 +100,14 @@ package final class Coordinator: Sendable {
             membership: self.membership,
             local: local,
             settings: settings,
-            logger: makeLogger("triolet.jobs")
-        )
-        self.jobs = JobRegistry(
-            operations: self.operations,
-            activity: ClientActivity(metadata: self.metadata, local: inFlightOperations),
-            settings: settings.jobs,
-            logger: makeLogger("triolet.jobs")
-        )
-        self.snapshots = SnapshotRegistry(jobs: self.jobs)
-        self.feed = ChangeFeed(metadata: self.metadata, settings: settings.feed, logger: makeLogger("triolet.events"))
-        self.replicator = Replicator(
-            snapshots: self.snapshots,
-            settings: settings.replicator,
-            logger: makeLogger("triolet.replication")
+            makeUpstream: makeUpstream
         )
         // After a restart requests may arrive before the node has joined the cluster again.
         if let index = layouts.layout?.index(of: network.own) { ballots.become(node: index) }
     }
 
-    package var imports: ImportRegistry { ImportRegistry(jobs: self.jobs) }
+    /// Records that a client is active on this node; background work yields to clients.
+    func recordRequest() { self.inFlightOperations.recordRequest(at: self.metadata.environment.time.now) }
 
     /// The layout in force; nil before the first.
     package var layout: LayoutRecord? { self.metadata.layouts.layout?.record }

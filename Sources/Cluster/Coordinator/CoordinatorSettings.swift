@@ -1,5 +1,4 @@
 package import ChunkClient
-package import Feed
 package import Maintenance
 package import Manifests
 package import Membership
@@ -17,9 +16,6 @@ package struct CoordinatorSettings: Sendable {
     package var manifests = ManifestSettings()
     package var maintenance = MaintenanceSettings()
     package var membership = MembershipSettings()
-    package var jobs = JobSettings()
-    package var feed = FeedSettings()
-    package var replicator = ReplicatorSettings()
     /// Hedge delay of requests for chunks: how long one may take before another node gets it too.
     ///
     /// Longer than a sync on a busy disk, and short enough for clients not to notice a node that has stalled.

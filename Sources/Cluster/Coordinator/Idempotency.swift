@@ -2,11 +2,11 @@ import Content
 import Cryptography
 import MetadataClient
 import Metrics
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
 import Register
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Makes writes idempotent: derives the idempotency key of a request, and looks up its first try if a retry is refused
 /// before it reaches the register.
@@ -19,9 +19,9 @@ import StoreModel
 /// Invariant: a retry is only ever answered by a try with the same token, user, operation, object and parameters.
 ///
 /// Source: docs/protocol/idempotency.md.
-final class Idempotency: Sendable {
+package final class Idempotency: Sendable {
     /// An idempotent operation; its raw value is hashed into the key and used as a metric label.
-    enum Operation: String {
+    package enum Operation: String {
         case put = "PutObject"
         case copy = "CopyObject"
         case delete = "DeleteObject"
@@ -52,7 +52,7 @@ final class Idempotency: Sendable {
     /// `parameters` encodes what distinguishes the request from others with the same token.
     ///
     /// - Returns: nil without a token.
-    func attempt(
+    package func attempt(
         _ token: ClientToken?,
         operation: Operation,
         name: ObjectName,
@@ -80,7 +80,7 @@ final class Idempotency: Sendable {
     }
 
     /// 64 bits of the SHA-256 of some parameters.
-    static func hash(_ parameters: (inout ByteWriter) -> Void) -> UInt64 {
+    package static func hash(_ parameters: (inout ByteWriter) -> Void) -> UInt64 {
         var writer = ByteWriter()
         parameters(&writer)
         return Self.word(Digest.sha256(of: writer.bytes)[0..<8])

@@ -21,6 +21,11 @@ package protocol ObjectStore: Sendable {
     /// The bucket that has this name now; all other operations need its ``BucketReference``.
     func bucket(_ name: BucketName) async throws(ClusterError) -> BucketSummary
 
+    /// The snapshot that a name of the form `BUCKET--LABEL` stands for.
+    ///
+    /// - Returns: nil if there is none, or if a bucket has that name.
+    func snapshot(behind name: BucketName) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)?
+
     /// The sizes of a bucket, with the writes that have reached all replicas.
     ///
     /// - Throws: `notReady` while all replicas of a partition count their rows after a crash.
@@ -32,9 +37,6 @@ package protocol ObjectStore: Sendable {
     ///
     /// - Throws: `bucketNotEmpty`.
     func deleteBucket(_ bucket: some BucketSelector) async throws(ClusterError)
-
-    /// The names of the webhooks to which a bucket may subscribe, sorted.
-    func webhooks(allowedFor bucket: BucketName) async throws(ClusterError) -> [String]
 
     // MARK: - Encryption
 

@@ -1,43 +1,5 @@
 package import StoreModel
 
-/// Snapshots and forks of buckets; errors are those of ``ObjectStore``, which reads snapshots.
-///
-/// Source: docs/protocol/snapshots.md.
-package protocol SnapshotStore: Sendable {
-    /// Creates a snapshot that has all writes which were acknowledged before the call.
-    ///
-    /// - Throws: `snapshotUnavailable`, `snapshotConflict`, `olderRelease`.
-    func create(_ request: SnapshotRequest) async throws(ClusterError) -> CreatedSnapshot
-
-    /// The snapshot that a name of the form `BUCKET--LABEL` stands for.
-    ///
-    /// - Returns: nil if there is none, or if a bucket has that name.
-    func snapshot(behind name: BucketName) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)?
-
-    /// Executes a step of a round at a target.
-    ///
-    /// - Throws: `snapshotConflict` with the reason if the target refuses it; as ``create(_:)``.
-    func perform(_ request: RoundRequest, in bucket: BucketReference) async throws(ClusterError)
-
-    /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
-    ///
-    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
-    func delete(_ label: String, of bucket: some BucketSelector, asAdministrator: Bool) async throws(ClusterError)
-
-    /// Creates a bucket, and starts the job that fills it from a snapshot.
-    ///
-    /// If `label` is nil, the job reads a new snapshot.
-    ///
-    /// - Returns: the job; that of an earlier request if it fills this bucket, or just has.
-    /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
-    func fork(
-        _ source: some BucketSelector,
-        at label: String?,
-        as target: BucketName,
-        for sender: JobSender
-    ) async throws(ClusterError) -> JobRecord
-}
-
 package struct SnapshotRequest: Sendable {
     package let bucket: BucketReference
     package let name: SnapshotName?
@@ -67,14 +29,4 @@ package struct CreatedSnapshot: Sendable {
         self.snapshot = snapshot
         self.pause = pause
     }
-}
-
-extension JobSender {
-    /// The admin API, whose jobs no access key can cancel.
-    package static let administrator: JobSender = {
-        guard let sender = JobSender(accessKey: "", user: "") else {
-            preconditionFailure("Empty texts are short.")
-        }
-        return sender
-    }()
 }

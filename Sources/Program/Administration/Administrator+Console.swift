@@ -1,4 +1,5 @@
 package import AdminAPI
+import AdminCore
 import Console
 import Coordinator
 import MetadataClient

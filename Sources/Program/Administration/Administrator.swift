@@ -1,4 +1,6 @@
 package import AdminAPI
+package import AdminCore
+import CommandSupport
 import Coordinator
 package import FoundationEssentials
 import Logging
@@ -17,6 +19,7 @@ package struct Administrator: Sendable {
     let local: NodeAdmin
     /// Keys, buckets and quotas.
     let access: NodeAccess
+    let features: FeatureAPIs
     /// Operations that involve other nodes.
     let cluster: ClusterOperations
     private let registry: MetricsRegistry
@@ -27,6 +30,7 @@ package struct Administrator: Sendable {
     package init(
         _ local: NodeAdmin,
         access: NodeAccess,
+        features: FeatureAPIs,
         secrets: [RotatingSecret],
         registry: MetricsRegistry,
         certificateExpiry: @escaping @Sendable () -> Date?
@@ -34,15 +38,17 @@ package struct Administrator: Sendable {
         let relay = NodeRelay(
             monitor: NodeMonitor(
                 local,
+                features: features,
                 secrets: secrets,
                 traffic: TrafficHistory(registry: registry),
                 certificateExpiry: certificateExpiry
             ),
-            keys: access.tokens.keys
+            keys: access.keyDirectory
         )
         self.local = local
         self.registry = registry
         self.access = access
+        self.features = features
         self.cluster = ClusterOperations(relay: relay, access: self.access)
         local.node.serve { await relay.answer($0) }
     }
@@ -59,7 +65,7 @@ package struct Administrator: Sendable {
             },
             registry: self.registry,
             logger: Logger(label: "triolet.admin"),
-            audit: self.access.tokens.audit
+            audit: self.access.auditLog
         )
     }
 
@@ -102,7 +108,7 @@ package struct Administrator: Sendable {
 
     /// The routes of all endpoints, and that of their OpenAPI document.
     package var routes: [AdminRoute] {
-        let routes = Endpoints.all.map { $0.route(to: self) }
+        let routes = Endpoints.all.map { $0.route(to: self) } + self.features.routes
         let document = OpenAPIDocument(title: "Triolet admin API", version: ProductVersion.text, routes: routes)
         let described = AdminRoute(.GET, "/v1/openapi.json", access: .localReads) { _ in
             try document.response()

@@ -1,4 +1,6 @@
 import AdminAPI
+import AdminCore
+import CommandSupport
 import Coordinator
 import Encryption
 import FoundationEssentials
@@ -21,17 +23,10 @@ struct ClusterOperations: Sendable {
 
     private var admin: NodeAdmin { self.relay.monitor.admin }
 
-    /// This node alone until it has a layout.
-    private var members: [LayoutNode] {
-        guard let layout = self.admin.node.layouts.layout else {
-            return [self.admin.node.description]
-        }
-        let members = Set(layout.members)
-        return layout.record.nodes.filter { members.contains($0.id) }.sorted { $0.name < $1.name }
-    }
+    private var members: [LayoutNode] { self.admin.clusterNode.members }
 
     func status() async -> StatusReport {
-        async let statuses = self.statuses()
+        async let statuses = self.admin.clusterNode.memberStatuses()
         // With a node down the answer is rarely in doubt, and waiting would delay the warning.
         let monitor = self.admin.redundancy
         var redundancy = await monitor.check(within: NodeAdmin.checkTimeout) {
@@ -48,17 +43,12 @@ struct ClusterOperations: Sendable {
         let hasQuorum = FaultTolerance(of: layout, up: redundancy.up).nodes >= 0
         let sizes = hasQuorum ? try? await self.access.sizes() : nil
         var report = StatusReport(redundancy, replies, sizes, now: Date().timeIntervalSince1970)
-        if hasQuorum { report.addImports(try? await self.access.openImports()) }
+        if hasQuorum { report.add(await self.relay.monitor.features.bucketWarnings()) }
         let keyring = self.admin.coordinator.metadata.keyring
         if let keys = keyring.lastRecord {
             report.addKeys(keys, own: keyring.keys.versions, layout)
         }
         return report
-    }
-
-    /// The status of each member that responds; nil if this release cannot read its report.
-    func statuses() async -> [NodeID: NodeStatus?] {
-        await self.relay.gather(.status, from: self.members)
     }
 
     func traffic() async -> TrafficReport {
@@ -70,7 +60,11 @@ struct ClusterOperations: Sendable {
         let (layout, change) = try await self.admin.resolve(request)
         let loss = try await self.loss(by: request)
         do throws(LayoutPlanError) {
-            var plan = PlanReport(Layout(try change.joint(after: layout.record)), after: layout, await self.statuses())
+            var plan = PlanReport(
+                Layout(try change.joint(after: layout.record)),
+                after: layout,
+                await self.admin.clusterNode.memberStatuses()
+            )
             plan.loss = loss
             return plan
         } catch {

@@ -1,4 +1,5 @@
 package import AdminAPI
+import CommandSupport
 import Coordinator
 import Membership
 import NodeSettings

@@ -1,5 +1,6 @@
 import AdminAPI
 import ChunkStore
+import CommandSupport
 import Coordinator
 import Maintenance
 import Membership

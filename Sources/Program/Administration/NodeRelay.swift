@@ -1,6 +1,5 @@
 import AdminAPI
 import Coordinator
-import Feed
 import FoundationEssentials
 import Membership
 import PeerProtocol
@@ -77,11 +76,20 @@ struct NodeRelay: Sendable {
     ///
     /// - Returns: the reply of each one that responds; nil if this release cannot read it.
     func gather<Value: Codable & Sendable>(_ request: Request, from nodes: [LayoutNode]) async -> [NodeID: Value?] {
+        await Self.gather(request, from: nodes, by: self.monitor.admin.caller)
+    }
+
+    static func gather<Value: Codable & Sendable>(
+        _ request: Request,
+        from nodes: [LayoutNode],
+        by caller: PeerCaller,
+        within timeout: Duration = Self.timeout
+    ) async -> [NodeID: Value?] {
         await withTaskGroup(of: (NodeID, Value?)?.self) { group in
             for node in nodes {
                 group.addTask {
                     do throws(AdminError) {
-                        return (node.id, try await self.send(request, to: node) as Value)
+                        return (node.id, try await Self.send(request, to: node, by: caller, within: timeout) as Value)
                     } catch {
                         return error.kind == .unavailable ? nil : (node.id, nil)
                     }
@@ -121,7 +129,7 @@ struct NodeRelay: Sendable {
                 return Self.encode(Reply(value: true))
             case .accessChanged?:
                 self.keys.invalidate()
-                admin.coordinator.feed.webhooks.invalidate()
+                self.monitor.features.invalidateCaches()
                 return Self.encode(Reply(value: true))
             case .copies?: return Self.encode(Reply(value: await admin.copies()))
             case .traffic?: return Self.encode(Reply(value: self.monitor.traffic.intervals))

@@ -1,11 +1,12 @@
 package import AdminAPI
 import Coordinator
+package import Jobs
 import Logging
 import Membership
 import MetadataClient
 package import Node
 package import NodeSettings
-package import ObjectStore
+import ObjectStore
 import Placement
 package import Runtime
 import StorageNode

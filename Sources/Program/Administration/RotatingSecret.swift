@@ -1,7 +1,8 @@
 package import AdminAPI
+package import CommandSupport
 import Cryptography
 import FoundationEssentials
-package import NodeSettings
+import NodeSettings
 import StoreModel
 import Synchronization
 

@@ -1,3 +1,8 @@
+package import AdminAPI
+package import EventsAPI
+package import IdentityAPI
+package import RemotesAPI
+
 /// All that operators and owners have set in a cluster, without objects: `/v1/settings`.
 ///
 /// It has secret keys, which descriptions and mirrors omit.

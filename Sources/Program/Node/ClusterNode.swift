@@ -1,5 +1,5 @@
 package import Coordinator
-import Feed
+package import Jobs
 package import Logging
 import Maintenance
 import Membership
@@ -11,7 +11,7 @@ package import Runtime
 package import StorageNode
 package import StoreModel
 
-/// A node of the cluster: a storage node, the coordinator beside it, and their background jobs.
+/// A node of the cluster: a storage node, the coordinator beside it, the features, and their background jobs.
 ///
 ///     clients ──► Coordinator ──► LoopbackNetwork ──► other nodes
 ///                                        │
@@ -36,6 +36,7 @@ package struct ClusterNode: Sendable {
 
     package let storage: StorageNode
     package let coordinator: Coordinator
+    package let features: NodeFeatures
     package let runner: WorkerRunner
     private let logger: Logger
 
@@ -48,6 +49,7 @@ package struct ClusterNode: Sendable {
         remote: any Network,
         environment: Environment,
         settings: CoordinatorSettings,
+        features: FeatureConfiguration,
         overrides: Overrides = Overrides(),
         makeLogger: (String) -> Logger = { .disabled($0) }
     ) {
@@ -65,8 +67,12 @@ package struct ClusterNode: Sendable {
             ),
             settings: settings,
             inFlightOperations: storage.inFlightOperations,
+            makeUpstream: {
+                NodeFeatures.upstream(writingThrough: $0, configuration: features, makeLogger: makeLogger)
+            },
             makeLogger: makeLogger
         )
+        self.features = NodeFeatures(store: self.coordinator, configuration: features, makeLogger: makeLogger)
         storage.serve(changes: self.coordinator.receiver)
         self.logger = makeLogger("triolet.node")
         self.runner = WorkerRunner(time: environment.time, logger: self.logger) {
@@ -76,9 +82,8 @@ package struct ClusterNode: Sendable {
 
     /// The background jobs that run while the node is a member.
     package var workers: [any Worker] {
-        self.coordinator.membership.workers + self.coordinator.maintenance.workers + [
-            QuotaWorker(self.coordinator.metadata), self.coordinator.snapshotScheduler,
-        ] + self.coordinator.feed.workers + self.coordinator.replicator.workers
+        self.coordinator.membership.workers + self.coordinator.maintenance.workers
+            + [QuotaWorker(self.coordinator.metadata)] + self.features.workers
     }
 
     /// Forms or joins the cluster, and then runs all ``workers`` until the task is cancelled.
@@ -97,16 +102,13 @@ package struct ClusterNode: Sendable {
         plan: @escaping @Sendable ([LayoutNode]) throws -> LayoutRecord,
         didJoin: @escaping @Sendable () async -> Void
     ) async throws {
-        defer {
-            self.coordinator.feed.stop()
-            self.coordinator.replicator.stop()
-        }
+        defer { self.features.stop() }
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { await self.runner.run(self.storage.heartbeats.worker) }
             let disks = self.storage.disks.workers
             if !disks.isEmpty { group.addTask { await self.runner.run(disks) } }
             try await self.join(seeds: seeds, connector: connector, plan: plan)
-            let jobs = jobRights.map { [self.coordinator.jobs.worker(authority: $0)] } ?? []
+            let jobs = jobRights.map { [self.features.jobWorker(authority: $0)] } ?? []
             group.addTask { await self.runner.run(self.workers + jobs) }
             await didJoin()
         }

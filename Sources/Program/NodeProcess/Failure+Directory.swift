@@ -1,4 +1,5 @@
 import ChunkStore
+import CommandSupport
 import MetadataStore
 import NodeSettings
 import Runtime

@@ -1,3 +1,5 @@
+package import CommandSupport
+
 #if INJECTED_BUGS
 package import NodeSettings
 

@@ -1,18 +1,24 @@
 import AdminAPI
 import Administration
 import ChunkStore
+import CommandSupport
 import Console
 import Coordinator
+import Events
+import EventsAPI
 import FoundationEssentials
 import HTTPServer
+import IdentityAPI
 import Logging
 import MetadataClient
 import NIOCore
+import Node
 import NodeSettings
 import ObjectStore
 import PeerCertificates
 import Peering
 import Runtime
+import S3Client
 import S3Gateway
 import S3Protocol
 import StorageNode
@@ -103,13 +109,21 @@ extension NodeConfiguration {
         )
     }
 
+    /// The settings of the features, with the connectors through which they reach real servers.
+    func features(reaching otherStores: S3Connector, time: any TimeSource) -> FeatureConfiguration {
+        var features = FeatureConfiguration()
+        features.importSources = otherStores
+        features.replicationTargets = otherStores
+        features.events.fixedWebhooks = self.fixedWebhooks
+        features.webhooks = { [region = self.s3.region] in try WebhookConnection(to: $0, region: region, time: time) }
+        return features
+    }
+
     /// The S3 port.
     func gateway(
         store: any ObjectStore,
-        jobs: any JobStore,
-        snapshots: any SnapshotStore,
-        tokens: SecurityTokenService,
-        access: NodeAccess,
+        operations: OperationTable,
+        keys: KeyDirectory,
         environment: Environment,
         group: any EventLoopGroup,
         tls: TLSHandlerFactory?,
@@ -134,11 +148,8 @@ extension NodeConfiguration {
             settings: .init(host: self.s3.listen.host, port: self.s3.listen.port, tls: tls),
             service: S3Service(
                 store: store,
-                jobs: jobs,
-                snapshots: snapshots,
-                credentials: tokens.keys,
-                tokens: tokens,
-                minIOAdmin: self.s3.answersMinIOAdmin ? MinIOAdapter(access) : nil,
+                operations: operations,
+                credentials: keys,
                 settings: settings,
                 environment: environment,
                 logger: logger,
@@ -173,7 +184,9 @@ extension NodeConfiguration {
         let server = ConsoleServer(
             settings: settings,
             s3: gateway.service,
-            tokens: tokens,
+            keys: tokens.keys,
+            providers: tokens,
+            audit: tokens.audit,
             adminRoutes: administrator.routes,
             cluster: administrator,
             time: time,

@@ -1,5 +1,6 @@
 import AdminAPI
 import Administration
+import CommandSupport
 import NodeSettings
 import Peering
 import S3Gateway

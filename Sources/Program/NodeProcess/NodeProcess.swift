@@ -1,9 +1,11 @@
 import AdminAPI
 package import Administration
 import ChunkStore
+import CommandSupport
 import Coordinator
-import Feed
 import FoundationEssentials
+import IdentityAPI
+import JobsAPI
 import Logging
 import MetadataClient
 import MetadataStore
@@ -15,7 +17,9 @@ import PeerProtocol
 import Peering
 import Placement
 import Platform
+import RemotesAPI
 import Runtime
+import S3Client
 import S3Gateway
 import S3Protocol
 import ServiceLifecycle
@@ -72,17 +76,12 @@ package enum NodeProcess {
             layouts.layout?.address(of: $0)
         }
         let otherStores = S3Connector(time: environment.time, dial: RemoteConnection.init)
-        var settings = configuration.coordinator
-        settings.jobs.remotes = otherStores
-        settings.replicator.connector = otherStores
-        settings.feed.connect = { [region = configuration.s3.region] in
-            try WebhookConnection(to: $0, region: region, time: environment.time)
-        }
         let clusterNode = ClusterNode(
             storage: node,
             remote: remote,
             environment: environment,
-            settings: settings,
+            settings: configuration.coordinator,
+            features: configuration.features(reaching: otherStores, time: environment.time),
             makeLogger: { Logger(label: $0) }
         )
         let startup = NodeStartup(
@@ -116,13 +115,12 @@ package enum NodeProcess {
             store: coordinator,
             environment: environment
         )
-        let access = NodeAccess(startup, tokens: tokens, connector: otherStores)
+        let access = clusterNode.access(keys: tokens.keys, users: configuration.users, audit: tokens.audit)
+        let features = FeatureAPIs(startup, access: access, tokens: tokens, connector: otherStores)
         let gateway = configuration.gateway(
             store: coordinator,
-            jobs: coordinator.jobs,
-            snapshots: coordinator.snapshots,
-            tokens: tokens,
-            access: access,
+            operations: features.operations,
+            keys: tokens.keys,
             environment: environment,
             group: group,
             tls: certificate?.handlers,
@@ -136,6 +134,7 @@ package enum NodeProcess {
                 diskSpace: { try? directory.space() }
             ),
             access: access,
+            features: features,
             secrets: [clusterSecret, try configuration.rootSecret(root, of: tokens.keys, in: directory)].compactMap(
                 \.self
             ),

@@ -1,4 +1,5 @@
 import Administration
+import CommandSupport
 import Logging
 import NodeSettings
 import Peering

@@ -1,3 +1,4 @@
+package import CommandSupport
 import FoundationEssentials
 import Glibc
 package import Platform

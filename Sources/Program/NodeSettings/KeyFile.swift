@@ -1,3 +1,4 @@
+package import CommandSupport
 import Coordinator
 import Cryptography
 package import Encryption

@@ -1,3 +1,5 @@
+package import CommandSupport
+
 extension NodeConfiguration {
     package struct Console: Hashable, Sendable {
         package var listen: SocketName

@@ -1,5 +1,6 @@
 import ChunkClient
 import ChunkStore
+package import CommandSupport
 import Content
 package import Coordinator
 import FoundationEssentials
@@ -9,6 +10,7 @@ import Maintenance
 import Membership
 import MetadataClient
 import MetadataStore
+import Platform
 package import StoreModel
 package import Wire
 
@@ -97,6 +99,8 @@ package struct NodeConfiguration: Sendable {
     package var admin: Admin
     /// nil: no web console.
     package var console: Console?
+    /// The webhooks that the environment of `triolet server` defines, by name.
+    package var fixedWebhooks: [String: WebhookRecord] = [:]
     package var peer: Peer
     /// nil: read from the data directory, generated at the first start.
     package var root: RootKey?

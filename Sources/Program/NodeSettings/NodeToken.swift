@@ -1,3 +1,4 @@
+package import CommandSupport
 import FoundationEssentials
 
 /// The admin token in the settings of the node on this machine.

@@ -1,3 +1,4 @@
+import CommandSupport
 import StoreModel
 
 /// Whether connections between nodes use TLS: the setting `peer.tls`.

@@ -1,7 +1,9 @@
+import CommandSupport
 import FoundationEssentials
 import Glibc
 import Logging
 import Platform
+import StoreModel
 
 /// The generated root key of a cluster of one node, in its data directory.
 package enum RootKeyFile {
@@ -14,7 +16,7 @@ package enum RootKeyFile {
     package static func readOrCreate(in directory: String, print: Bool = false) throws -> NodeConfiguration.RootKey {
         let path = directory + "/" + self.name
         if FileManager.default.fileExists(atPath: path) { return try self.read(path) }
-        try SecretFile.create(path, self.newAccessKey() + "\n" + SecretFile.random(40).text)
+        try SecretFile.create(path, AccessKey.randomID() + "\n" + SecretFile.random(40).text)
         Logger(label: "triolet.node").info("root key generated", metadata: ["file": "\(path)"])
         let key = try self.read(path)
         if print {
@@ -39,13 +41,5 @@ package enum RootKeyFile {
             throw Failure("invalid \(path) (expected two lines: access key and secret key)")
         }
         return .init(accessKey: lines[0], secretKey: Secret(lines[1]))
-    }
-
-    /// "TRIO" and 16 random capital letters and digits.
-    package static func newAccessKey() -> String {
-        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567")
-        var generator = SystemRandomNumberGenerator()
-        let rest = (0..<16).map { _ in alphabet[Int.random(in: 0..<32, using: &generator)] }
-        return "TRIO" + String(rest)
     }
 }

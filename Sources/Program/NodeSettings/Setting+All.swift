@@ -1,5 +1,6 @@
 import ChunkClient
 import ChunkStore
+import CommandSupport
 import Console
 import Content
 import Coordinator

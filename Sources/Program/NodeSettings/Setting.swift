@@ -1,3 +1,5 @@
+import CommandSupport
+
 /// A setting of a node: its key, its valid values, its default and its help.
 ///
 /// ``all`` is the only list of settings: flags, environment variables, `--help` and docs/reference/settings.md are

@@ -1,3 +1,4 @@
+package import CommandSupport
 import Platform
 
 /// Parses given settings into typed values and collects all errors.

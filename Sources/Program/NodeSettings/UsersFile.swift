@@ -1,3 +1,4 @@
+package import CommandSupport
 import Cryptography
 package import S3Gateway
 import StoreModel
@@ -65,20 +66,12 @@ package struct UsersFile: Hashable, Sendable {
         }
     }
 
-    /// Default canonical id and account of a user: a hash of the name, the same on every node.
-    package static func identity(of name: String) -> (id: String, account: String) {
-        let digest = Digest.sha256(of: Array("triolet user \(name)".utf8))
-        let number = digest.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } % 1_000_000_000_000
-        let digits = String(number)
-        return (Hexadecimal.text(digest), String(repeating: "0", count: 12 - digits.count) + digits)
-    }
-
     private static func checked(_ user: UserEntry, _ path: String) throws(SecretFile.Refused) -> User {
         func check(_ isValid: Bool, _ error: String) throws(SecretFile.Refused) {
             if !isValid { throw .init(description: "\(path): user \(user.name): \(error)") }
         }
         try check(KeyUser.isName(user.name), "invalid name (expected 1 to 64 bytes without control characters)")
-        let made = Self.identity(of: user.name)
+        let made = KeyUser.identity(of: user.name)
         let id = user.id ?? made.id
         try check(
             KeyUser.isID(id) && !KeyUser.reservedIDs.contains(id),

@@ -1,9 +1,17 @@
 import Administration
 import ArgumentParser
+import CommandSupport
+import EventsAPI
 import Glibc
+import IdentityAPI
+import ImportAPI
+import JobsAPI
 import NodeProcess
 import NodeSettings
 import Platform
+import RemotesAPI
+import ReplicationAPI
+import SnapshotsAPI
 
 @main
 enum Program {
@@ -11,7 +19,7 @@ enum Program {
     @MainActor
     static func main() async {
         ProcessMemory.boundAllocator()
-        let code = await Triolet.execute()
+        let code = await CommandContext.$localNodes.withValue(ThisMachine()) { await Triolet.execute() }
         // Not `exit`: it runs RocksDB's static destructors, and another thread that still uses or closes a database
         // would abort the process.
         LogOutput.standardError.flush()
@@ -39,23 +47,20 @@ struct Triolet: AsyncParsableCommand {
             CommandGroup(
                 name: "Object",
                 subcommands: [
-                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self, JobCommand.self,
+                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self,
+                    JobsFeature.command(showing: NodeSelection.self),
                 ]
             ),
             CommandGroup(
                 name: "Bucket",
-                subcommands: [
-                    BucketCommand.self, SnapshotCommand.self, ForkCommand.self, QuotaCommand.self, RemoteCommand.self,
-                    ImportCommand.self, WebhookCommand.self, EventsCommand.self, ReplicationCommand.self,
-                ]
+                subcommands: [BucketCommand.self, QuotaCommand.self] + SnapshotsFeature.commands
+                    + RemotesFeature.commands + ImportFeature.commands + EventsFeature.commands
+                    + ReplicationFeature.commands
             ),
             CommandGroup(
                 name: "Security",
-                subcommands: [
-                    KeyCommand.self, UserCommand.self, GroupCommand.self, PolicyCommand.self,
-                    IssuerCommand.self, RoleCommand.self, SecretCommand.self,
-                    EncryptionCommand.self,
-                    DevCertCommand.self,
+                subcommands: [KeyCommand.self] + IdentityFeature.commands + [
+                    SecretCommand.self, EncryptionCommand.self, DevCertCommand.self,
                 ]
             ),
             CommandGroup(

@@ -1,6 +1,7 @@
 import Coordinator
 import Encryption
 import MetadataClient
+import Node
 import ObjectStore
 import Placement
 import Register
@@ -19,6 +20,7 @@ final class Cluster: Sendable {
     let log: EventLog
     private let keys: [ObjectKey]
     let settings: CoordinatorSettings
+    let featureConfiguration: FeatureConfiguration
     /// Delays for machines that are added later.
     private let delays = Mutex<InjectedDelays?>(nil)
     /// Whether the buckets of all features have a target.
@@ -36,6 +38,7 @@ final class Cluster: Sendable {
         _ simulator: Simulator,
         _ scenario: Scenario,
         settings: CoordinatorSettings,
+        features: FeatureConfiguration,
         log: EventLog,
         prefix: String = "n"
     ) {
@@ -61,6 +64,7 @@ final class Cluster: Sendable {
             return key
         }
         self.settings = settings
+        self.featureConfiguration = features
         self.replicates = scenario.replicates
         self.runsJobs =
             scenario.hasJobs || scenario.hasLocks || scenario.hasSnapshots || scenario.hasImports
@@ -126,6 +130,7 @@ final class Cluster: Sendable {
             seeds: self.all.map(\.address),
             waiting: { self.members.map(\.address) },
             settings: settings,
+            features: self.featureConfiguration,
             keys: { self.keyFile.withLock { $0 } },
             runsJobs: self.runsJobs,
             log: self.log
@@ -176,6 +181,14 @@ struct InjectedDelays: Sendable {
 }
 
 extension Cluster {
+    /// The features of the node to which a coordinator belongs; that node may have crashed meanwhile.
+    func features(of coordinator: Coordinator) -> NodeFeatures {
+        guard let features = self.all.compactMap({ $0.features(of: coordinator) }).first else {
+            preconditionFailure("The coordinator belongs to no node of this cluster.")
+        }
+        return features
+    }
+
     /// Like ``execute(_:_:)``, for work that may throw any error.
     func attempt<Value: Sendable>(
         _ what: String,

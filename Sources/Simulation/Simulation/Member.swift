@@ -1,6 +1,7 @@
 import ChunkStore
 import Coordinator
 import Encryption
+import Jobs
 import Logging
 import Membership
 import MetadataClient
@@ -25,6 +26,8 @@ final class Member: Sendable {
         var running: ClusterNode?
         /// Nodes of all incarnations.
         var nodes: [StorageNode] = []
+        /// The coordinators of all incarnations, each with its features.
+        var composed: [ClusterNode] = []
         /// The last node id, running or not.
         var id: NodeID?
         var isReady = false
@@ -89,9 +92,9 @@ final class Member: Sendable {
     }
 
     /// Nil while it is down or starting.
-    var coordinator: Coordinator? {
-        self.state.withLock { $0.isReady ? $0.running?.coordinator : nil }
-    }
+    var readyNode: ClusterNode? { self.state.withLock { $0.isReady ? $0.running : nil } }
+
+    var coordinator: Coordinator? { self.readyNode?.coordinator }
 
     /// Nil while it is down.
     var node: StorageNode? { self.state.withLock { $0.running?.storage } }
@@ -128,6 +131,7 @@ final class Member: Sendable {
         seeds: [String],
         waiting: @escaping @Sendable () -> [String],
         settings: CoordinatorSettings,
+        features: FeatureConfiguration,
         keys: @escaping @Sendable () -> ClusterKeys,
         runsJobs: Bool,
         log: EventLog
@@ -157,11 +161,13 @@ final class Member: Sendable {
                     remote: peers,
                     environment: environment,
                     settings: settings,
+                    features: features,
                     overrides: overrides
                 )
                 running.coordinator.metadata.keyring.load(keys())
                 self.state.withLock { state in
                     state.running = running
+                    state.composed.append(running)
                     state.id = node.id
                 }
                 try await running.run(
@@ -235,6 +241,11 @@ final class Member: Sendable {
             settings: settings,
             logger: Logger(label: self.name) { _ in SwiftLogNoOpLogHandler() }
         )
+    }
+
+    /// The features that stand on a coordinator; nil unless that coordinator belongs to an incarnation of this member.
+    func features(of coordinator: Coordinator) -> NodeFeatures? {
+        self.state.withLock { $0.composed.last { $0.coordinator === coordinator } }?.features
     }
 
     /// Detaches the nodes of all incarnations from the network, which breaks a reference cycle.

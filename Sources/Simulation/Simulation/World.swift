@@ -1,10 +1,14 @@
 import ChunkClient
 import Content
 import Coordinator
+import Import
+import Jobs
 import Maintenance
 import Manifests
 import Membership
 import MetadataClient
+import Node
+import Replication
 import Runtime
 import SimulatedRuntime
 import StoreModel
@@ -45,10 +49,14 @@ package struct World: Sendable {
 
     private init(_ scenario: Scenario, _ simulator: Simulator, _ log: EventLog) {
         let remote = SimulatedRemote(simulator)
-        var settings = Self.settings(scenario)
-        settings.jobs.remotes = remote
+        let settings = Self.settings(scenario)
+        var features = Self.features(scenario)
+        features.importSources = remote
         let receivers = SimulatedReceivers(simulator)
-        if scenario.hasEvents { settings.feed = receivers.settings(seed: scenario.seed) }
+        if scenario.hasEvents {
+            features.events = receivers.settings(seed: scenario.seed)
+            features.webhooks = receivers.connector
+        }
         let target = SimulatedTarget(
             simulator,
             isTriolet: !scenario.seed.isMultiple(of: 3),
@@ -58,15 +66,22 @@ package struct World: Sendable {
         let secondSite =
             scenario.hasPoints
             ? ClusterTarget(
-                PointClient.secondSite(simulator, scenario, settings: settings, thirdSite: thirdSite, log: log),
+                PointClient.secondSite(
+                    simulator,
+                    scenario,
+                    settings: settings,
+                    features: features,
+                    thirdSite: thirdSite,
+                    log: log
+                ),
                 others: target
             ) : nil
         if scenario.replicates || scenario.hasPoints {
-            settings.replicator.connector = secondSite ?? target
-            settings.replicator.retryPauseMax = .seconds(10)
-            settings.replicator.pageEntries = 10
+            features.replicationTargets = secondSite ?? target
+            features.replication.retryPauseMax = .seconds(10)
+            features.replication.pageEntries = 10
         }
-        let cluster = Cluster(simulator, scenario, settings: settings, log: log)
+        let cluster = Cluster(simulator, scenario, settings: settings, features: features, log: log)
         let history = History(keys: scenario.workload.allKeys)
         let large = LargeBodyBudget(scenario.workload.largeBodies)
         let uploads = KnownUploads()
@@ -113,6 +128,15 @@ package struct World: Sendable {
         }
     }
 
+    private static func features(_ scenario: Scenario) -> FeatureConfiguration {
+        var features = FeatureConfiguration()
+        features.jobs.pageEntries = 5
+        features.imports.refetchesAllContent = scenario.seed % 4 >= 2
+        features.jobs.interval = .milliseconds(200)
+        features.jobs.takeoverDelay = .milliseconds(scenario.hasRivalRunners ? 100 : 1_000)
+        return features
+    }
+
     /// Intervals and timeouts short enough for a run of a few seconds.
     private static func settings(_ scenario: Scenario) -> CoordinatorSettings {
         var settings = CoordinatorSettings()
@@ -146,10 +170,6 @@ package struct World: Sendable {
         if scenario.expiresObjects || scenario.hasLocks {
             settings.maintenance.lifecycleDay = ExpiryClient.day
         }
-        settings.jobs.pageEntries = 5
-        settings.jobs.refetchesAllContent = scenario.seed % 4 >= 2
-        settings.jobs.interval = .milliseconds(200)
-        settings.jobs.takeoverDelay = .milliseconds(scenario.hasRivalRunners ? 100 : 1_000)
         settings.partBytesMin = 0
         settings.maintenance.compaction.versions = 4
         settings.maintenance.compaction.pages = 2

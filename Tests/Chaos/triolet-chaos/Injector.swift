@@ -1,6 +1,5 @@
 import Foundation
 import OutgoingHTTP
-import S3Client
 import Simulation
 
 /// Injects the faults of a scenario at their times.

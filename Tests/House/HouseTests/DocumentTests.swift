@@ -55,7 +55,7 @@ struct DocumentTests {
         let ownNames: Set = [
             "GetBucketConfiguration", "PutBucketConfiguration", "DeleteBucketConfiguration", "Preflight",
         ]
-        let names = try SourceFile.all(of: "S3Gateway").flatMap { file in
+        let names = try SourceFile.all(in: "Sources").filter { $0.text.has("S3Operation(") }.flatMap { file in
             file.text.matches(of: /S3Operation\(\s*"([A-Za-z0-9]+)"/).map { String($0.1) }
         }
         let page = try SourceFile("docs/reference/operations.md")

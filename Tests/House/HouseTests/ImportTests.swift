@@ -79,13 +79,15 @@ struct ImportTests {
         }
     }
 
-    @Test("The gateway reaches nodes only through the interface of the object store")
+    @Test("The gateway reaches nodes only through the interface of the object store, and sends no request")
     func gateway() throws {
         let allowed: Set = [
-            "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol", "StoreModel",
+            "AccessPolicy", "Cryptography", "Encryption", "HTTPServer", "ObjectStore", "Platform", "Runtime",
+            "S3Protocol", "StoreModel", "Wire",
         ]
         let imported = Modules.imported.dependencies["S3Gateway"] ?? []
         #expect(imported.subtracting(allowed).sorted() == [])
+        #expect(Modules.imported.below("S3Gateway").isDisjoint(with: ["OutgoingHTTP", "S3Client"]))
         for file in try Modules.simulated.flatMap({ try SourceFile.all(of: $0) }) {
             let isHTTP = file.code.contains { $0.text.contains("HTTP") }
             #expect(!isHTTP, "\(file.path) mentions HTTP")

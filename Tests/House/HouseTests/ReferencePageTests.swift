@@ -8,7 +8,7 @@ struct ReferencePageTests {
         var names: Set<String> = []
         // A type that is nested in its command has a deeper indent than these.
         var outerNames: Set<String> = []
-        for file in try SourceFile.all(in: "Sources/Program/triolet") {
+        for file in try SourceFile.all(in: "Sources") where file.layer != "Simulation" {
             for line in file.lines where line.has("commandName") {
                 guard let match = line.firstMatch(of: /commandName: "([a-z-]+)"/) else { continue }
                 names.insert(String(match.1))

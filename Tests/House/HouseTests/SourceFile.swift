@@ -6,6 +6,8 @@ struct SourceFile: Sendable {
     /// Relative to the repository's root: "Sources/Base/Wire/FrameHeader.swift".
     let path: String
     /// The module or test target: "Wire" for "Sources/Base/Wire/FrameHeader.swift".
+    ///
+    /// The folders `Engine` and `API` of the feature `Jobs` are the modules "Jobs" and "JobsAPI".
     let target: String
     let text: String
     let lines: [String]
@@ -72,7 +74,8 @@ struct SourceFile: Sendable {
 
     init(path: String, text: String) {
         self.path = path
-        self.target = Self.folder(2, of: path)
+        let isFeatureAPI = path.hasPrefix("Sources/Features/") && Self.folder(3, of: path) == "API"
+        self.target = Self.folder(2, of: path) + (isFeatureAPI ? "API" : "")
         self.text = text
         self.lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         self.code = path.hasSuffix(".swift") ? Self.code(of: self.lines) : []

@@ -53,8 +53,10 @@ struct TidyTests {
 
     @Test("Only commands print; modules log")
     func printing() throws {
-        let commands: Set = ["triolet", "triolet-sim"]
-        let files = try SourceFile.all(in: "Sources").filter { !commands.contains($0.target) }
+        let commands: Set = ["CommandSupport", "triolet", "triolet-sim"]
+        let files = try SourceFile.all(in: "Sources").filter {
+            !commands.contains($0.target) && !$0.path.has("/API/Commands/")
+        }
         self.refuse([" print(", "dump(", "debugPrint("], in: files) { _, line in
             line.contains("func ")
         }
@@ -110,7 +112,7 @@ struct TidyTests {
         }
         let names = ["minio", "seaweed", "ceph", "aws s3", "rclone", "s3cmd", "boto3", "awscli"]
         // Commands and error responses name other programs for their users.
-        for file in files where !["Program", "API"].contains(file.layer) {
+        for file in files where file.layer != "Program" && !file.path.has("/API/") {
             guard names.contains(where: file.text.lowercased().has) else { continue }
             for (index, line) in file.lines.enumerated() {
                 let code = line.range(of: "//").map { String(line[..<$0.lowerBound]) } ?? line

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import CommandSupport
 @testable import NodeSettings
 @testable import triolet
 

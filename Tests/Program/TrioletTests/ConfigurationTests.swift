@@ -1,4 +1,5 @@
 import AdminAPI
+import CommandSupport
 import Coordinator
 import Foundation
 import Maintenance

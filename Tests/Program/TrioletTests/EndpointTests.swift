@@ -7,13 +7,15 @@ import Testing
 @testable import Administration
 
 struct EndpointTests {
+    private static let all: [any AnyEndpoint] = Endpoints.all + FeatureAPIs.endpoints
+
     @Test("docs/reference/admin-api.md lists exactly the endpoints that are declared")
     func reference() throws {
         // Names in capitals stand for a segment of the path.
         let listed = try DocumentedBytes.text(page: "docs/reference/admin-api.md").matches(
             of: /`(GET|POST|PUT|PATCH|DELETE) (\/v1[A-Za-z0-9\/-]+)`/
         ).map { "\($0.1) " + String($0.2).replacing(/[A-Z]{2,}/, with: "*") }
-        let declared = Endpoints.all.map {
+        let declared = Self.all.map {
             "\($0.method.rawValue) " + $0.path.replacing(/\{\w+\}/, with: "*")
         }
         #expect(Set(declared).count == declared.count, "An endpoint hides another one.")
@@ -25,7 +27,7 @@ struct EndpointTests {
         let guarded = ["keys", "buckets", "usage", "quotas", "settings", "secrets"].map {
             "/v1/" + $0
         }
-        for endpoint in Endpoints.all {
+        for endpoint in Self.all {
             #expect(endpoint.access != .open, "\(endpoint.path)")
             if guarded.contains(where: endpoint.path.hasPrefix) {
                 #expect(endpoint.access == .token, "\(endpoint.path)")

@@ -1,3 +1,4 @@
+import CommandSupport
 import Coordinator
 import Runtime
 import Testing

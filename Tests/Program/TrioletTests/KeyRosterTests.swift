@@ -1,7 +1,10 @@
 import AdminAPI
+import CommandSupport
+import S3Gateway
 import StoreModel
 import Testing
 
+@testable import AdminCore
 @testable import Administration
 @testable import NodeSettings
 @testable import triolet
@@ -14,11 +17,11 @@ struct KeyRosterTests {
                 id: alice-id
                 keys: [{ access_key: FILE1, secret_key: long-enough }]
             """
-        return KeyRoster.Settings(rootKey: "ROOTKEY", users: try UsersFile(parsing: text, "users.yaml").users)
+        return KeyRoster.Settings(rootKey: "ROOTKEY", users: try UsersFile(parsing: text, "users.yaml").roster)
     }
 
     private static func key(_ id: String, _ user: String = "bob") -> AccessKey {
-        let made = UsersFile.identity(of: user)
+        let made = KeyUser.identity(of: user)
         return AccessKey(
             id: id,
             secret: SecretText("long-enough"),
@@ -97,7 +100,7 @@ struct KeyRosterTests {
         let roster = try Self.roster([Self.key("BOB1")])
         #expect(roster.user("").name == "root")
         #expect(roster.user("alice-id").name == "alice")
-        #expect(roster.user(UsersFile.identity(of: "bob").id).name == "bob")
+        #expect(roster.user(KeyUser.identity(of: "bob").id).name == "bob")
         #expect(roster.user("gone").name.isEmpty)
     }
 }

@@ -1,6 +1,6 @@
 import Encryption
 package import ObjectStore
-import S3Protocol
+package import S3Protocol
 package import StoreModel
 
 /// One bucket of another store, read over S3.
@@ -8,8 +8,8 @@ package struct RemoteBucket: RemoteStore {
     /// Requests for the sizes of one object's parts at a time.
     private static let parallelParts = 8
 
-    let name: String
-    let client: RemoteClient
+    package let name: String
+    package let client: RemoteClient
 
     package init(_ name: String, client: RemoteClient) {
         self.name = name
@@ -46,12 +46,18 @@ package struct RemoteBucket: RemoteStore {
     }
 
     /// A version in the bucket.
-    struct Place: Sendable {
+    package struct Place: Sendable {
         let bucket: RemoteBucket
         let key: ObjectKey
         let version: String?
 
-        func send(
+        package init(bucket: RemoteBucket, key: ObjectKey, version: String?) {
+            self.bucket = bucket
+            self.key = key
+            self.version = version
+        }
+
+        package func send(
             _ method: RemoteRequest.Method,
             query: [(String, String?)] = [],
             headers: [HeaderField] = [HeaderField("x-amz-checksum-mode", "ENABLED")]
@@ -160,7 +166,7 @@ package struct RemoteBucket: RemoteStore {
 
 extension RemoteObject {
     /// Reads the headers of a GET or a HEAD, by the rules for those of a PUT.
-    init(_ headers: [HeaderField]) throws(RemoteError) {
+    package init(_ headers: [HeaderField]) throws(RemoteError) {
         var budget = TextBudget(of: "the headers", bytesMax: TextBudget.headBytes)
         for header in headers where !header.value.isASCII {
             // The replacement character stands for bytes that are no UTF-8, and would be lost.
@@ -190,10 +196,7 @@ extension RemoteObject {
             )
         }
         if let algorithm = headers.first(EncryptionHeaders.algorithm) {
-            // An algorithm that this store lacks must not leave the object plain.
-            self.encryption =
-                (try? EncryptionHeaders.request(algorithm: algorithm, keyID: headers.first(EncryptionHeaders.keyID)))
-                ?? .named(KeyVersion.defaultName)
+            self.encryption = EncryptionRequest(algorithm: algorithm, keyID: headers.first(EncryptionHeaders.keyID))
         }
         guard headers.first("x-amz-missing-meta") ?? "0" == "0" else {
             throw RemoteError(.unsupportedMetadata, "the source cannot return all its metadata")
@@ -206,15 +209,6 @@ extension RemoteObject {
                 at: CalendarTime(seconds: 0)
             )
         } catch { throw RemoteError(.unsupportedMetadata, error.message) }
-    }
-
-    /// The ETag without its quotes; nil if there is none that headers and conditions can carry.
-    static func etag(in text: String?) -> String? {
-        let bytes = (text ?? "").utf8.filter { $0 != UInt8(ascii: "\"") }
-        guard (1...Version.etagBytes).contains(bytes.count), bytes.allSatisfy({ (0x2D...0x7A).contains($0) }) else {
-            return nil
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }
 
@@ -229,5 +223,20 @@ extension HybridTime {
     /// A time before 1970 becomes the beginning of that year.
     init(_ time: CalendarTime, milliseconds: UInt64 = 0) {
         self.init(microseconds: (UInt64(clamping: time.seconds) * 1_000 + milliseconds) * 1_000)
+    }
+}
+
+extension EncryptionRequest {
+    /// The encryption here of an object that another store has encrypted.
+    ///
+    /// An unknown algorithm or an invalid key id gets the default key, so that the object never arrives unencrypted.
+    fileprivate init(algorithm: String, keyID: String?) {
+        if algorithm == "AES256", keyID?.isEmpty ?? true {
+            self = .managed
+        } else if algorithm == "aws:kms", let key = try? EncryptionHeaders.namedKey(keyID) {
+            self = .named(key.name, label: key.label)
+        } else {
+            self = .named(KeyVersion.defaultName)
+        }
     }
 }

@@ -1,8 +1,9 @@
 import Cryptography
 import NIOCore
 package import ObjectStore
-import Runtime
-import S3Protocol
+import OutgoingHTTP
+package import Runtime
+package import S3Protocol
 import StoreModel
 
 /// Signs the requests to another store, and reads its answers as hostile input.
@@ -11,27 +12,31 @@ import StoreModel
 /// "Sources".
 package final class RemoteClient: Sendable {
     /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
-    static let documentBytesMax = 8 << 20
-    /// Has the `ImportTarget` of an import, so that its cluster can refuse it.
-    static let targetHeader = "x-triolet-import-target"
+    package static let documentBytesMax = 8 << 20
 
     /// An answer with an error.
-    struct Refusal {
+    package struct Refusal {
         let status: Int
-        let isTransient: Bool
+        package let isTransient: Bool
         let fields: XMLNode?
 
-        var code: String { self.fields?["Code"] ?? "" }
+        package init(status: Int, isTransient: Bool, fields: XMLNode?) {
+            self.status = status
+            self.isTransient = isTransient
+            self.fields = fields
+        }
+
+        package var code: String { self.fields?["Code"] ?? "" }
 
         /// Whether MinIO says that none of its keys can have the name or the prefix.
-        var isForName: Bool {
+        package var isForName: Bool {
             self.status == 400 && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
         }
 
         /// Whether the request of an import has reached its own cluster in place of the source.
-        var isFromTarget: Bool { self.code == S3Error.Code.importFromItself.rawValue }
+        package var isFromTarget: Bool { self.code == S3Error.Code.importFromItself.rawValue }
 
-        var error: RemoteError {
+        package var error: RemoteError {
             let message = self.fields?["Message"] ?? ""
             if self.code == "XMinioBackendDown" {
                 var outage = RemoteError(.sourceUnavailable, "\(self.status) \(self.code) \(message)")
@@ -56,7 +61,7 @@ package final class RemoteClient: Sendable {
     /// The headers of every request.
     private let headers: [HeaderField]
     private let transport: any RemoteTransport
-    let time: any TimeSource
+    package let time: any TimeSource
 
     init(
         _ remote: RemoteRecord,
@@ -71,7 +76,7 @@ package final class RemoteClient: Sendable {
             region: remote.region
         )
         self.headers =
-            [HeaderField("host", url.authority)] + (target.map { [HeaderField(Self.targetHeader, "\($0)")] } ?? [])
+            [HeaderField("host", url.authority)] + (target.map { [HeaderField(ImportTarget.header, "\($0)")] } ?? [])
         self.transport = transport
         self.time = time
     }
@@ -119,7 +124,7 @@ package final class RemoteClient: Sendable {
     }
 
     /// Sends a request; parameters without a value are left out.
-    func send(
+    package func send(
         _ method: RemoteRequest.Method,
         _ path: String,
         query: [(String, String?)] = [],
@@ -141,7 +146,7 @@ package final class RemoteClient: Sendable {
             target: target,
             headers: headers + self.headers,
             payload: payload,
-            at: self.time.calendarTime
+            at: CalendarTime(seconds: Int64(self.time.wallMicroseconds / 1_000_000))
         )
         do {
             return try await self.transport.send(
@@ -150,7 +155,7 @@ package final class RemoteClient: Sendable {
         } catch { throw RemoteError(.sourceUnavailable, "\(error)") }
     }
 
-    func refusal(in response: RemoteResponse) async -> Refusal {
+    package func refusal(in response: RemoteResponse) async -> Refusal {
         let root = try? XMLNode(parsing: await self.body(of: response, bytesMax: 64 << 10), limits: .remote)
         return Refusal(
             status: response.status,
@@ -160,13 +165,15 @@ package final class RemoteClient: Sendable {
     }
 
     /// The whole body of a successful response.
-    func content(of response: RemoteResponse, bytesMax: Int = documentBytesMax) async throws(RemoteError) -> [UInt8] {
+    package func content(of response: RemoteResponse, bytesMax: Int = documentBytesMax) async throws(RemoteError)
+        -> [UInt8]
+    {
         guard response.status == 200 else { throw await self.refusal(in: response).error }
         return try await self.body(of: response, bytesMax: bytesMax)
     }
 
     /// Stores ignore parameters that they do not know, so the root element has to be checked.
-    func document(named name: String, in response: RemoteResponse) async throws(RemoteError) -> XMLNode {
+    package func document(named name: String, in response: RemoteResponse) async throws(RemoteError) -> XMLNode {
         let bytes = try await self.content(of: response)
         guard let root = try? XMLNode(parsing: bytes, limits: .remote), root.name.lowercased() == name.lowercased()
         else {
@@ -175,7 +182,7 @@ package final class RemoteClient: Sendable {
         return root
     }
 
-    func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError) -> [UInt8] {
+    package func body(of response: RemoteResponse, bytesMax: Int) async throws(RemoteError) -> [UInt8] {
         var bytes: [UInt8] = []
         var reader = ResponseReader(response, time: self.time)
         while let part = try await reader.next() {

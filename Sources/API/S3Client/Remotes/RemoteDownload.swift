@@ -3,6 +3,7 @@ import NIOCore
 import ObjectStore
 import S3Protocol
 import StoreModel
+import Wire
 
 /// A range of an object of another store; a download that breaks continues where it was.
 actor RemoteRange: BodySource {

@@ -1,5 +1,6 @@
 package import NIOCore
 package import ObjectStore
+package import OutgoingHTTP
 package import Runtime
 package import S3Protocol
 package import StoreModel
@@ -39,7 +40,7 @@ package struct RemoteResponse: Sendable {
         self.next = next
     }
 
-    var isTransientError: Bool {
+    package var isTransientError: Bool {
         self.status >= 500 && self.status != 501 || [408, 429].contains(self.status)
     }
 }

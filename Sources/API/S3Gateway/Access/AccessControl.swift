@@ -1,18 +1,19 @@
+import AccessPolicy
 import NIOCore
-import ObjectStore
+package import ObjectStore
 import S3Protocol
 import StoreModel
 
 /// Reads what ``Authorizer`` needs for a request, and builds the access control lists (ACLs) of new buckets and
 /// objects.
-final class AccessControl: StoreClient {
-    let store: any ObjectStore
-    let credentials: any Credentials
-    let snapshots: SnapshotOperations
+package final class AccessControl: StoreClient {
+    package let store: any ObjectStore
+    package let credentials: any Credentials
+    let snapshots: SnapshotRouter
     /// See ``S3Settings/encryptsAll``.
     let encryptsAll: Bool
 
-    init(store: any ObjectStore, snapshots: SnapshotOperations, credentials: any Credentials, encryptsAll: Bool) {
+    init(store: any ObjectStore, snapshots: SnapshotRouter, credentials: any Credentials, encryptsAll: Bool) {
         self.encryptsAll = encryptsAll
         self.snapshots = snapshots
         self.store = store
@@ -135,7 +136,7 @@ final class AccessControl: StoreClient {
     ///
     /// The address of an old store often goes to the cluster that replaces it (rule UP-11).
     private func checkIsNoOwnImport(_ request: GatewayRequest) async throws(S3Error) {
-        guard let text = request.headers.first(RemoteClient.targetHeader),
+        guard let text = request.headers.first(ImportTarget.header),
             let name = BucketName(String(text.prefix { $0 != "/" }))
         else { return }
         let target: BucketSummary

@@ -1,15 +1,15 @@
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 /// The access control list (ACL) in the headers of a request: a canned ACL, or single grants.
 ///
 /// Source: S3 User Guide, "Access control list overview": "Canned ACL" and "Grants".
-enum AccessHeaders: Hashable, Sendable {
+package enum AccessHeaders: Hashable, Sendable {
     case canned(String)
     case grants([Named])
 
     /// A permission for a grantee, as the client names it.
-    struct Named: Hashable, Sendable {
+    package struct Named: Hashable, Sendable {
         enum Name: Hashable, Sendable {
             case id(String)
             case email(String)
@@ -31,7 +31,7 @@ enum AccessHeaders: Hashable, Sendable {
     ]
 
     /// Nil if the request has none of the headers.
-    static func read(_ headers: [HeaderField]) throws(S3Error) -> AccessHeaders? {
+    package static func read(_ headers: [HeaderField]) throws(S3Error) -> AccessHeaders? {
         let canned = headers.first("x-amz-acl")
         var grants: [Named] = []
         for (header, permission) in Self.permissions {

@@ -1,10 +1,11 @@
-import ObjectStore
-import S3Protocol
-import StoreModel
+import AccessPolicy
+package import ObjectStore
+package import S3Protocol
+package import StoreModel
 
 /// The result of authorizing a request, before the object is read.
-struct Authorization: Sendable {
-    enum Verdict: Hashable, Sendable {
+package struct Authorization: Sendable {
+    package enum Verdict: Hashable, Sendable {
         /// Regardless of the object's ACL.
         case allowed
         /// The object's ACL decides.
@@ -39,7 +40,7 @@ struct Authorization: Sendable {
     /// The canonical id of the sender, as stored records have it.
     let sender: String
     let hasSignature: Bool
-    var verdict: Verdict
+    package var verdict: Verdict
     /// Whether the sender may list the bucket, and so may learn which keys exist.
     ///
     /// False unless the action is one on an existing object.
@@ -64,7 +65,7 @@ struct Authorization: Sendable {
     }
 
     /// Throws `AccessDenied` unless the sender has the permission for the object.
-    func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary) throws(S3Error) {
+    package func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary) throws(S3Error) {
         if self.verdict == .allowed, self.deferred == nil { return }
         let object = object()
         try self.check(permission, on: object, tags: object.tags)
@@ -147,13 +148,13 @@ extension AccessList {
     var isPublic: Bool { self.grants.contains(where: \.isPublic) }
 
     /// Whether a bucket's public access block refuses every write of this ACL, also by root.
-    func isBlocked(by settings: BucketSettings) -> Bool {
+    package func isBlocked(by settings: BucketSettings) -> Bool {
         self.isPublic && PublicAccessBlock(of: settings).blocksPublicAcls
     }
 }
 
 extension Grant {
-    var isPublic: Bool { self.grantee == .allUsers || self.grantee == .authenticated }
+    package var isPublic: Bool { self.grantee == .allUsers || self.grantee == .authenticated }
 }
 
 extension ObjectSummary {

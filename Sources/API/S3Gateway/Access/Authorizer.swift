@@ -1,6 +1,7 @@
+package import AccessPolicy
 import ObjectStore
-import S3Protocol
-import StoreModel
+package import S3Protocol
+package import StoreModel
 
 /// Decides whether an identity may perform an action on a resource; pure.
 ///
@@ -19,9 +20,9 @@ import StoreModel
 /// Invariant: any identity other than root is refused unless a rule allows the action. Only this type knows who is
 /// exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision needs. Source: docs/reference/s3.md,
 /// "Authorization".
-enum Authorizer {
+package enum Authorizer {
     /// What an identity wants to do.
-    struct Action: Sendable {
+    package struct Action: Sendable {
         /// The name in policies: `s3:GetObject`.
         let name: String
         /// Who may perform it where no policy decides.
@@ -31,7 +32,7 @@ enum Authorizer {
     }
 
     /// What an action is performed on.
-    enum Resource {
+    package enum Resource {
         /// The cluster as a whole.
         case service
         /// A bucket or one of its snapshots, or a key in it; nil if the bucket has not been read.
@@ -53,7 +54,7 @@ enum Authorizer {
     private static let destruction = "s3:DeleteObjectVersion"
 
     /// Whether an identity may do everything, so that no bucket has to be read for it.
-    static func isUnrestricted(_ identity: S3User?) -> Bool { identity?.isRoot == true }
+    package static func isUnrestricted(_ identity: S3User?) -> Bool { identity?.isRoot == true }
 
     /// Authorizes an action, except for what depends on an object that has not been read yet.
     ///
@@ -65,7 +66,7 @@ enum Authorizer {
     /// - Returns: for an action on an object, what is left to check against that object.
     /// - Throws: `AccessDenied`, or the error of `context`.
     @discardableResult
-    static func authorize(
+    package static func authorize(
         _ identity: S3User?,
         _ action: Action,
         on resource: Resource,
@@ -87,7 +88,7 @@ enum Authorizer {
     }
 
     /// Whether ``authorize(_:_:on:context:)`` allows an action on the property of a user.
-    static func allows(_ identity: S3User?, _ operation: S3Operation, onPropertyOf owner: String) -> Bool {
+    package static func allows(_ identity: S3User?, _ operation: S3Operation, onPropertyOf owner: String) -> Bool {
         (try? Self.authorize(identity, Action(operation), on: .property(of: owner))) != nil
     }
 
@@ -175,7 +176,7 @@ enum Authorizer {
 
 extension Authorizer.Action {
     /// The action of an operation, for a request that names a version or not.
-    init(_ operation: S3Operation, hasVersion: Bool = false, also further: [String] = []) {
+    package init(_ operation: S3Operation, hasVersion: Bool = false, also further: [String] = []) {
         self.init(name: operation.action(hasVersion: hasVersion), authority: operation.authority, further: further)
     }
 

@@ -1,4 +1,5 @@
-import ObjectStore
+package import AccessPolicy
+package import ObjectStore
 import S3Protocol
 import StoreModel
 import Synchronization
@@ -7,7 +8,7 @@ import Synchronization
 ///
 /// ``Authorizer`` decides by them. The value also has the sender's own policies, and the request's budget of policy
 /// steps.
-final class BucketAccess: Sendable {
+package final class BucketAccess: Sendable {
     let bucket: BucketSummary
     let block: PublicAccessBlock
     /// Whether a decision of the policy may depend on the tags of an object.
@@ -27,7 +28,7 @@ final class BucketAccess: Sendable {
     /// The users of `credentials` are read only if a policy applies.
     ///
     /// Only a request that `mayReplicate` gets the rights of an accepted source.
-    init(
+    package init(
         _ bucket: BucketSummary,
         for sender: S3User?,
         credentials: any Credentials,
@@ -63,7 +64,7 @@ final class BucketAccess: Sendable {
     }
 
     /// The same access control, for another request: no step of the policy's budget is spent.
-    var withNewBudget: BucketAccess {
+    package var withNewBudget: BucketAccess {
         self.hasPolicy ? BucketAccess(self, snapshot: self.snapshot) : self
     }
 
@@ -74,7 +75,7 @@ final class BucketAccess: Sendable {
         BucketAccess(self, snapshot: facts)
     }
 
-    var hasPolicy: Bool { self.policy != nil || self.rules.hasPolicy }
+    package var hasPolicy: Bool { self.policy != nil || self.rules.hasPolicy }
 
     /// Whether a policy has a condition on such a key.
     func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
@@ -82,17 +83,17 @@ final class BucketAccess: Sendable {
     }
 
     /// The steps of ``PolicyBudget`` that the decisions have taken so far.
-    var stepsSpent: Int { PolicyBudget.requestSteps - self.stepsLeft.load(ordering: .relaxed) }
+    package var stepsSpent: Int { PolicyBudget.requestSteps - self.stepsLeft.load(ordering: .relaxed) }
 
     /// The error for a request that the policy has denied.
     var denial: S3Error {
         self.stepsSpent > PolicyBudget.requestSteps ? PolicyBudget.exhaustion : S3Error(.accessDenied)
     }
 
-    var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
+    package var ownership: ObjectOwnership { ObjectOwnership(of: self.bucket.settings) }
 
     /// The id of the bucket's owner in stored records.
-    var owner: String { self.bucket.settings.access.owner }
+    package var owner: String { self.bucket.settings.access.owner }
 
     func isOwned(by user: S3User?) -> Bool { user?.recordID == self.owner }
 
@@ -100,7 +101,7 @@ final class BucketAccess: Sendable {
     ///
     /// Such objects belong to the bucket's owner, as within one account of AWS. Otherwise a user who may only write
     /// could read them, also after its policy is detached.
-    func isWrittenByPolicy(of user: S3User?, context: PolicyContext) -> Bool {
+    package func isWrittenByPolicy(of user: S3User?, context: PolicyContext) -> Bool {
         if self.isReplicating { return !self.isOwned(by: user) }
         guard !self.rules.policies.isEmpty, !self.isOwned(by: user) else { return false }
         let request = self.request(.init(.putObject), of: user, key: nil, context: context)

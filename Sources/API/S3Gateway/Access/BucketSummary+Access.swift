@@ -1,3 +1,4 @@
+import AccessPolicy
 package import ObjectStore
 import StoreModel
 

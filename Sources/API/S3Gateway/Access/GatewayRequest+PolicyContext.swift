@@ -1,6 +1,7 @@
-import HTTPServer
+package import AccessPolicy
+package import HTTPServer
 import NIOCore
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 extension GatewayRequest {
@@ -9,7 +10,7 @@ extension GatewayRequest {
     /// If a header occurs twice, the first value counts, as for the operations. `version` is the one to be read or
     /// deleted. Source: IAM User Guide, "AWS global condition context keys"; S3 API Reference, "Amazon S3 Signature
     /// Version 4 Authentication Specific Policy Keys".
-    func policyContext(version: String?) throws(S3Error) -> PolicyContext {
+    package func policyContext(version: String?) throws(S3Error) -> PolicyContext {
         var context = PolicyContext(of: self.sender.user, at: self.renewed ?? self.received)
         context.set(self.exchange.client, isSecure: self.exchange.isSecure)
         context["s3:TlsVersion"] = self.exchange.tlsVersion.map { [$0] }
@@ -99,7 +100,7 @@ extension GatewayRequest {
 
 extension PolicyContext {
     /// The condition keys of the time and of the sender, who is nil without a signature.
-    init(of user: S3User?, at now: CalendarTime) {
+    package init(of user: S3User?, at now: CalendarTime) {
         self.init()
         self["aws:CurrentTime"] = [now.iso8601]
         self["aws:EpochTime"] = [String(now.seconds)]
@@ -116,7 +117,7 @@ extension PolicyContext {
         self["aws:FederatedProvider"] = user.role.map { [$0.issuerURL] }
     }
 
-    mutating func set(_ client: ClientAddress, isSecure: Bool) {
+    package mutating func set(_ client: ClientAddress, isSecure: Bool) {
         self["aws:SourceIp"] = client.socket?.ipAddress.map { [$0] }
         self["aws:SecureTransport"] = [String(isSecure)]
     }

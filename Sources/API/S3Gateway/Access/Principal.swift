@@ -1,9 +1,10 @@
+package import AccessPolicy
 import ObjectStore
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 /// The sender of a request.
-enum Principal: Sendable {
+package enum Principal: Sendable {
     /// Authenticated by a signature; the credential has the secret that has signed.
     case user(VerifiedSignature, Credential)
     /// No signature. The hash is the value of `x-amz-content-sha256`.
@@ -20,7 +21,7 @@ enum Principal: Sendable {
         }
     }
 
-    var user: S3User? {
+    package var user: S3User? {
         if case .user(_, let credential) = self { return credential.owner }
         return nil
     }
@@ -59,12 +60,13 @@ extension S3User {
     }
 
     /// The value of `aws:PrincipalArn`.
-    var arn: String {
+    package var arn: String {
         self.role.map { AssumedRole.arn(of: $0.name) } ?? "arn:aws:iam::\(self.account):user/\(self.displayName)"
     }
 
     /// What the user's own policies are asked for an action that no bucket decides.
-    func request(_ action: String, on resource: String, context: PolicyContext) -> BucketPolicy.DecisionRequest {
+    package func request(_ action: String, on resource: String, context: PolicyContext) -> BucketPolicy.DecisionRequest
+    {
         .init(principal: self.principal, action: action, resource: resource, context: context)
     }
 }

@@ -1,5 +1,5 @@
 import S3Protocol
-import StoreModel
+package import StoreModel
 
 /// Public access block: settings that keep a bucket from becoming public by mistake.
 ///
@@ -51,7 +51,7 @@ struct PublicAccessBlock: Hashable, Sendable {
 /// Object ownership: the owner of objects that other users write into a bucket.
 ///
 /// Source: S3 User Guide, "Controlling ownership of objects and disabling ACLs".
-enum ObjectOwnership: String, Hashable, Sendable {
+package enum ObjectOwnership: String, Hashable, Sendable {
     /// The bucket's owner; ACLs are disabled.
     case enforced = "BucketOwnerEnforced"
     /// The bucket's owner, if the writer gives it full control.
@@ -68,7 +68,7 @@ enum ObjectOwnership: String, Hashable, Sendable {
     }
 
     /// The setting of a bucket.
-    init(of settings: BucketSettings) {
+    package init(of settings: BucketSettings) {
         let text = settings[.ownershipControls].map { String(decoding: $0, as: UTF8.self) }
         self = text.flatMap(Self.init(rawValue:)) ?? .writer
     }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import ObjectStore
 import Runtime
 import S3Protocol
@@ -103,9 +104,7 @@ final class RequestRights: RevocableRights {
         }
     }
 
-    /// Lets a long operation go on under new rules, if its decisions still hold under them.
-    ///
-    /// Without this call any new rule refuses the request as ``outdated``.
+    /// See ``GatewayRequest/onRenewal(_:)``.
     func onRenewal(_ recheck: @escaping Recheck) { self.state.withLock { $0.recheck = recheck } }
 
     func confirm() async throws(ClusterError) {

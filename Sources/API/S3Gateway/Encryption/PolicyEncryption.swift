@@ -1,13 +1,14 @@
+import AccessPolicy
 import Encryption
-import ObjectStore
+package import ObjectStore
 import S3Protocol
-import StoreModel
+package import StoreModel
 
 /// The encryption that a new object really gets, by which a policy judges its write.
 ///
 /// Headers do not say that: a default applies without any, a copy may keep the encryption of its source, and a part has
 /// that of its upload. Source: docs/operate/encryption.md, "Policies".
-enum PolicyEncryption: Hashable, Sendable {
+package enum PolicyEncryption: Hashable, Sendable {
     case plain
     /// SSE-S3.
     case managed
@@ -37,7 +38,7 @@ enum PolicyEncryption: Hashable, Sendable {
     }
 
     /// The encryption of an existing object or upload.
-    init(of key: WrappedKey?, in store: any ObjectStore) {
+    package init(of key: WrappedKey?, in store: any ObjectStore) {
         switch key?.kind {
         case nil: self = .plain
         case .managed?: self = .managed
@@ -47,7 +48,7 @@ enum PolicyEncryption: Hashable, Sendable {
     }
 
     /// The default of a bucket, else that of the cluster; nil if there is none.
-    init?(defaultOf bucket: BucketSummary, encryptsAll: Bool) {
+    package init?(defaultOf bucket: BucketSummary, encryptsAll: Bool) {
         guard let request = EncryptionRequest(defaultOf: bucket.settings, encryptsAll: encryptsAll) else { return nil }
         self.init(request)
     }
@@ -60,7 +61,7 @@ extension PolicyContext {
     }
 
     /// Sets the condition keys as the headers of a PutObject with this encryption would.
-    mutating func set(_ encryption: PolicyEncryption) {
+    package mutating func set(_ encryption: PolicyEncryption) {
         self.pending.remove(.encryption)
         var algorithm: String?
         var keyName: String?

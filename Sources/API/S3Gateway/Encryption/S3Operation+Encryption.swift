@@ -1,7 +1,7 @@
 import Encryption
 import NIOHTTP1
 import ObjectStore
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 // swift-format-ignore
@@ -49,7 +49,7 @@ extension BucketEncryption {
     private static let blocked = "BlockedEncryptionTypes"
 
     /// - Throws: `MalformedXML`, `InvalidArgument`; `NotImplemented` for what would be ignored.
-    init(document: [UInt8]) throws(S3Error) {
+    package init(document: [UInt8]) throws(S3Error) {
         let root = try XMLNode(parsing: document)
         guard root.name == Self.root, root.children.count == 1, let rule = root.children.first, rule.name == "Rule",
             rule.hasDistinctChildren, !rule.children.isEmpty

@@ -1,3 +1,4 @@
+import AccessPolicy
 package import ObjectStore
 import Runtime
 import S3Protocol
@@ -13,18 +14,18 @@ package struct AccessQuestion: Sendable {
         package let reason: String
     }
 
-    private static let ofSnapshots: [S3Operation] = [.createSnapshot, .listSnapshots, .deleteSnapshot]
-
     /// The actions that requests have, by their names in lower case.
-    private static let actions: [String: Authorizer.Action] = {
-        let ofOperations =
-            (S3Operation.all.filter { $0.route.resource != .service && $0.authority != .allUsers } + Self.ofSnapshots)
-            .flatMap { [Authorizer.Action($0), Authorizer.Action($0, hasVersion: true)] }
+    private static func actions(of operations: OperationTable) -> [String: Authorizer.Action] {
+        let ofOperations = operations.all.filter {
+            $0.route.resource != .service && $0.authority != .allUsers || $0.traits.contains(.managesSnapshots)
+        }.flatMap { [Authorizer.Action($0), Authorizer.Action($0, hasVersion: true)] }
         let bypass = Authorizer.Action(name: "s3:BypassGovernanceRetention", authority: .bucketOwner)
         return Dictionary((ofOperations + [bypass]).map { ($0.name.lowercased(), $0) }) { first, _ in first }
-    }()
+    }
 
     private let action: Authorizer.Action
+    /// The operation on snapshots that has the action; nil for all other actions.
+    private let snapshotOperation: S3Operation?
     private let bucket: BucketName
     /// Nil for an action on the bucket.
     private let key: ObjectKey?
@@ -33,13 +34,22 @@ package struct AccessQuestion: Sendable {
     /// `path` is the key, or the prefix of a list; `values` are those of further condition keys.
     ///
     /// - Throws: `InvalidArgument`.
-    package init(action name: String, bucket: BucketName, path: String, values: [String: String]) throws {
+    package init(
+        action name: String,
+        bucket: BucketName,
+        path: String,
+        values: [String: String],
+        operations: OperationTable
+    ) throws {
         let name = name.lowercased().hasPrefix("s3:") ? name : "s3:" + name
-        guard let action = Self.actions[name.lowercased()] else {
+        guard let action = Self.actions(of: operations)[name.lowercased()] else {
             throw S3Error(.invalidArgument, "no request to a bucket has the action \(name) (try s3:GetObject)")
         }
         let isOfObject = PolicyAction.matching(name.lowercased()).first?.resource == .object
         self.action = action
+        self.snapshotOperation = operations.all.first {
+            $0.traits.contains(.managesSnapshots) && $0.action(hasVersion: false) == action.name
+        }
         self.bucket = bucket
         self.key = isOfObject ? ObjectKey(path) : nil
         self.values = ["s3:prefix": path].merging(values) { _, given in given }
@@ -123,9 +133,7 @@ package struct AccessQuestion: Sendable {
         request.context.add(existingTags: object?.tags ?? [])
         var isAllowed = true
         do throws(S3Error) {
-            if let operation = Self.ofSnapshots.first(where: {
-                $0.action(hasVersion: false) == self.action.name
-            }) {
+            if let operation = self.snapshotOperation {
                 try Authorizer.authorizeSnapshots(operation, of: access, by: user, context: context)
             } else {
                 let authorization = try Authorizer.authorize(

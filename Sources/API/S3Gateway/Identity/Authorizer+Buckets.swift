@@ -1,6 +1,7 @@
+package import AccessPolicy
 import ObjectStore
-import S3Protocol
-import StoreModel
+package import S3Protocol
+package import StoreModel
 
 /// The decisions on buckets as a whole: their creation, their snapshots and their forks.
 ///
@@ -35,7 +36,7 @@ extension Authorizer {
     }
 
     /// Authorizes an operation on the snapshots of a bucket, which no bucket policy can allow.
-    static func authorizeSnapshots(
+    package static func authorizeSnapshots(
         _ operation: S3Operation,
         of access: BucketAccess,
         by identity: S3User?,
@@ -54,7 +55,7 @@ extension Authorizer {
     ///
     /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The bucket's own policy
     /// does not bind an owner without a boundary, who could replace it.
-    static func authorizeFork(
+    package static func authorizeFork(
         of access: BucketAccess,
         as fork: BucketName,
         by identity: S3User?,

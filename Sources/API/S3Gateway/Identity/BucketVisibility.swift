@@ -1,3 +1,4 @@
+import AccessPolicy
 package import HTTPServer
 package import ObjectStore
 package import Runtime

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Cryptography
 import S3Protocol
 package import StoreModel
@@ -14,8 +15,8 @@ package struct AssumedRole: Sendable {
 }
 
 /// One value of the register `access keys`, prepared so that a request only looks up its key.
-final class IdentityIndex: Sendable {
-    let record: AccessKeysRecord
+package final class IdentityIndex: Sendable {
+    package let record: AccessKeysRecord
     let users: UserDirectory
     /// By access key: all but the root key.
     let credentials: [String: Credential]
@@ -94,7 +95,7 @@ final class IdentityIndex: Sendable {
     /// The parent of the sessions that a key has in a role: the role's policies are a boundary.
     ///
     /// - Returns: nil if the role does not exist or is disabled.
-    func narrow(_ key: Credential, toRole name: String) -> Credential? {
+    package func narrow(_ key: Credential, toRole name: String) -> Credential? {
         guard let role = self.record.identities.roles[name], !role.isDisabled else { return nil }
         var rules = key.owner.rules
         rules.boundaries.append(
@@ -114,7 +115,7 @@ final class IdentityIndex: Sendable {
     ///
     /// Its id follows from the issuer's URL and the subject. Its name is `ISSUER:SUBJECT` with escaped slashes, so
     /// `home/${aws:username}/*` never reaches into the folder of another one.
-    func credential(of identity: WebIdentity) -> Credential? {
+    package func credential(of identity: WebIdentity) -> Credential? {
         guard let role = self.record.identities.roles[identity.role], !role.isDisabled,
             let url = self.record.identities.issuers[role.trust.issuer]?.url
         else { return nil }

@@ -2,6 +2,7 @@ package import NIOCore
 import ObjectStore
 import S3Protocol
 package import StoreModel
+import Wire
 
 /// Body source that computes checksums of the bytes it passes on.
 package actor ChecksummedBody: BodySource {

@@ -22,7 +22,7 @@ extension MultipartOperations {
             complete.condition = replica.condition
         }
         complete.accessCheck = AccessControl.checkInherited
-        request.rights.onRenewal { renewed, _ throws(S3Error) in _ = try renewed.replica() }
+        request.onRenewal { renewed, _ throws(S3Error) in _ = try renewed.replica() }
         var subject = request.uploadSubject
         subject.condition = condition.header
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)

@@ -62,7 +62,7 @@ extension MultipartOperations {
         let first = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await reader.next()
         }
-        request.rights.onRenewal { renewed, _ throws(S3Error) in
+        request.onRenewal { renewed, _ throws(S3Error) in
             guard case .object(let object) = whole else { return try renewed.check(whole) }
             try await self.accessControl.checkStillReads(
                 object,

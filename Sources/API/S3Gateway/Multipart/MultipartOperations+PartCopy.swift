@@ -29,7 +29,7 @@ extension MultipartOperations {
             upload: upload,
             authorization: authorization
         )
-        request.rights.onRenewal { renewed, _ throws(S3Error) in
+        request.onRenewal { renewed, _ throws(S3Error) in
             try await authorization.renew(for: renewed)
         }
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)

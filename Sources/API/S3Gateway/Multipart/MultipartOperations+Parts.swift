@@ -2,7 +2,7 @@ import HTTPServer
 import NIOHTTP1
 import ObjectStore
 import S3Protocol
-import StoreModel
+package import StoreModel
 
 extension MultipartOperations {
     func uploadPart(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
@@ -19,7 +19,7 @@ extension MultipartOperations {
         put.announcedBytes = body.announcedBytes
         put.key = try request.customerKey(toWrite: upload, self.settings)
         // The head of a part has all that its authorization needs.
-        request.rights.onRenewal { _, _ in }
+        request.onRenewal { _, _ in }
         let part = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.putPart(put, body: body)
         }
@@ -97,7 +97,7 @@ extension XMLWriter {
     }
 
     /// One element for each checksum.
-    mutating func checksums(_ checksums: [Checksum]) {
+    package mutating func checksums(_ checksums: [Checksum]) {
         for checksum in checksums {
             self.element("Checksum\(checksum.algorithm.name)", checksum.text)
         }

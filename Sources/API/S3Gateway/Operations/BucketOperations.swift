@@ -1,12 +1,13 @@
+import AccessPolicy
 import HTTPServer
 import NIOHTTP1
-import ObjectStore
+package import ObjectStore
 import S3Protocol
 import StoreModel
 
 /// Operations on a bucket: its creation and deletion, its settings, and lists of its objects.
-final class BucketOperations: StoreClient {
-    let store: any ObjectStore
+package final class BucketOperations: StoreClient {
+    package let store: any ObjectStore
     let settings: S3Settings
     let credentials: any Credentials
     let accessControl: AccessControl
@@ -249,7 +250,7 @@ private struct BucketPage {
 }
 
 extension GatewayRequest {
-    var subject: ErrorSubject {
+    package var subject: ErrorSubject {
         ErrorSubject(
             bucket: self.resource.bucket?.text,
             key: self.resource.key?.description,
@@ -261,15 +262,11 @@ extension GatewayRequest {
 
 extension BucketName {
     /// The bucket's Amazon Resource Name (ARN), as in policies.
-    var arn: String { "arn:aws:s3:::\(self)" }
-}
-
-extension HybridTime {
-    var calendarTime: CalendarTime { CalendarTime(seconds: Int64(self.seconds)) }
+    package var arn: String { "arn:aws:s3:::\(self)" }
 }
 
 extension XMLWriter {
-    mutating func owner(_ owner: S3User, as name: String = "Owner") {
+    package mutating func owner(_ owner: S3User, as name: String = "Owner") {
         self.element(name) { writer in
             writer.element("ID", owner.id)
             writer.element("DisplayName", owner.displayName)

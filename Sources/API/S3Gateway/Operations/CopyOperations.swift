@@ -40,7 +40,7 @@ final class CopyOperations: StoreClient {
         var copy = try self.copyRequest(directives, request: request, authorization: authorization)
         copy.access = try await self.accessControl.newObjectAccess(request)
         copy.lock = try request.newLock()
-        request.rights.onRenewal { [access = copy.access] renewed, _ throws(S3Error) in
+        request.onRenewal { [access = copy.access] renewed, _ throws(S3Error) in
             try await authorization.renew(for: renewed)
             try await self.accessControl.checkNewObject(renewed, stillGets: access)
         }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import HTTPServer
 import NIOHTTP1
 import ObjectStore
@@ -78,7 +79,7 @@ extension ObjectOperations {
         request: GatewayRequest
     ) async throws(S3Error) -> [Result<DeleteResult, S3Error>] {
         let (refusals, deletions) = try await self.authorize(entries, request: request)
-        request.rights.onRenewal { renewed, hasNewRules throws(S3Error) in
+        request.onRenewal { renewed, hasNewRules throws(S3Error) in
             guard hasNewRules else { return }
             let allowed = deletions.map { entries[$0.place] }
             let again = try await self.authorize(allowed, request: renewed).deletions

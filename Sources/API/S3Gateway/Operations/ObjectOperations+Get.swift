@@ -71,7 +71,7 @@ extension ObjectOperations {
         if let first, first.readableBytes == response.bytes, response.bytes <= Self.wholeBytesMax {
             return .whole(HTTPResponse(response.status, headers: response.headers, body: .bytes(first)))
         }
-        request.rights.onRenewal { renewed, _ throws(S3Error) in
+        request.onRenewal { renewed, _ throws(S3Error) in
             try await self.accessControl.checkStillReads(summary, at: renewed.object, by: renewed.authorization)
         }
         let body = ObjectStream(first: first, rest: reader)

@@ -1,7 +1,7 @@
 import HTTPServer
 import NIOHTTP1
 import ObjectStore
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 extension ObjectOperations {
@@ -36,7 +36,7 @@ extension ObjectOperations {
             put.condition = replica.condition
         }
         put.encryption = try request.newEncryption(self.settings)
-        request.rights.onRenewal { [access = put.attributes.access] renewed, _ throws(S3Error) in
+        request.onRenewal { [access = put.attributes.access] renewed, _ throws(S3Error) in
             try await self.accessControl.checkNewObject(renewed, stillGets: access)
         }
         var subject = request.subject
@@ -49,7 +49,7 @@ extension ObjectOperations {
 
 extension StorageClass {
     /// Parses `x-amz-storage-class`; STANDARD if it is absent.
-    init(headers: [HeaderField]) throws(S3Error) {
+    package init(headers: [HeaderField]) throws(S3Error) {
         guard let text = headers.first("x-amz-storage-class") else {
             self = .standard
             return

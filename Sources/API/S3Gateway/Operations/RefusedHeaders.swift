@@ -42,7 +42,7 @@ enum RefusedHeaders {
     /// The unsupported feature that the header requests; nil if there is none.
     private static func missing(_ header: HeaderField, in operation: S3Operation) -> String? {
         let name = header.name
-        let takesAttributes = operation != .renameObject && operation != .startJob
+        let takesAttributes = !operation.traits.contains(.keepsAttributes)
         if name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(EncryptionHeaders.customerOfSource) {
             guard EncryptionHeaders.known.contains(name) else {
                 return "This feature of encryption"

@@ -1,17 +1,17 @@
-import ObjectStore
-import S3Protocol
-import StoreModel
+package import ObjectStore
+package import S3Protocol
+package import StoreModel
 
 /// A part of the gateway that uses the object store, whose errors become those of S3.
 ///
 /// Conforming types are classes, because each `async` call would copy a struct and retain all of its references.
-protocol StoreClient: AnyObject, Sendable {
+package protocol StoreClient: AnyObject, Sendable {
     var store: any ObjectStore { get }
 }
 
 extension StoreClient {
     /// The bucket of a request.
-    func bucket(_ request: GatewayRequest) async throws(S3Error) -> BucketSummary {
+    package func bucket(_ request: GatewayRequest) async throws(S3Error) -> BucketSummary {
         if let access = request.access { return access.bucket }
         return try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.bucket(request.bucket, for: request)
@@ -21,7 +21,7 @@ extension StoreClient {
     /// Reads a bucket, and pins its id for the rest of the request.
     ///
     /// - Throws: `bucketNotFound`, also if the request has read another bucket of that name.
-    func bucket(_ name: BucketName, for request: GatewayRequest) async throws(ClusterError) -> BucketSummary {
+    package func bucket(_ name: BucketName, for request: GatewayRequest) async throws(ClusterError) -> BucketSummary {
         let bucket = try await self.store.bucket(name)
         guard request.rights.pin(bucket.id, as: name) else {
             throw ClusterError(.bucketNotFound, bucket: name)
@@ -61,7 +61,7 @@ extension StoreClient {
     }
 
     /// Calls the store, and translates its errors to those of S3.
-    func withS3Errors<Value: Sendable>(
+    package func withS3Errors<Value: Sendable>(
         _ subject: @autoclosure () -> ErrorSubject,
         _ work: () async throws(ClusterError) -> Value
     ) async throws(S3Error) -> Value {

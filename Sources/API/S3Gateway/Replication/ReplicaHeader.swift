@@ -1,20 +1,23 @@
 import Encryption
 import HTTPServer
 import ObjectStore
-import S3Protocol
-import StoreModel
+package import S3Protocol
+package import StoreModel
 
 /// The header between two Triolets, in Base64: `ReplicaAttributes` in a write, the mark in a read.
 ///
 /// An edit has the mark of the replica for which it is meant. A step of a round has its `RoundRequest`.
-enum ReplicaHeader {
-    static let name = "x-triolet-replica"
+package enum ReplicaHeader {
+    package static let name = "x-triolet-replica"
     /// The `Epoch.ticket` of a write to a bucket with recovery points, as a decimal number.
-    static let ticket = "x-triolet-replica-ticket"
+    package static let ticket = "x-triolet-replica-ticket"
     /// It lets the sender choose times and ETags, so only an `AcceptedSource` may perform it.
-    static let action = "s3:ReplicateObject"
+    package static let action = "s3:ReplicateObject"
 
-    static func mark(in headers: [HeaderField]) -> ReplicaMark? {
+    /// The subresource with which a source probes its target, and executes the steps of a round.
+    package static let subresource = "replica-target"
+
+    package static func mark(in headers: [HeaderField]) -> ReplicaMark? {
         headers.first(Self.name).flatMap(Base64.bytes).flatMap { try? ReplicaMark(decoding: $0) }
     }
 }
@@ -47,12 +50,12 @@ extension GatewayRequest {
     /// Tells the former source of a promoted bucket why it is refused (rule POINT-10).
     func checkIsNoFormerSource(of bucket: BucketSummary) throws(S3Error) {
         guard let user = bucket.settings.pointTarget?.promotion?.user, user == self.sender.user?.recordID,
-            self.target.contains(TargetProfile.subresource) || self.replicaTicket != 0
+            self.target.contains(ReplicaHeader.subresource) || self.replicaTicket != 0
         else { return }
         throw S3Error(.accessDenied, PointTarget.promotedMessage + ", and takes no replicas.")
     }
 
-    func authorizeReplica(at key: ObjectKey?) throws(S3Error) {
+    package func authorizeReplica(at key: ObjectKey?) throws(S3Error) {
         guard self.access?.isReplicating == true else { throw S3Error(.accessDenied) }
         try self.authorize(
             .init(name: ReplicaHeader.action, authority: .bucketOwner),
@@ -69,52 +72,5 @@ extension ResponseHeaders {
         if let mark = summary.replica {
             self.add(name: ReplicaHeader.name, value: Base64.text(mark.encoded))
         }
-    }
-}
-
-/// The mark at another store: user metadata, which clients may pass on to other content.
-///
-///     mark | size u64 | hash of the ETag u64
-struct MetadataMark: BinaryRecord {
-    static let header = MetadataHeaders.prefix + "triolet-replica"
-
-    private let mark: ReplicaMark
-    private let size: UInt64
-    private let etagHash: UInt64
-
-    /// `etag` is the one that S3 gives to the replica.
-    init(of version: Version, at name: ReplicaName, etag: String) {
-        self.mark = ReplicaMark(source: name.source, version: version.id, time: version.modified)
-        self.size = version.size
-        self.etagHash = StableHash.value(ofWords: Array(etag.utf8))
-    }
-
-    init?(in headers: [HeaderField]) {
-        guard let bytes = headers.first(Self.header).flatMap(Base64.bytes) else { return nil }
-        try? self.init(decoding: bytes)
-    }
-
-    var field: HeaderField { HeaderField(Self.header, Base64.text(self.encoded)) }
-
-    /// Nil if the object has other content than the replica had.
-    func mark(confirmedBy object: RemoteObject) -> ReplicaMark? {
-        guard object.size == self.size else { return nil }
-        // The ETags of other encrypted objects do not follow from their content.
-        guard let etag = object.etag,
-            object.encryption == nil || object.encryption == .managed && object.partCount == nil
-        else { return self.mark }
-        return StableHash.value(ofWords: Array(etag.lowercased().utf8)) == self.etagHash ? self.mark : nil
-    }
-
-    init(from reader: inout ByteReader) throws(RecordError) {
-        self.mark = try ReplicaMark(from: &reader)
-        self.size = try reader.read()
-        self.etagHash = try reader.read()
-    }
-
-    func encode(into writer: inout ByteWriter) {
-        self.mark.encode(into: &writer)
-        writer.write(self.size)
-        writer.write(self.etagHash)
     }
 }

@@ -2,6 +2,7 @@ import Cryptography
 import NIOCore
 import S3Protocol
 import StoreModel
+import Wire
 
 /// Digests of a body, computed while it streams, and compared at its end.
 struct BodyDigests {

@@ -1,6 +1,8 @@
 import HTTPServer
 import NIOHTTP1
+import Runtime
 import S3Protocol
+import StoreModel
 
 extension GatewayRequest {
     /// The effective headers of a request.
@@ -39,5 +41,21 @@ extension HeaderField {
         case "x-amz-acl", "x-amz-tagging", EncryptionHeaders.algorithm: true
         default: self.name.hasPrefix("x-amz-grant-")
         }
+    }
+}
+
+extension GatewayRequest {
+    /// What the events of this request say of it.
+    var eventSender: EventSender {
+        let principal =
+            if case .user(let verified, _) = self.sender { verified.accessKey } else {
+                Principal.anonymousID
+            }
+        return EventSender(
+            principal: principal,
+            address: self.exchange.client.host,
+            request: RequestContext.current?.id ?? 0,
+            isForm: self.isForm
+        )
     }
 }

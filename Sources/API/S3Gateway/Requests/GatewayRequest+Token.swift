@@ -1,4 +1,4 @@
-import ObjectStore
+package import ObjectStore
 import S3Protocol
 
 /// Client tokens: the headers by which a retry is recognized.
@@ -7,7 +7,7 @@ import S3Protocol
 /// Source: docs/reference/retries.md.
 extension GatewayRequest {
     /// The id that the SDKs of AWS send in all tries of a request; nil if it may not be unique.
-    var invocationID: ClientToken? {
+    package var invocationID: ClientToken? {
         guard var token = self.token(in: "amz-sdk-invocation-id", forbidsReuse: false) else { return nil }
         switch RequestIDSource(self.headers) {
         case .program: break

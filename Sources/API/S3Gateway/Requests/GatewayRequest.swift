@@ -1,29 +1,29 @@
-import HTTPServer
+package import HTTPServer
 import NIOCore
-import NIOHTTP1
-import ObjectStore
-import S3Protocol
-import StoreModel
+package import NIOHTTP1
+package import ObjectStore
+package import S3Protocol
+package import StoreModel
 
 /// A parsed request with its sender.
 ///
 /// An immutable class: each `async` call would copy a struct, and retain all of its references.
-final class GatewayRequest: Sendable {
-    let method: HTTPMethod
-    let target: RequestTarget
-    let headers: [HeaderField]
+package final class GatewayRequest: Sendable {
+    package let method: HTTPMethod
+    package let target: RequestTarget
+    package let headers: [HeaderField]
     let resource: RequestResource
-    let sender: Principal
-    let exchange: HTTPExchange
-    let record: RequestRecord
+    package let sender: Principal
+    package let exchange: HTTPExchange
+    package let record: RequestRecord
     let rights: RequestRights
-    let received: CalendarTime
+    package let received: CalendarTime
     /// When the request was authorized again; nil if it has not waited.
     let renewed: CalendarTime?
     /// The body if it was needed to verify the signature.
     let receivedBody: ReceivedBody?
     /// The bucket's access control; nil for the root user, and for requests without a bucket.
-    let access: BucketAccess?
+    package let access: BucketAccess?
     /// Until the request is authorized, only the root user may do anything.
     let authorization: Authorization
     /// Whether it is a POST form, whose fields are the headers.
@@ -119,7 +119,7 @@ final class GatewayRequest: Sendable {
     }
 
     /// - Precondition: the request names a bucket or an object.
-    var bucket: BucketName {
+    package var bucket: BucketName {
         guard let bucket = self.resource.bucket else {
             preconditionFailure("The request names no bucket.")
         }
@@ -127,10 +127,10 @@ final class GatewayRequest: Sendable {
     }
 
     /// The bucket for which the request was authorized, as the store needs it.
-    var authorizedBucket: BucketReference { self.reference(to: self.bucket) }
+    package var authorizedBucket: BucketReference { self.reference(to: self.bucket) }
 
     /// The same for any bucket that the request has read, such as the source of a copy.
-    func reference(to bucket: BucketName) -> BucketReference {
+    package func reference(to bucket: BucketName) -> BucketReference {
         var reference = self.rights.reference(to: bucket, for: self.sender.user)
         if self.access?.isReplicating == true { reference.ticket = self.replicaTicket }
         return reference
@@ -172,7 +172,7 @@ final class GatewayRequest: Sendable {
     /// Reads a small body completely; empty if the request has none.
     ///
     /// - Precondition: the handler has changed nothing yet, since a late body starts it again.
-    func wholeBody(bytesMax: Int, ignoresChecksums: Bool = false) async throws(S3Error) -> [UInt8] {
+    package func wholeBody(bytesMax: Int, ignoresChecksums: Bool = false) async throws(S3Error) -> [UInt8] {
         try await self.rights.document(of: self) { () throws(S3Error) in
             try await self.readBody(bytesMax: bytesMax, ignoresChecksums: ignoresChecksums)
         }
@@ -214,4 +214,19 @@ final class GatewayRequest: Sendable {
             try VersionName(parameter: text)
         }
     }
+}
+
+extension GatewayRequest {
+    /// Lets a long operation go on under new rules, if `recheck` finds that its decisions still hold under them.
+    ///
+    /// Without this call any new rule refuses the request, and the client sends it again.
+    package func onRenewal(
+        _ recheck: @escaping @Sendable (GatewayRequest, _ hasNewRules: Bool) async throws(S3Error) -> Void
+    ) {
+        self.rights.onRenewal(recheck)
+    }
+
+    /// Authorizes the request again if its authorization has expired; a handler calls this before a change that does
+    /// not go through a `BucketReference`.
+    package func confirmPermissions() async throws(ClusterError) { try await self.rights.confirm() }
 }

@@ -1,11 +1,11 @@
 import ObjectStore
-import Runtime
-import S3Protocol
+package import Runtime
+package import S3Protocol
 import Synchronization
 
 /// Accumulates what the log and the metrics need to know of one request.
-final class RequestRecord: Sendable {
-    struct Fields {
+package final class RequestRecord: Sendable {
+    package struct Fields {
         /// Nil until it is parsed.
         var operation: S3Operation?
         var accessKey: String?
@@ -16,7 +16,7 @@ final class RequestRecord: Sendable {
         var bytesOut: UInt64 = 0
         var status = 0
         /// The S3 error code.
-        var error: String?
+        package var error: String?
         /// The internal failure behind the error, for operators.
         var cause: String?
         var copyMode: CopyRequest.Mode?
@@ -40,12 +40,12 @@ final class RequestRecord: Sendable {
         }
     }
 
-    let time: any TimeSource
+    package let time: any TimeSource
     private let fields = Mutex(Fields())
 
     init(_ time: any TimeSource) { self.time = time }
 
-    func update(_ change: (inout Fields) -> Void) { self.fields.withLock { change(&$0) } }
+    package func update(_ change: (inout Fields) -> Void) { self.fields.withLock { change(&$0) } }
 
     /// Records that the fields of a form have arrived, or a body that is read before authentication.
     func recordContentBegin() {
@@ -73,7 +73,7 @@ final class RequestRecord: Sendable {
 
 extension TimeSource {
     /// The wall-clock time in seconds, as dates in HTTP and in signatures have it.
-    var calendarTime: CalendarTime {
+    package var calendarTime: CalendarTime {
         CalendarTime(seconds: Int64(self.wallMicroseconds / 1_000_000))
     }
 }

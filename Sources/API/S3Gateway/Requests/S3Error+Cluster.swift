@@ -1,10 +1,10 @@
 import HTTPServer
-import ObjectStore
-import S3Protocol
+package import ObjectStore
+package import S3Protocol
 import StoreModel
 
 /// The resources of a request, for errors that name them.
-struct ErrorSubject {
+package struct ErrorSubject {
     var bucket: String?
     var key: String?
     /// The version of the key, as the client wrote it.
@@ -17,11 +17,31 @@ struct ErrorSubject {
     var condition: String?
     /// The id of a multipart upload, as the client wrote it.
     var upload: String?
+
+    package init(
+        bucket: String? = nil,
+        key: String? = nil,
+        version: String? = nil,
+        method: String? = nil,
+        source: CopySource? = nil,
+        sourceBucket: String? = nil,
+        condition: String? = nil,
+        upload: String? = nil
+    ) {
+        self.bucket = bucket
+        self.key = key
+        self.version = version
+        self.method = method
+        self.source = source
+        self.sourceBucket = sourceBucket
+        self.condition = condition
+        self.upload = upload
+    }
 }
 
 extension S3Error {
     /// Translates an error of the cluster: the only such table (docs/reference/errors.md).
-    init(_ error: ClusterError, about subject: ErrorSubject) {
+    package init(_ error: ClusterError, about subject: ErrorSubject) {
         if let cause = error.cause as? S3Error {
             self = cause
             return

@@ -1,3 +1,4 @@
+import AccessPolicy
 package import ObjectStore
 import Runtime
 package import S3Protocol
@@ -13,7 +14,7 @@ package struct TemporaryKey: Sendable {
     package let expiry: CalendarTime
     package let user: S3User
     /// The role that narrows the session of a permanent key.
-    let narrowingRole: String?
+    package let narrowingRole: String?
 }
 
 /// The tokens that were verified, so that a request parses neither its token nor its policy.
@@ -40,7 +41,7 @@ extension KeyDirectory {
     private static let graceSecondsMax: Int64 = 300
 
     /// Issues a key that lasts for `seconds`, unless its parent or the limit ends it earlier.
-    func issue(
+    package func issue(
         to parent: SessionClaims.Parent,
         as credential: Credential,
         seconds: Int64,

@@ -3,28 +3,34 @@ import S3Protocol
 import StoreModel
 
 /// The holder of an issuer's token, in a role.
-struct WebIdentity: Hashable, Sendable {
+package struct WebIdentity: Hashable, Sendable {
     /// The longest claim `sub`, in bytes (OpenID Connect Core 1.0, section 2).
-    static let subjectBytesMax = 255
+    package static let subjectBytesMax = 255
 
-    let role: String
+    package let role: String
     let subject: String
     /// The policies of the role that a claim has selected; nil for all.
-    var policies: [String]?
+    package var policies: [String]?
+
+    package init(role: String, subject: String, policies: [String]? = nil) {
+        self.role = role
+        self.subject = subject
+        self.policies = policies
+    }
 }
 
 /// What a session token states.
 ///
 /// Bytes: docs/protocol/identities.md, "Tokens".
-struct SessionClaims: Hashable, Sendable {
-    enum Parent: Hashable, Sendable {
+package struct SessionClaims: Hashable, Sendable {
+    package enum Parent: Hashable, Sendable {
         /// A permanent key, and the role that narrows its rights.
         case key(String, role: String? = nil)
         case web(WebIdentity)
     }
 
     /// The longest session policy without its whitespace, in bytes, as in AWS.
-    static let policyBytesMax = 2_048
+    package static let policyBytesMax = 2_048
     private static let keyPrefix = "ASIA"
 
     /// A random number, from which the access key follows.
@@ -32,7 +38,7 @@ struct SessionClaims: Hashable, Sendable {
     let issued: CalendarTime
     /// The time until the token is refused, in seconds.
     let seconds: UInt32
-    let parent: Parent
+    package let parent: Parent
     let policy: String?
 
     var end: CalendarTime { CalendarTime(seconds: self.issued.seconds + Int64(self.seconds)) }
@@ -103,13 +109,13 @@ extension SessionClaims: BinaryRecord {
 /// same code again.
 ///
 /// Source: docs/protocol/identities.md, "Tokens".
-struct SecurityToken: Sendable {
-    static let header = "x-amz-security-token"
+package struct SecurityToken: Sendable {
+    package static let header = "x-amz-security-token"
     /// Longer than any token that a node issues, in bytes.
     static let bytesMax = 7 << 10
     private static let codeBytes = 32
 
-    let claims: SessionClaims
+    package let claims: SessionClaims
     private let code: [UInt8]
 
     /// The keys for the sessions of one parent in one state.
@@ -137,7 +143,7 @@ struct SecurityToken: Sendable {
     }
 
     /// Parses a token without verifying it; nil if the text is none.
-    init?(parsing text: String) {
+    package init?(parsing text: String) {
         guard text.utf8.count <= Self.bytesMax, let bytes = Base64.bytes(ofURLText: text.utf8),
             let claims = try? SessionClaims(decoding: bytes.dropLast(Self.codeBytes))
         else { return nil }

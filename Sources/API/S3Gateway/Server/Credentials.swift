@@ -1,6 +1,7 @@
+package import AccessPolicy
 package import ObjectStore
 package import S3Protocol
-import StoreModel
+package import StoreModel
 
 /// A user: can sign requests and own buckets and objects.
 ///
@@ -14,12 +15,12 @@ package final class S3User: Hashable, Sendable {
     /// The root key may do everything; only ``Authorizer`` asks for this.
     let isRoot: Bool
     /// The user's id in stored records: empty for the root user, whose key may change.
-    let recordID: String
-    let rules: IdentityRules
+    package let recordID: String
+    package let rules: IdentityRules
     /// Set for a web identity.
     package let role: AssumedRole?
     /// Set if the key is a temporary one.
-    let session: (claims: SessionClaims, token: SecretText)?
+    package let session: (claims: SessionClaims, token: SecretText)?
 
     package init(
         id: String,

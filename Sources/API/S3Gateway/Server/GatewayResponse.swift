@@ -1,17 +1,17 @@
-import HTTPServer
+package import HTTPServer
 import NIOCore
-import NIOHTTP1
-import S3Protocol
+package import NIOHTTP1
+package import S3Protocol
 
 /// The response of an operation.
-enum GatewayResponse {
+package enum GatewayResponse {
     /// A response to be sent.
     case whole(HTTPResponse)
     /// The operation has sent the response; `error` is that of its body.
     case sent(bytes: UInt64, error: S3Error?)
 
     /// An XML document.
-    static func xml(_ document: [UInt8], headers: ResponseHeaders = [:]) -> GatewayResponse {
+    package static func xml(_ document: [UInt8], headers: ResponseHeaders = [:]) -> GatewayResponse {
         var headers = headers
         headers.add(name: "Content-Type", value: "application/xml")
         return .whole(HTTPResponse(.ok, headers: headers, body: .bytes(ByteBuffer(bytes: document))))
@@ -27,7 +27,7 @@ enum GatewayResponse {
         .whole(HTTPResponse(status, headers: headers, body: .stream(length: length, body)))
     }
 
-    static func empty(_ status: HTTPResponseStatus, headers: ResponseHeaders = [:]) -> GatewayResponse {
+    package static func empty(_ status: HTTPResponseStatus, headers: ResponseHeaders = [:]) -> GatewayResponse {
         .whole(HTTPResponse(status, headers: headers))
     }
 }

@@ -45,7 +45,7 @@ package final class KeyDirectory: Credentials {
     let sessions = SessionCache()
     private let fixed: FixedCredentials
     private let readKeys: @Sendable () async throws(ClusterError) -> AccessKeysRecord
-    let environment: Environment
+    package let environment: Environment
     private let state = Mutex(State())
     /// The root user's credential if it differs from that of ``fixed``, and the last use of its previous secret.
     private let rotation = Mutex<(root: Credential?, used: MonotonicInstant?)>((nil, nil))
@@ -81,12 +81,12 @@ package final class KeyDirectory: Credentials {
     }
 
     /// The keys and identities of the cache.
-    func index() async throws(ClusterError) -> IdentityIndex {
+    package func index() async throws(ClusterError) -> IdentityIndex {
         try await self.current(self.now).index
     }
 
     /// The keys and identities by a read that begins after this call; callers share such reads.
-    func latestIndex() async throws(ClusterError) -> IdentityIndex {
+    package func latestIndex() async throws(ClusterError) -> IdentityIndex {
         try await self.snapshot(begunFrom: self.now).index
     }
 

@@ -1,6 +1,6 @@
 import HTTPServer
 import NIOHTTP1
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 /// Requests that only MinIO answers: they get 501, with what to use instead.
@@ -8,33 +8,6 @@ import StoreModel
 /// They are recognized before the signature, which `mc` computes in ways of its own for them. Source:
 /// docs/tutorials/from-minio.md.
 enum MinIOExtensions {
-    /// Words in the paths of `mc admin`, and the commands for the same purpose.
-    private static let commands: KeyValuePairs<String, String> = [
-        "quota": "triolet quota", "polic": "triolet policy", "group": "triolet group",
-        "idp": "triolet issuer", "add-user": "triolet key", "user": "triolet user",
-        "account": "triolet key",
-        "access-key": "triolet key",
-        "iam": "triolet settings", "bucket-metadata": "triolet settings",
-        "config": "triolet config",
-        "heal": "triolet repair", "info": "triolet status",
-    ]
-
-    /// Whether `mc admin` has sent a request; with a region it is one for the bucket `minio`.
-    static func isOfAdmin(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) -> Bool {
-        target.path.starts(with: "/minio/admin/".utf8) && !method.isHead
-            && headers.first("authorization")?.contains("//s3/aws4_request") == true
-    }
-
-    /// The error for a ``MinIOAdminRequest/command`` that is not answered.
-    static func refusal(ofAdmin command: String, isTurnedOn: Bool) -> S3Error {
-        let name = String(command.drop { $0 != " " }.dropFirst())
-        let own = Self.commands.first { name.contains($0.key) }?.value ?? "triolet help"
-        return .ofMinIO(
-            "admin API (\(XMLWriter.printable(name)))",
-            instead: "`\(own)` on a node" + (isTurnedOn ? "" : "; s3.minio_admin turns some commands on")
-        )
-    }
-
     /// - Throws: `NotImplemented`.
     static func check(_ method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) throws(S3Error) {
         if let version = target["versionId"] {
@@ -74,7 +47,7 @@ enum MinIOExtensions {
 
 extension S3Error {
     /// An extension of MinIO that this server lacks.
-    static func ofMinIO(_ feature: String, instead: String) -> S3Error {
+    package static func ofMinIO(_ feature: String, instead: String) -> S3Error {
         S3Error(.notImplemented, "MinIO's \(feature) is not implemented. Use \(instead).")
     }
 }

@@ -5,11 +5,11 @@ import StoreModel
 import Synchronization
 
 /// Request id and host id of a response.
-struct ResponseIdentity {
+package struct ResponseIdentity {
     /// The request id of the log lines that all nodes write for the request.
     let context: RequestContext
     /// `x-amz-request-id`: the same id as text, 16 hexadecimal digits.
-    let requestID: String
+    package let requestID: String
     let hostID: String
 
     init(_ random: any RandomSource) {

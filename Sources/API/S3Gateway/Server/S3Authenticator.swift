@@ -16,11 +16,18 @@ final class S3Authenticator: Sendable {
     private let domains: [String]
 
     /// The parameters that a signature of version 2 has to cover: all that select what is done.
-    private static let signedParameters = S3Operation.subresources.union(S3Operation.overrides).union([
-        "partNumber", "versionId", "select-type",
-    ])
+    private let signedParameters: Set<String>
 
-    init(credentials: any Credentials, region: String?, acceptsVersion2: Bool = false, domains: [String] = []) {
+    init(
+        credentials: any Credentials,
+        region: String?,
+        acceptsVersion2: Bool = false,
+        domains: [String] = [],
+        operations: OperationTable = OperationTable()
+    ) {
+        self.signedParameters = operations.subresources.union(
+            S3Operation.overrides + ["partNumber", "versionId", "select-type"]
+        )
         self.acceptsVersion2 = acceptsVersion2
         self.domains = domains
         self.credentials = credentials
@@ -57,7 +64,7 @@ final class S3Authenticator: Sendable {
         guard self.acceptsVersion2 else { throw Version2Claim.refusal }
         let bucket = try RequestResource(path: [0x2F], host: request.headers.first("host"), domains: self.domains)
             .bucket
-        let claim = try Version2Claim(request, hostBucket: bucket, signing: Self.signedParameters)
+        let claim = try Version2Claim(request, hostBucket: bucket, signing: self.signedParameters)
         return try await self.sender(claim.accessKey, token: request.sessionToken, at: now) { secret throws(S3Error) in
             try claim.verify(with: secret, at: now)
         }

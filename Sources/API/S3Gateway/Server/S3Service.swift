@@ -10,23 +10,21 @@ import StoreModel
 /// S3 API on top of an object store: authenticates, authorizes, executes and logs requests.
 ///
 /// The operations are methods of ``BucketOperations``, ``ObjectOperations``, ``CopyOperations``,
-/// ``MultipartOperations``, ``JobOperations`` and ``AccessControl``.
+/// ``MultipartOperations`` and ``AccessControl``. Features add their operations to the ``OperationTable``.
 package final class S3Service: HTTPResponder {
     /// Returns an error if the session from which a forwarded request came has been ended.
     package typealias SessionCheck = @Sendable () async -> S3Error?
 
-    let settings: S3Settings
-    let environment: Environment
+    package let settings: S3Settings
+    package let environment: Environment
     let authenticator: S3Authenticator
-    let accessControl: AccessControl
+    package let accessControl: AccessControl
     let objects: ObjectOperations
-    let buckets: BucketOperations
+    package let buckets: BucketOperations
     let copies: CopyOperations
     let multipart: MultipartOperations
-    let jobs: JobOperations
-    let snapshots: SnapshotOperations
-    let tokens: SecurityTokenService?
-    let minIOAdmin: (any MinIOAdminHandler)?
+    let snapshots: SnapshotRouter
+    private let operations: OperationTable
     private let instruments: S3Instruments
     private let slots: RequestSlots
     /// Request slots of anonymous clients, counted per address; they use part of ``slots``.
@@ -43,33 +41,24 @@ package final class S3Service: HTTPResponder {
     /// Creates the service; if `requestLog` is nil, requests are logged to `logger`.
     package init(
         store: any ObjectStore,
-        jobs: (any JobStore)? = nil,
-        snapshots: (any SnapshotStore)? = nil,
+        operations: OperationTable = OperationTable(),
         credentials: any Credentials,
-        tokens: SecurityTokenService? = nil,
-        minIOAdmin: (any MinIOAdminHandler)? = nil,
         settings: S3Settings,
         environment: Environment,
         logger: Logger,
         requestLog: (any RequestLog)? = nil
     ) {
         self.settings = settings
-        self.tokens = tokens
-        self.minIOAdmin = minIOAdmin
+        self.operations = operations
         self.environment = environment
         self.authenticator = S3Authenticator(
             credentials: credentials,
             region: settings.acceptsAnyRegion ? nil : settings.region,
             acceptsVersion2: settings.acceptsSignatureV2,
-            domains: settings.domains
+            domains: settings.domains,
+            operations: operations
         )
-        self.snapshots = SnapshotOperations(
-            store: store,
-            snapshots: snapshots,
-            jobs: jobs,
-            credentials: credentials,
-            time: environment.time
-        )
+        self.snapshots = SnapshotRouter(store: store, operations: operations)
         let accessControl = AccessControl(
             store: store,
             snapshots: self.snapshots,
@@ -92,7 +81,6 @@ package final class S3Service: HTTPResponder {
             accessControl: accessControl,
             threads: environment.threads
         )
-        self.jobs = JobOperations(store: store, jobs: jobs, credentials: credentials)
         self.instruments = S3Instruments()
         self.slots = RequestSlots(count: settings.requestsMax)
         self.anonymousSlots = RequestSlots(count: max(1, settings.requestsMax * 3 / 4))
@@ -165,7 +153,7 @@ package final class S3Service: HTTPResponder {
         // count as another one, so that public downloads starve no renewal.
         let isForKeys =
             request.sender.user == nil
-            && S3Operation.ofOtherAPI(request.method, target: request.target, headers: request.headers) != nil
+            && self.operations.ofOtherAPI(request.method, target: request.target, headers: request.headers) != nil
         // Within each of the two, the addresses share the slots as users do.
         let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
         let addresses = isForKeys ? self.keyRequestSlots : self.anonymousSlots
@@ -231,7 +219,7 @@ package final class S3Service: HTTPResponder {
         let target = try RequestTarget(parsing: head.uri)
         try MinIOExtensions.check(head.method, target: target, headers: headers)
         let received = self.now
-        let isOfOtherAPI = S3Operation.ofOtherAPI(head.method, target: target, headers: headers) != nil
+        let isOfOtherAPI = self.operations.ofOtherAPI(head.method, target: target, headers: headers) != nil
         // Browsers send OPTIONS without credentials.
         let (sender, receivedBody): (Principal, ReceivedBody?) =
             head.method.isOptions || isOfOtherAPI
@@ -271,7 +259,7 @@ package final class S3Service: HTTPResponder {
     }
 
     private func perform(_ request: GatewayRequest, identity: ResponseIdentity) async throws(S3Error) {
-        var operation = try S3Operation.route(
+        var operation = try self.operations.route(
             request.method,
             to: request.resource,
             target: request.target,

@@ -1,13 +1,11 @@
 package import HTTPServer
+import S3Protocol
 import StoreModel
 
 /// Settings of the gateway.
 package struct S3Settings: Sendable {
     /// The region that `GetBucketLocation` returns.
-    ///
-    /// AWS clients presign with signature version 2 for some of AWS's own regions, which is rejected by default, and
-    /// with version 4 for regions that AWS does not have.
-    package var region = "local"
+    package var region = defaultRegion
     /// Whether signatures and new buckets may name other regions.
     package var acceptsAnyRegion = true
     /// Domains of virtual-hosted-style requests (`photos.s3.example.com`), in lower case.

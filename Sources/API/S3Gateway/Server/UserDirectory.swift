@@ -1,3 +1,6 @@
+import Cryptography
+import StoreModel
+
 /// All users, by canonical id and email address.
 package struct UserDirectory: Sendable {
     package let root: S3User
@@ -35,8 +38,18 @@ package struct UserDirectory: Sendable {
     }
 
     /// The user with this id in stored records; for an unknown one a user without a name.
-    func owner(_ recordID: String) -> S3User {
+    package func owner(_ recordID: String) -> S3User {
         if recordID.isEmpty { return self.root }
         return self.byID[recordID] ?? S3User(id: recordID, displayName: "")
+    }
+}
+
+extension KeyUser {
+    /// Default canonical id and account of a user: a hash of the name, the same on every node.
+    package static func identity(of name: String) -> (id: String, account: String) {
+        let digest = Digest.sha256(of: Array("triolet user \(name)".utf8))
+        let number = digest.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } % 1_000_000_000_000
+        let digits = String(number)
+        return (Hexadecimal.text(digest), String(repeating: "0", count: 12 - digits.count) + digits)
     }
 }

@@ -1,12 +1,13 @@
 import NIOCore
 import ObjectStore
-import S3Protocol
-import StoreModel
+package import S3Protocol
+package import StoreModel
 
 extension BucketOperations {
 
     /// Stores a document of the request's bucket; nil deletes it.
-    func setDocument(_ kind: BucketDocument.Kind, to bytes: [UInt8]?, for request: GatewayRequest) async throws(S3Error)
+    package func setDocument(_ kind: BucketDocument.Kind, to bytes: [UInt8]?, for request: GatewayRequest)
+        async throws(S3Error)
     {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.store.set(.document(kind, bytes), of: request.authorizedBucket)

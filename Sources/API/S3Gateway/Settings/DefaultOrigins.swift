@@ -1,3 +1,4 @@
+import AccessPolicy
 import HTTPServer
 import S3Protocol
 

@@ -1,12 +1,12 @@
 import HTTPServer
-import S3Protocol
-import StoreModel
+package import S3Protocol
+package import StoreModel
 
 /// XML format of lifecycle rules.
 ///
 /// Source: S3 API Reference, "PutBucketLifecycleConfiguration"; S3 User Guide, "Lifecycle configuration elements".
 /// Errors for invalid rules have the texts of S3.
-enum LifecycleDocument {
+package enum LifecycleDocument {
     /// Longest document, in bytes (1 MiB); the stored form is shorter.
     static let bytesMax = 1 << 20
     /// Maximum number of days, as in S3.
@@ -29,7 +29,7 @@ enum LifecycleDocument {
     }
 
     /// Parses 1 to `Limit.lifecycleRules` elements.
-    static func read(rules nodes: [XMLNode], headers: [HeaderField]) throws(S3Error) -> LifecycleRules {
+    package static func read(rules nodes: [XMLNode], headers: [HeaderField]) throws(S3Error) -> LifecycleRules {
         var parsed: [ParsedLifecycleRule] = []
         for node in nodes { parsed.append(try ParsedLifecycleRule(node)) }
         // Release 0.2.0 refuses to decode two ids that are equal as strings.
@@ -405,5 +405,5 @@ extension CalendarTime {
 
 extension XMLNode {
     /// Whether neither the element nor one below it has text.
-    var isBlank: Bool { self.text.isEmpty && self.children.allSatisfy(\.isBlank) }
+    package var isBlank: Bool { self.text.isEmpty && self.children.allSatisfy(\.isBlank) }
 }

@@ -1,19 +1,19 @@
-import S3Protocol
-import StoreModel
+package import S3Protocol
+package import StoreModel
 
 /// The body of CreateBucket: region and tags of the new bucket.
 ///
 /// Source: S3 API Reference, "CreateBucketConfiguration".
-struct NewBucketDocument: Hashable, Sendable {
+package struct NewBucketDocument: Hashable, Sendable {
     /// Nil or empty if the request has none.
     let region: String?
     /// At most ``TagSet/Subject/tagsMax``.
-    let tags: [Tag]
+    package let tags: [Tag]
 
     /// Parses a body, which may be empty.
     ///
     /// - Throws: `NotImplemented` for elements of directory buckets, and for unknown ones.
-    init(parsing body: [UInt8]) throws(S3Error) {
+    package init(parsing body: [UInt8]) throws(S3Error) {
         var region: String?
         var tags: [Tag] = []
         let root = try body.isEmpty ? nil : XMLNode(parsing: body)

@@ -1,3 +1,4 @@
+import AccessPolicy
 import ObjectStore
 import S3Protocol
 import StoreModel

@@ -1,22 +1,23 @@
+import AccessPolicy
 import HTTPServer
 import NIOCore
 import NIOHTTP1
-import ObjectStore
-import S3Protocol
-import StoreModel
+package import ObjectStore
+package import S3Protocol
+package import StoreModel
 
 /// A setting of buckets that clients put, get and delete as one document.
 ///
 /// Recipe: CONTRIBUTING.md, "A bucket document".
-struct BucketDocumentType: Sendable {
-    static let all: [BucketDocumentType] = [
+package struct BucketDocumentType: Sendable {
+    package static let all: [BucketDocumentType] = [
         .cors, .lifecycle, .ownershipControls, .policy, .publicAccessBlock, .tagging,
     ]
 
     /// The number under which the bucket's record stores the document.
-    let kind: BucketDocument.Kind
+    package let kind: BucketDocument.Kind
     /// The query parameter that selects the document.
-    let subresource: String
+    package let subresource: String
     /// What follows `s3:Get` and `s3:Put` in the actions of policies.
     let policyName: String
     /// The action of a deletion; nil if it is that of a put.
@@ -26,7 +27,7 @@ struct BucketDocumentType: Sendable {
     /// The error of a get if the bucket has no such document.
     let missing: S3Error.Code
     /// Validates the body of a put to a bucket, and returns the form to be stored.
-    let parse: @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) -> [UInt8]
+    package let parse: @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) -> [UInt8]
     /// The response to a get, from the stored form; nil if the document is equivalent to none.
     var response: @Sendable ([UInt8]) -> GatewayResponse? = { .xml($0) }
     /// The response to a put, from the stored form.

@@ -1,6 +1,6 @@
 import NIOHTTP1
-import ObjectStore
-import S3Protocol
+package import ObjectStore
+package import S3Protocol
 import StoreModel
 
 // swift-format-ignore
@@ -12,9 +12,9 @@ extension S3Operation {
             .headBucket, .deleteBucket, .getBucketLocation, .getBucketVersioning,
             .putBucketVersioning, .getBucketAcl, .putBucketAcl,
         ] + S3Operation.ofFixedSettings + S3Operation.ofAbsentSettings + S3Operation.ofEncryption
-        + S3Operation.ofEvents + S3Operation.ofReplication
 
-    static let listObjectsV2 = S3Operation(
+
+    package static let listObjectsV2 = S3Operation(
         "ListObjectsV2", route: .bucket(.GET, as: .listV2),
         parameters: [
             "list-type", "prefix", "delimiter", "max-keys", "encoding-type", "continuation-token",
@@ -33,7 +33,7 @@ extension S3Operation {
         try await gateway.buckets.listObjects(request)
     }
 
-    static let listObjectVersions = S3Operation(
+    package static let listObjectVersions = S3Operation(
         "ListObjectVersions", route: .bucket(.GET, "versions"),
         parameters: [
             "prefix", "delimiter", "key-marker", "version-id-marker", "max-keys", "encoding-type",
@@ -139,7 +139,7 @@ extension S3Operation {
     /// The read of a bucket's setting, whose action is `s3:Get` and `policyName`.
     ///
     /// If `response` returns nil, the client gets the error `missing`.
-    static func reading(
+    package static func reading(
         _ subresource: String,
         as policyName: String,
         missing: S3Error.Code = .internalError,

@@ -11,7 +11,7 @@ extension S3Operation {
         .getObjectTagging, .putObjectTagging, .deleteObjectTagging,
     ]
 
-    static let getObject = S3Operation(
+    package static let getObject = S3Operation(
         "GetObject", route: .object(.GET), parameters: S3Operation.overrides.union(["partNumber"]),
         action: "s3:GetObject", versionAction: "s3:GetObjectVersion", authority: .object(.read),
         effect: .none, traits: [.short]
@@ -35,7 +35,7 @@ extension S3Operation {
         try await gateway.objects.getObject(request)
     }
 
-    static let copyObject = S3Operation(
+    package static let copyObject = S3Operation(
         "CopyObject", route: .object(.PUT, as: .copy), action: "s3:PutObject",
         authority: .bucket(.write), effect: .createsObject,
         traits: [.setsAccessAndTags]
@@ -43,7 +43,7 @@ extension S3Operation {
         try await gateway.copies.copyObject(request, identity: identity)
     }
 
-    static let deleteObject = S3Operation(
+    package static let deleteObject = S3Operation(
         "DeleteObject", route: .object(.DELETE), action: "s3:DeleteObject",
         versionAction: "s3:DeleteObjectVersion", authority: .bucket(.write), effect: .deletesObject,
         traits: [.short]
@@ -71,7 +71,7 @@ extension S3Operation {
 
     static let renameObject = S3Operation(
         "RenameObject", route: .object(.PUT, "renameObject"), action: "s3:PutObject",
-        authority: .bucket(.write), effect: .renamesObject
+        authority: .bucket(.write), effect: .renamesObject, traits: [.keepsAttributes]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.copies.renameObject(request)
     }
@@ -98,7 +98,7 @@ extension S3Operation {
         try await gateway.accessControl.setAccessList(request)
     }
 
-    static let getObjectTagging = S3Operation(
+    package static let getObjectTagging = S3Operation(
         "GetObjectTagging", route: .object(.GET, "tagging"), action: "s3:GetObjectTagging",
         versionAction: "s3:GetObjectVersionTagging", authority: .object(.read), effect: .none,
         traits: [.refusesMarker]

@@ -7,7 +7,7 @@ extension S3Operation {
     ///
     /// New operations of S3 are parameters without a value: a store that ignores the one of `PUT
     /// /bucket/key?annotation` replaces the object by its annotation.
-    func check(_ item: RequestTarget.Item, method: HTTPMethod) throws(S3Error) {
+    func check(_ item: RequestTarget.Item, method: HTTPMethod, subresources: Set<String>) throws(S3Error) {
         let name = item.name
         let value = item.value
         // Names with the prefix x- are headers, parameters of the signature, or the client's own.
@@ -26,7 +26,7 @@ extension S3Operation {
         case "marker" where self == .listObjectsV2:
             try Self.checkEmpty(item, because: "unsupported with REST.GET.BUCKET in list-type=2")
         default:
-            guard Self.subresources.contains(name) || name == "annotationName" || value.isEmpty && !method.isRead else {
+            guard subresources.contains(name) || name == "annotationName" || value.isEmpty && !method.isRead else {
                 return
             }
             throw .notImplemented("The parameter \(name) of \(self.name)")

@@ -1,21 +1,22 @@
-import NIOHTTP1
-import S3Protocol
-import StoreModel
+package import NIOHTTP1
+package import S3Protocol
+package import StoreModel
 
 /// An S3 operation: its route, its permissions and its handler.
 ///
-/// Each operation is one value in ``all``, and is equal only to itself. All other operations are rejected by name: a
-/// client must never take the response of another operation for the one it requested. Recipe: CONTRIBUTING.md, "An S3
-/// operation".
-final class S3Operation: Hashable, Sendable {
-    typealias Handler = @Sendable (S3Service, GatewayRequest, ResponseIdentity) async throws(S3Error) -> GatewayResponse
+/// Each operation is one value in an ``OperationTable``, and is equal only to itself. All other operations are rejected
+/// by name: a client must never take the response of another operation for the one it requested. Recipe:
+/// CONTRIBUTING.md, "An S3 operation".
+package final class S3Operation: Hashable, Sendable {
+    package typealias Handler =
+        @Sendable (S3Service, GatewayRequest, ResponseIdentity) async throws(S3Error) -> GatewayResponse
 
     /// The requests that select an operation.
-    struct Route: Sendable {
+    package struct Route: Sendable {
         enum Resource: Int, Sendable { case service, bucket, object }
 
         /// Distinguishes operations that have the same method and subresource.
-        enum Variant: Int, Sendable {
+        package enum Variant: Int, Sendable {
             case plain
             /// The request has the header `x-amz-copy-source`.
             case copy
@@ -29,7 +30,13 @@ final class S3Operation: Hashable, Sendable {
         var subresource: String?
         var variant = Variant.plain
 
-        static func bucket(_ method: HTTPMethod, _ subresource: String? = nil, as variant: Variant = .plain) -> Route {
+        package static func service(_ method: HTTPMethod, _ subresource: String? = nil) -> Route {
+            Route(resource: .service, method: method, subresource: subresource)
+        }
+
+        package static func bucket(_ method: HTTPMethod, _ subresource: String? = nil, as variant: Variant = .plain)
+            -> Route
+        {
             Route(resource: .bucket, method: method, subresource: subresource, variant: variant)
         }
 
@@ -38,8 +45,21 @@ final class S3Operation: Hashable, Sendable {
         }
     }
 
+    /// How a request selects an operation, in addition to its ``Route``.
+    package enum Selector: Sendable {
+        package typealias Test = @Sendable (HTTPMethod, borrowing RequestTarget, borrowing [HeaderField]) -> Bool
+
+        case route
+        /// The request has exactly one of these sets of ``SnapshotHeaders``; without them it selects another operation.
+        case snapshotHeaders([Set<String>])
+        /// The request is for another API on the S3 port, such as STS, and passes this test.
+        ///
+        /// The gateway does not authenticate such a request: the handler has to.
+        case otherAPI(Test)
+    }
+
     /// The ACL, or the set of users, that allows an operation where no policy decides.
-    enum Authority: Hashable, Sendable {
+    package enum Authority: Hashable, Sendable {
         case allUsers
         /// All users with a valid signature.
         case authenticatedUsers
@@ -54,7 +74,7 @@ final class S3Operation: Hashable, Sendable {
     /// What an operation does to the object that its path names.
     ///
     /// This decides which conditional headers the operation has, and what policies see of them.
-    enum Effect: Sendable {
+    package enum Effect: Sendable {
         /// It neither creates nor deletes that object.
         case none
         case createsObject
@@ -65,22 +85,29 @@ final class S3Operation: Hashable, Sendable {
         case deletesObject
     }
 
-    struct Traits: OptionSet, Sendable {
-        let rawValue: UInt8
+    package struct Traits: OptionSet, Sendable {
+        package let rawValue: UInt8
+
+        package init(rawValue: UInt8) { self.rawValue = rawValue }
 
         /// The response is prompt unless the node is overloaded: the operation reads or writes one object or part.
         static let short = Traits(rawValue: 1 << 0)
         /// Headers give the new object its ACL, its tags and its lock.
         static let setsAccessAndTags = Traits(rawValue: 1 << 3)
         /// The handler authorizes the request, because that needs its body or its upload.
-        static let authorizedByHandler = Traits(rawValue: 1 << 4)
+        package static let authorizedByHandler = Traits(rawValue: 1 << 4)
         /// If the key's newest version is a delete marker, the answer is 405 instead of 404.
         static let refusesMarker = Traits(rawValue: 1 << 5)
+        /// The operation creates, lists or deletes snapshots, which no bucket policy can allow.
+        package static let managesSnapshots = Traits(rawValue: 1 << 6)
+        /// The operation keeps the encryption and the lock of its source, and so refuses the headers that set them.
+        package static let keepsAttributes = Traits(rawValue: 1 << 1)
     }
 
     /// The name in logs and metrics.
     let name: String
     let route: Route
+    let selector: Selector
     /// The query parameters that the operation supports, besides its subresource.
     let parameters: Set<String>
     /// Who may perform the operation where no policy decides.
@@ -96,9 +123,10 @@ final class S3Operation: Hashable, Sendable {
     ///
     /// Source: S3 User Guide, "Actions, resources, and condition keys" and "Mapping of ACL permissions and access
     /// policy permissions".
-    init(
+    package init(
         _ name: String,
         route: Route,
+        selector: Selector = .route,
         parameters: Set<String> = [],
         action: String,
         versionAction: String? = nil,
@@ -109,6 +137,7 @@ final class S3Operation: Hashable, Sendable {
     ) {
         self.name = name
         self.route = route
+        self.selector = selector
         self.parameters = versionAction == nil ? parameters : parameters.union(["versionId"])
         self.action = action
         self.versionAction = versionAction
@@ -145,7 +174,7 @@ final class S3Operation: Hashable, Sendable {
     /// The name in logs and metrics, also of a request that was not parsed.
     static func name(of operation: S3Operation?) -> String { operation?.name ?? "Unknown" }
 
-    static func == (left: S3Operation, right: S3Operation) -> Bool { left === right }
+    package static func == (left: S3Operation, right: S3Operation) -> Bool { left === right }
 
-    func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }

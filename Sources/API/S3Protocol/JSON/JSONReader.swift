@@ -2,11 +2,11 @@
 ///
 /// If an object has a name twice, `JSONDecoder` silently keeps one of the values: of two `Effect` elements the wrong
 /// one could count. Source: RFC 8259.
-struct JSONReader {
+package struct JSONReader {
     /// Position of a syntax error, and what is valid there.
-    struct SyntaxError: Error, Hashable {
-        let offset: Int
-        let expected: String
+    package struct SyntaxError: Error, Hashable {
+        package let offset: Int
+        package let expected: String
     }
 
     /// Deepest nesting of lists and objects; a policy has 6 levels.
@@ -18,7 +18,7 @@ struct JSONReader {
 
     private init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    static func value(of bytes: [UInt8]) throws(SyntaxError) -> JSONValue {
+    package static func value(of bytes: [UInt8]) throws(SyntaxError) -> JSONValue {
         var reader = JSONReader(bytes)
         let value = try reader.value()
         guard reader.next() == nil else { throw reader.error("the end of the document") }

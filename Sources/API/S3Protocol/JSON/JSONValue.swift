@@ -1,4 +1,3 @@
-import FoundationEssentials
 import StoreModel
 
 /// A JSON value; written again, it differs only in whitespace and the order of names.
@@ -61,7 +60,7 @@ extension JSONValue: CustomStringConvertible {
     }
 
     /// Like ``texts``, with numbers and Boolean values without quotation marks.
-    var scalars: [String]? {
+    package var scalars: [String]? {
         switch self {
         case .flag(let flag): return [String(flag)]
         case .integer(let integer): return [String(integer)]
@@ -94,18 +93,11 @@ extension JSONValue {
         if case .text(let text) = self { text } else { nil }
     }
 
-    var number: Double? {
+    package var number: Double? {
         switch self {
         case .integer(let integer): Double(integer)
         case .number(let number): number
         default: nil
         }
-    }
-
-    /// The text without whitespace; nil if a name is repeated.
-    package var encoded: [UInt8]? {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return try? Array(encoder.encode(self))
     }
 }

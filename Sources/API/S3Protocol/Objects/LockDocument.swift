@@ -1,14 +1,13 @@
-import S3Protocol
-import StoreModel
+package import StoreModel
 
 /// The XML documents of object lock.
 ///
 /// Source: S3 API Reference, "ObjectLockConfiguration", "ObjectLockRetention" and "ObjectLockLegalHold".
-enum LockDocument {
-    static let bytesMax = 4 << 10
+package enum LockDocument {
+    package static let bytesMax = 4 << 10
 
     /// - Throws: `MalformedXML`, `InvalidRetentionPeriod`.
-    static func configuration(in body: [UInt8]) throws(S3Error) -> LockConfiguration {
+    package static func configuration(in body: [UInt8]) throws(S3Error) -> LockConfiguration {
         let root = try Self.root(of: body, named: "ObjectLockConfiguration")
         try Self.check(root, hasOnly: ["ObjectLockEnabled", "Rule"])
         guard root["ObjectLockEnabled"] == "Enabled" else { throw S3Error(.malformedXML) }
@@ -26,7 +25,7 @@ enum LockDocument {
 
     /// - Returns: nil for an empty document, which removes the retention.
     /// - Throws: `MalformedXML`; `InvalidArgument` for a date that is not after `now`.
-    static func retention(in body: [UInt8], at now: CalendarTime) throws(S3Error) -> Retention? {
+    package static func retention(in body: [UInt8], at now: CalendarTime) throws(S3Error) -> Retention? {
         let root = try Self.root(of: body, named: "Retention")
         try Self.check(root, hasOnly: ["Mode", "RetainUntilDate"])
         guard !root.children.isEmpty else { return nil }
@@ -37,13 +36,13 @@ enum LockDocument {
     }
 
     /// - Throws: `MalformedXML`.
-    static func legalHold(in body: [UInt8]) throws(S3Error) -> Bool {
+    package static func legalHold(in body: [UInt8]) throws(S3Error) -> Bool {
         let root = try Self.root(of: body, named: "LegalHold")
         guard let isOn = LockHeaders.legalHold(root["Status"]) else { throw S3Error(.malformedXML) }
         return isOn
     }
 
-    static func write(_ configuration: LockConfiguration) -> [UInt8] {
+    package static func write(_ configuration: LockConfiguration) -> [UInt8] {
         XMLWriter.document("ObjectLockConfiguration") { writer in
             writer.element("ObjectLockEnabled", "Enabled")
             guard let rule = configuration.defaultRetention else { return }
@@ -56,14 +55,14 @@ enum LockDocument {
         }
     }
 
-    static func write(_ retention: Retention) -> [UInt8] {
+    package static func write(_ retention: Retention) -> [UInt8] {
         XMLWriter.document("Retention") { writer in
             writer.element("Mode", retention.mode.name)
             writer.element("RetainUntilDate", retention.date)
         }
     }
 
-    static func write(legalHold isOn: Bool) -> [UInt8] {
+    package static func write(legalHold isOn: Bool) -> [UInt8] {
         XMLWriter.document("LegalHold") { $0.element("Status", LockHeaders.status(isOn)) }
     }
 

@@ -1,13 +1,12 @@
-import S3Protocol
-import StoreModel
+package import StoreModel
 
 /// Parses and writes sets of tags: XML documents and the header `x-amz-tagging`.
 ///
 /// Source: S3 API Reference, "PutObjectTagging", "PutBucketTagging"; S3 User Guide, "Categorizing your storage using
 /// tags".
-enum TagSet {
+package enum TagSet {
     /// What the tags belong to.
-    enum Subject: Hashable, Sendable {
+    package enum Subject: Hashable, Sendable {
         case object
         case bucket
 
@@ -30,7 +29,7 @@ enum TagSet {
     private static let symbols = Set("+-=._:/@".unicodeScalars)
 
     /// Parses `x-amz-tagging`: `kind=cat&colour=black`, encoded like a query; no tags if absent.
-    static func read(_ headers: [HeaderField]) throws(S3Error) -> [Tag] {
+    package static func read(_ headers: [HeaderField]) throws(S3Error) -> [Tag] {
         guard let text = headers.first("x-amz-tagging"), !text.isEmpty else { return [] }
         let isQuery = text.utf8.split(separator: UInt8(ascii: "&")).allSatisfy { pair in
             pair.count { $0 == UInt8(ascii: "=") } <= 1
@@ -56,7 +55,7 @@ enum TagSet {
     }
 
     /// Parses a `Tagging` document.
-    static func read(document: [UInt8], of subject: Subject) throws(S3Error) -> [Tag] {
+    package static func read(document: [UInt8], of subject: Subject) throws(S3Error) -> [Tag] {
         let root = try XMLNode(parsing: document)
         if root.name == "Tagging", root.children.isEmpty, root.text.allSatisfy(\.isWhitespace) {
             return []
@@ -67,7 +66,7 @@ enum TagSet {
     }
 
     /// Parses an element with a `Tag` for each tag.
-    static func read(_ set: XMLNode, of subject: Subject) throws(S3Error) -> [Tag] {
+    package static func read(_ set: XMLNode, of subject: Subject) throws(S3Error) -> [Tag] {
         guard set.children.count <= subject.tagsMax else {
             throw S3Error(.badRequest, subject.tooMany)
         }
@@ -116,7 +115,7 @@ enum TagSet {
             }
     }
 
-    static func document(_ tags: [Tag]) -> [UInt8] {
+    package static func document(_ tags: [Tag]) -> [UInt8] {
         XMLWriter.document("Tagging") { writer in
             writer.element("TagSet") { writer in
                 for tag in tags {

@@ -233,3 +233,7 @@ extension CalendarTime {
         return number
     }
 }
+
+extension HybridTime {
+    package var calendarTime: CalendarTime { CalendarTime(seconds: Int64(self.seconds)) }
+}

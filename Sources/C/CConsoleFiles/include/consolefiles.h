@@ -1,4 +1,4 @@
-// The files of the web console (Sources/API/Console/Web), embedded in the program.
+// The files of the web console (the folders `Web` in Sources), embedded in the program.
 #pragma once
 
 int console_file_count(void);

@@ -1,11 +1,11 @@
 import Content
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
-import Placement
+package import Placement
 import Register
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Deleting buckets: fence all writes, check that the bucket is empty, then remove its record.
 ///
@@ -15,7 +15,7 @@ extension BucketRegistry {
     private static let layoutsMax = 4
 
     /// Deletes an empty bucket.
-    func deleteBucket(_ bucket: BucketReference) async throws(ClusterError) {
+    package func deleteBucket(_ bucket: BucketReference) async throws(ClusterError) {
         let name = bucket.name
         let begun = try await self.changeActive(bucket) { active throws(ClusterError) in
             guard active.snapshots.isEmpty else {
@@ -56,7 +56,7 @@ extension BucketRegistry {
     }
 
     /// Runs `work` with the layout in force, and again if it fails because the layout has changed.
-    func withStableLayout<Value>(
+    package func withStableLayout<Value>(
         _ work: (Layout) async throws(ClusterError) -> Value
     ) async throws(ClusterError) -> Value {
         var attempt = 1
@@ -84,7 +84,7 @@ extension BucketRegistry {
     ///
     /// - Returns: the fenced nodes.
     /// - Throws: `quorumUnavailable` if too few nodes reply; some may be fenced.
-    func fence(
+    package func fence(
         _ bucket: BucketRecord,
         by layout: Layout,
         outlastingCaches: Bool = false
@@ -160,7 +160,7 @@ extension BucketRegistry {
     /// Whether a bucket that refuses all writes has no current object, and cannot get one.
     ///
     /// It fences the older generations, and then decides as a deletion of the bucket does.
-    func hasNoObject(_ bucket: BucketRecord) async throws(ClusterError) -> Bool {
+    package func hasNoObject(_ bucket: BucketRecord) async throws(ClusterError) -> Bool {
         try await self.withStableLayout { layout throws(ClusterError) in
             let fenced = try await self.fence(bucket, by: layout, outlastingCaches: true)
             return try await self.metadata.listing().isEmpty(

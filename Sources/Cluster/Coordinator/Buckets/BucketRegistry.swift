@@ -1,14 +1,14 @@
 import Content
 import Membership
-import MetadataClient
-import ObjectStore
+package import MetadataClient
+package import ObjectStore
 import Register
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Creates, configures and deletes buckets.
-final class BucketRegistry: Sendable {
-    let metadata: MetadataClient
+package final class BucketRegistry: Sendable {
+    package let metadata: MetadataClient
     private let membership: Membership
 
     /// Serializes the creations of each owner, so that those of one node keep its quota of buckets.
@@ -26,7 +26,7 @@ final class BucketRegistry: Sendable {
     }
 
     /// - Throws: `bucketAlreadyOwned`, `tooManyBuckets`, `storageFull`.
-    func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError) {
+    package func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError) {
         let name = bucket.reference.name
         try await self.withRoom(for: name, of: settings.access.owner) { () throws(ClusterError) in
             try await bucket.reference.confirmRights()
@@ -35,7 +35,7 @@ final class BucketRegistry: Sendable {
     }
 
     /// Runs the creation of a bucket if its name and its owner's quota of buckets allow it.
-    func withRoom<Value: Sendable>(
+    package func withRoom<Value: Sendable>(
         for name: BucketName,
         of owner: String,
         _ create: () async throws(ClusterError) -> Value
@@ -87,14 +87,14 @@ final class BucketRegistry: Sendable {
     }
 
     /// Throws `olderRelease` unless all members read locks, encryption, snapshots and codes.
-    func checkFormat() async throws(ClusterError) {
+    package func checkFormat() async throws(ClusterError) {
         // A new cluster learns its format in the background, shortly after it has formed.
         if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
         guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
     }
 
     /// Attempts of a change of a bucket's record that snapshots keep overtaking.
-    static let attemptsMax = 20
+    package static let attemptsMax = 20
 
     /// Changes an active bucket; waits and repeats the change if a snapshot has come between.
     func changeActive(
@@ -120,7 +120,7 @@ final class BucketRegistry: Sendable {
     /// there.
     ///
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow the old one.
-    func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
+    package func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
         let bucket = bucket.reference
         if setting.format > .first { try await self.checkFormat() }
         let began = self.metadata.environment.time.now

@@ -1,11 +1,11 @@
 import Maintenance
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
 import Placement
-import Register
+package import Register
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// The seal: decides each write that only some replicas have, which a reader could still complete.
 ///
@@ -19,7 +19,7 @@ extension SnapshotBarrier {
     /// Compares all replicas of the bucket's objects, and decides those that differ (rule B2).
     ///
     /// - Precondition: all members have the fence; `generation` is the one that follows it.
-    func decideRows(generation: UInt64, skipsDamage: Bool = false) async throws(ClusterError) {
+    package func decideRows(generation: UInt64, skipsDamage: Bool = false) async throws(ClusterError) {
         await self.metadata.environment.failpoint(.snapshot)
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.snapshotNotSealed) { return }
@@ -44,7 +44,7 @@ extension SnapshotBarrier {
     }
 
     /// The digests of each node: one for each range of a partition, or for each partition.
-    func digests(of partition: PartitionID?, on nodes: [NodeID]) async throws(ClusterError) -> [[RowDigest]] {
+    package func digests(of partition: PartitionID?, on nodes: [NodeID]) async throws(ClusterError) -> [[RowDigest]] {
         try await self.replies(of: nodes) { node throws(PeerCallError) in
             let digests = try await self.metadata.caller.digests(
                 of: partition,

@@ -1,11 +1,11 @@
 import Content
 import Maintenance
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
-import Placement
+package import Placement
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Creates one snapshot: ends a generation of its bucket on every node, and seals it.
 ///
@@ -19,7 +19,7 @@ import StoreModel
 /// Invariant: a snapshot becomes visible only when no write of its generation can still be chosen.
 ///
 /// Source: docs/protocol/snapshots.md, rules B1 to B5.
-struct SnapshotBarrier: Sendable {
+package struct SnapshotBarrier: Sendable {
     /// Longest wait for the fences; writers end a pause after twice as long.
     private static let fenceTimeout = Duration.milliseconds(500)
 
@@ -28,12 +28,12 @@ struct SnapshotBarrier: Sendable {
     /// The record of the generation that the snapshot closes.
     let bucket: BucketRecord
     /// All requests to nodes carry its epoch.
-    let layout: Layout
+    package let layout: Layout
 
     var metadata: MetadataClient { self.registry.metadata }
 
     /// - Throws: `snapshotUnavailable` during a layout change.
-    init(of bucket: BucketRecord, name: BucketName, registry: BucketRegistry) throws(ClusterError) {
+    package init(of bucket: BucketRecord, name: BucketName, registry: BucketRegistry) throws(ClusterError) {
         guard let layout = registry.metadata.layouts.layout else { throw ClusterError(.notReady) }
         guard !layout.isJoint else {
             throw ClusterError(.snapshotUnavailable, "the layout is changing, and snapshots wait for its end")
@@ -45,7 +45,7 @@ struct SnapshotBarrier: Sendable {
     }
 
     /// - Returns: nil, with nothing changed, if the bucket has another generation by now.
-    func run(_ request: SnapshotRequest, key: IdempotencyKey?) async throws(ClusterError) -> CreatedSnapshot? {
+    package func run(_ request: SnapshotRequest, key: IdempotencyKey?) async throws(ClusterError) -> CreatedSnapshot? {
         let began = self.metadata.environment.time.now
         guard let paused = try await self.change(.pause(generation: self.bucket.generation)) else { return nil }
         do throws(ClusterError) { try await self.fence(paused) } catch {
@@ -89,7 +89,7 @@ struct SnapshotBarrier: Sendable {
     /// Returns once no write of a generation before the bucket's can still be chosen.
     ///
     /// A key that is damaged on too many replicas is skipped, since no quorum can choose anything.
-    func sealEarlierGenerations() async throws(ClusterError) {
+    package func sealEarlierGenerations() async throws(ClusterError) {
         try await self.fence(self.bucket, on: self.layout.members)
         try await self.decideRows(generation: self.bucket.generation, skipsDamage: true)
     }

@@ -1,11 +1,11 @@
-import Encryption
-import ObjectStore
-import StoreModel
+package import Encryption
+package import ObjectStore
+package import StoreModel
 
 /// How the target of a copy gets its content; pure.
 ///
 /// ``ObjectCopier`` describes the methods. Source: docs/protocol/content.md.
-enum CopyMethod: Hashable, Sendable {
+package enum CopyMethod: Hashable, Sendable {
     /// The bytes are in the source's version, and go into the target's.
     case inline
     /// The target references the source's chunks.
@@ -16,7 +16,7 @@ enum CopyMethod: Hashable, Sendable {
     case rewrite
 
     /// The method for a whole object; `encryption` is what the request or a default asks for.
-    init(source: Version, request: CopyRequest, encryption: EncryptionRequest?) {
+    package init(source: Version, request: CopyRequest, encryption: EncryptionRequest?) {
         if case .replaced = KeyChange(source: source, request: request, encryption: encryption) {
             self = .rewrite
         } else if case .inline = source.content {
@@ -55,7 +55,7 @@ enum CopyMethod: Hashable, Sendable {
     }
 
     /// Whether the time of the copy grows with the size of the object.
-    var movesContent: Bool { self == .pullChunks || self == .rewrite }
+    package var movesContent: Bool { self == .pullChunks || self == .rewrite }
 }
 
 /// What a copy does with the content key of its source; pure.

@@ -2,7 +2,7 @@ import ChunkClient
 import Manifests
 import MetadataClient
 import NIOCore
-import ObjectStore
+package import ObjectStore
 import StoreModel
 
 /// Looks up the source of a copy, and maps "not found" errors to their source variants.
@@ -15,7 +15,7 @@ extension VersionArchive {
 }
 
 extension ClusterError {
-    var ofSource: ClusterError {
+    package var ofSource: ClusterError {
         switch self.code {
         case .bucketNotFound: ClusterError(.sourceBucketNotFound)
         case .objectNotFound: ClusterError(.sourceNotFound)

@@ -1,13 +1,13 @@
-import ChunkClient
-import ObjectStore
+package import ChunkClient
+package import ObjectStore
 import Runtime
-import StoreModel
+package import StoreModel
 import Synchronization
 
 /// Copies in progress on this node, and those that have lately moved content, for operators.
 ///
 /// The table is bounded: copies beyond the limit still run, but are not listed.
-final class CopyTable: Sendable {
+package final class CopyTable: Sendable {
     /// Copies in progress that are listed: as many as the requests that a node executes at once.
     static let runningMax = 1_024
     /// Finished copies that are listed.
@@ -63,7 +63,7 @@ final class CopyTable: Sendable {
         return try result.get()
     }
 
-    func begin(_ source: ObjectName, to target: ObjectName, part: PartNumber? = nil) -> CopyProgress {
+    package func begin(_ source: ObjectName, to target: ObjectName, part: PartNumber? = nil) -> CopyProgress {
         let report = CopyReport(
             CopyID(value: self.environment.random.next()),
             of: source,
@@ -81,13 +81,13 @@ final class CopyTable: Sendable {
     }
 
     /// The progress of a copy that is too short to be listed.
-    func unlisted(_ source: ObjectName, to target: ObjectName) -> CopyProgress {
+    package func unlisted(_ source: ObjectName, to target: ObjectName) -> CopyProgress {
         let report = CopyReport(CopyID(value: 0), of: source, to: target, part: nil, started: 0)
         return CopyProgress(report, time: self.environment.time)
     }
 
     /// Records the end of a copy; `error` is nil if it succeeded.
-    func end(_ progress: CopyProgress, _ error: ClusterError?) {
+    package func end(_ progress: CopyProgress, _ error: ClusterError?) {
         progress.finish(error)
         let report = progress.report
         let now = self.environment.time.now

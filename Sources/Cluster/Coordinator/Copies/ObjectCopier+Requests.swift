@@ -2,14 +2,14 @@ import ChunkClient
 import Content
 import Manifests
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Runtime
 import StoreModel
 
 /// What surrounds the copy that a client requests: retries, the cached bucket, and the answer.
 extension ObjectCopier {
     /// Executes a CopyObject; a retry that is refused gets the answer of its first try.
-    func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
+    package func copy(_ request: CopyRequest) async throws(ClusterError) -> CopyResult {
         do throws(ClusterError) { return try await self.run(request) } catch {
             let first = try await self.versions.idempotency.firstTry(
                 of: self.attempt(of: request),
@@ -81,10 +81,11 @@ extension ObjectCopier {
         progress: CopyProgress
     ) async throws(ClusterError) -> (BucketRecord, (ObjectLocation, Version)) {
         async let found = outcome { () throws(ClusterError) in
-            try await self.readThrough.findSource(
+            try await self.manifests.archive.findSource(
                 request.source,
                 version: request.sourceVersion,
                 for: progress,
+                upstream: self.upstream,
                 check: request.sourceCheck
             )
         }
@@ -100,7 +101,7 @@ extension ObjectCopier {
         let (source, version) = try await found.get()
         if request.condition != .none, bucket.settings.readsThrough {
             try request.check(version, at: source)
-            try await self.readThrough.prepare(
+            try await self.upstream.prepare(
                 for: request.condition,
                 at: ObjectLocation(name: request.target, bucket: bucket)
             )

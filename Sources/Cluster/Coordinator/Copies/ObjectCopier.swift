@@ -2,7 +2,7 @@ import ChunkClient
 import Content
 import Encryption
 import Manifests
-import MetadataClient
+package import MetadataClient
 import ObjectStore
 import StoreModel
 
@@ -33,7 +33,7 @@ import StoreModel
 ///
 /// Clients enter through ObjectCopier+Requests.swift, and jobs through ObjectCopier+Jobs.swift. Source:
 /// docs/protocol/content.md.
-final class ObjectCopier: Sendable {
+package final class ObjectCopier: Sendable {
     /// Maximum lookups of the source; a copy retries if the content is deleted concurrently.
     static let sourceAttempts = 5
 
@@ -57,20 +57,20 @@ final class ObjectCopier: Sendable {
         var sourceName: VersionName? { self.version.name(in: self.source.bucket) }
     }
 
-    let metadata: MetadataClient
+    package let metadata: MetadataClient
     let manifests: ManifestStore
     let versions: VersionWriter
-    let table: CopyTable
+    package let table: CopyTable
     let lifecycleDay: LifecycleDay
-    let readThrough: ReadThrough
+    let upstream: any UpstreamSource
 
-    init(versions: VersionWriter, table: CopyTable, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
+    init(versions: VersionWriter, table: CopyTable, lifecycleDay: LifecycleDay, upstream: any UpstreamSource) {
         self.metadata = versions.metadata
         self.manifests = versions.manifests
         self.versions = versions
         self.table = table
         self.lifecycleDay = lifecycleDay
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
     // MARK: - One copy, from top to bottom

@@ -62,16 +62,16 @@ final class PartCopier: Sendable {
     let writer: PartWriter
     private let references: UploadReferences
     private let table: CopyTable
-    private let readThrough: ReadThrough
+    private let upstream: any UpstreamSource
 
-    init(writer: PartWriter, table: CopyTable, shortPartBytes: UInt64, readThrough: ReadThrough) {
+    init(writer: PartWriter, table: CopyTable, shortPartBytes: UInt64, upstream: any UpstreamSource) {
         self.metadata = writer.metadata
         self.manifests = writer.manifests
         self.shortPartBytes = shortPartBytes
         self.writer = writer
         self.references = UploadReferences(manifests: writer.manifests)
         self.table = table
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
     func copyPart(_ request: CopyPartRequest) async throws(ClusterError) -> CopyPartResult {
@@ -86,10 +86,11 @@ final class PartCopier: Sendable {
         progress: CopyProgress
     ) async throws(ClusterError) -> CopyPartResult {
         async let found = outcome { () throws(ClusterError) in
-            try await self.readThrough.findSource(
+            try await self.manifests.archive.findSource(
                 request.source,
                 version: request.sourceVersion,
                 for: progress,
+                upstream: self.upstream,
                 check: request.sourceCheck
             )
         }

@@ -1,7 +1,7 @@
 import Content
 import Manifests
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
 import StoreModel
 
@@ -10,7 +10,7 @@ import StoreModel
 /// A key may have more versions than a page has room for, so a page may end, and the next one begin, within a key.
 /// Source: docs/protocol/versions.md, "Listing".
 extension ObjectLister {
-    func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
+    package func listVersions(_ request: ListVersionsRequest) async throws(ClusterError) -> VersionPage {
         let bucket = try await self.metadata.bucketRecord(request.bucket)
         guard request.limit > 0 else { return VersionPage(entries: [], next: nil) }
         if let merged = try await self.mergedPage(request, of: bucket) { return merged }

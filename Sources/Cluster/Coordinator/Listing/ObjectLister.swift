@@ -1,27 +1,27 @@
 import Manifests
-import MetadataClient
-import ObjectStore
+package import MetadataClient
+package import ObjectStore
 import PeerProtocol
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Lists objects, versions and uploads of a bucket, a page at a time.
 ///
 /// A page is not a snapshot: each entry was true at some instant during the request.
-final class ObjectLister: Sendable {
-    let metadata: MetadataClient
+package final class ObjectLister: Sendable {
+    package let metadata: MetadataClient
     let archive: VersionArchive
     let lifecycleDay: LifecycleDay
-    let readThrough: ReadThrough
+    let upstream: any UpstreamSource
 
-    init(archive: VersionArchive, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
+    init(archive: VersionArchive, lifecycleDay: LifecycleDay, upstream: any UpstreamSource) {
         self.metadata = archive.metadata
         self.archive = archive
         self.lifecycleDay = lifecycleDay
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
-    func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
+    package func list(_ request: ListRequest) async throws(ClusterError) -> ListPage {
         if let snapshot = request.snapshot {
             let bucket = try await self.metadata.snapshots.bucket(request.bucket, withSnapshot: snapshot)
             await self.metadata.environment.failpoint(.readSnapshot)
@@ -43,7 +43,7 @@ final class ObjectLister: Sendable {
     }
 
     /// A page of the objects that this cluster has.
-    func storedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage {
+    package func storedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage {
         let listing = self.listing(of: bucket, name: request.bucket) {
             $0.version(at: request.snapshot ?? .max)?.withoutContent.encoded
         }
@@ -72,7 +72,7 @@ final class ObjectLister: Sendable {
     /// A listing of a bucket's keys, each with what `encode` returns for its record.
     ///
     /// Keys for which that is nil are omitted.
-    func listing(
+    package func listing(
         of bucket: BucketRecord,
         name: some BucketSelector,
         _ encode: @escaping @Sendable (ObjectRecord) -> [UInt8]?

@@ -1,36 +1,38 @@
 import Content
 import Manifests
-import MetadataClient
-import ObjectStore
+package import MetadataClient
+package import ObjectStore
 import PeerProtocol
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Deletes objects and versions.
 ///
 /// The content of deleted versions stays in the key's record, as garbage, until the garbage collector has released it.
-final class ObjectDeleter: Sendable {
+package final class ObjectDeleter: Sendable {
     /// Maximum retries per request, after collecting a key's garbage, that delete no version.
     private static let garbageRetries = 10
 
     private let metadata: MetadataClient
     private let archive: VersionArchive
     private let idempotency: Idempotency
-    private let readThrough: ReadThrough
+    private let upstream: any UpstreamSource
 
-    init(archive: VersionArchive, idempotency: Idempotency, readThrough: ReadThrough) {
+    init(archive: VersionArchive, idempotency: Idempotency, upstream: any UpstreamSource) {
         self.metadata = archive.metadata
         self.archive = archive
         self.idempotency = idempotency
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
-    func delete(_ request: DeleteRequest, in bucket: BucketRecord? = nil) async throws(ClusterError) -> DeleteResult {
+    package func delete(_ request: DeleteRequest, in bucket: BucketRecord? = nil) async throws(ClusterError)
+        -> DeleteResult
+    {
         let (target, promised) = try await self.metadata.prepare(request.name, in: bucket)
         return try await self.delete(request, at: target, promised: promised)
     }
 
-    func delete(
+    package func delete(
         _ request: DeleteRequest,
         at target: ObjectLocation,
         promised: SharedBallot?
@@ -50,7 +52,7 @@ final class ObjectDeleter: Sendable {
             $0.writeString(request.version?.description ?? "")
         }
         var promised = promised
-        if request.version ?? .null == .null, try await self.readThrough.prepare(for: request.condition, at: target) {
+        if request.version ?? .null == .null, try await self.upstream.prepare(for: request.condition, at: target) {
             promised = nil
         }
         let terms = WriteTerms(promised: promised)
@@ -151,7 +153,7 @@ final class ObjectDeleter: Sendable {
             guard (request.version == nil ? record.current : record.newest) == nil else { return nil }
             if settings.readsThrough {
                 // Clients see the source's object, so they must be able to delete it.
-                guard case .nowhere = try await self.readThrough.lookUp(target) else { return nil }
+                guard try await self.upstream.lacks(target) else { return nil }
             }
             throw error
         }

@@ -8,24 +8,21 @@ final class ObjectOpener: Sendable {
     let metadata: MetadataClient
     let manifests: ManifestStore
     let lifecycleDay: LifecycleDay
-    private let readThrough: ReadThrough
+    private let upstream: any UpstreamSource
 
-    init(manifests: ManifestStore, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
+    init(manifests: ManifestStore, lifecycleDay: LifecycleDay, upstream: any UpstreamSource) {
         self.metadata = manifests.metadata
         self.manifests = manifests
         self.lifecycleDay = lifecycleDay
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
     func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle {
         let archive = self.manifests.archive
-        do throws(ClusterError) {
-            let (target, found) = try await archive.findVersion(name, version: version)
+        if case .found(let target, let found) = try await archive.lookUp(name, version: version) {
             return self.reader(of: found, at: target)
-        } catch {
-            guard error.code == .needsUpstream else { throw error }
         }
-        if let object = try await self.readThrough.open(name, version: version) { return object }
+        if let object = try await self.upstream.open(name, version: version) { return object }
         let (target, arrived) = try await archive.findVersion(name, version: version)
         return self.reader(of: arrived, at: target)
     }

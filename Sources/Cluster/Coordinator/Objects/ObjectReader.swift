@@ -1,15 +1,15 @@
 import ChunkClient
 import Content
-import Encryption
-import Manifests
-import MetadataClient
+package import Encryption
+package import Manifests
+package import MetadataClient
 import NIOCore
 import ObjectStore
-import StoreModel
+package import StoreModel
 import Synchronization
 
 /// Reads one version of an object, whatever happens to the key meanwhile.
-final class ObjectReader: ObjectHandle, ChunkedContent {
+package final class ObjectReader: ObjectHandle, ChunkedContent {
     let manifests: ManifestStore
     let target: ObjectLocation
     let version: Version
@@ -18,7 +18,7 @@ final class ObjectReader: ObjectHandle, ChunkedContent {
     /// The key of SSE-C.
     private let customerKey: CustomerKey?
 
-    init(
+    package init(
         manifests: ManifestStore,
         target: ObjectLocation,
         version: consuming Version,

@@ -16,15 +16,15 @@ final class ObjectWriter: Sendable {
     private let idempotency: Idempotency
     private let versions: VersionWriter
     private let lifecycleDay: LifecycleDay
-    private let readThrough: ReadThrough
+    private let upstream: any UpstreamSource
 
-    init(versions: VersionWriter, lifecycleDay: LifecycleDay, readThrough: ReadThrough) {
+    init(versions: VersionWriter, lifecycleDay: LifecycleDay, upstream: any UpstreamSource) {
         self.metadata = versions.metadata
         self.manifests = versions.manifests
         self.idempotency = versions.idempotency
         self.versions = versions
         self.lifecycleDay = lifecycleDay
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
     func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
@@ -44,7 +44,7 @@ final class ObjectWriter: Sendable {
         let repeatable = attempt.map {
             PutChange.Request(.put, $0, began: self.metadata.ballots.now())
         }
-        if try await self.readThrough.prepare(for: request.condition, at: target) { promised = nil }
+        if try await self.upstream.prepare(for: request.condition, at: target) { promised = nil }
         try await self.checkEarly(request.condition, attempt: attempt, target: target, promised: promised)
 
         let admission = VersionWriter.Admission.quota(bytes: request.announcedBytes, retrying: attempt)
@@ -178,7 +178,7 @@ final class ObjectWriter: Sendable {
         var change = EditChange(version, edit, ifStill: expected)
         change.authority = try await self.admit(edit, at: target)
         let exists = WriteCondition.expects(ExpectedVersion(isRequired: true))
-        if try await self.readThrough.prepare(for: exists, at: target) {
+        if try await self.upstream.prepare(for: exists, at: target) {
             promised = nil
         }
         let isRestored =

@@ -1,9 +1,10 @@
+import ChunkClient
 import Content
 import Manifests
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Reading versions of objects.
 extension VersionArchive {
@@ -84,6 +85,46 @@ extension VersionArchive {
         return (target, try await self.version(version, of: target))
     }
 
+    /// The result of ``lookUp(_:version:)``.
+    enum Lookup {
+        case found(ObjectLocation, Version)
+        /// The bucket has an online import, and its ``UpstreamSource`` answers for the key.
+        case notImportedYet
+    }
+
+    /// Finds a version like ``findVersion(_:version:)``, for a caller that can turn to the upstream source.
+    func lookUp(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> Lookup {
+        do throws(ClusterError) {
+            let (target, found) = try await self.findVersion(name, version: version)
+            return .found(target, found)
+        } catch {
+            guard error.code == .needsUpstream else { throw error }
+            return .notImportedYet
+        }
+    }
+
+    /// Finds the source of a copy; `upstream` fetches an object that an online import has not brought yet.
+    ///
+    /// - Throws: the variants of "not found" that name a source, and the error of `check` for such an object.
+    func findSource(
+        _ name: ObjectName,
+        version: VersionName?,
+        for copy: CopyProgress,
+        upstream: any UpstreamSource,
+        check: (ObjectSummary) throws(ClusterError) -> Void
+    ) async throws(ClusterError) -> (ObjectLocation, Version) {
+        do throws(ClusterError) {
+            switch try await self.lookUp(name, version: version) {
+            case .found(let source, let found): return (source, found)
+            case .notImportedYet:
+                try await upstream.fetch(name, version: version, for: copy, check: check)
+                // The client may have given up, and written the target since.
+                try copy.check()
+                return try await self.findVersion(name, version: version)
+            }
+        } catch { throw error.ofSource }
+    }
+
     /// Reads the version and revalidates its bucket concurrently.
     private func findRevalidating(
         _ name: ObjectName,
@@ -129,7 +170,7 @@ extension ClusterError {
 
 extension Version {
     /// What clients see of the version.
-    func summary(in bucket: BucketRecord, expiry: LifecycleExpiry? = nil) -> ObjectSummary {
+    package func summary(in bucket: BucketRecord, expiry: LifecycleExpiry? = nil) -> ObjectSummary {
         var summary = ObjectSummary(
             version: self.id,
             name: self.name(in: bucket),

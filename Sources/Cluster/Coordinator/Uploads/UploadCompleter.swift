@@ -62,7 +62,7 @@ final class UploadCompleter: Sendable {
     private let redundancy: RedundancyMonitor
     private let partBytesMin: UInt64
     private let lifecycleDay: LifecycleDay
-    private let readThrough: ReadThrough
+    private let upstream: any UpstreamSource
 
     /// `partBytesMin`: see ``CoordinatorSettings/partBytesMin``.
     init(
@@ -72,7 +72,7 @@ final class UploadCompleter: Sendable {
         redundancy: RedundancyMonitor,
         partBytesMin: UInt64,
         lifecycleDay: LifecycleDay,
-        readThrough: ReadThrough
+        upstream: any UpstreamSource
     ) {
         self.metadata = materializer.metadata
         self.manifests = materializer.manifests
@@ -83,7 +83,7 @@ final class UploadCompleter: Sendable {
         self.redundancy = redundancy
         self.partBytesMin = partBytesMin
         self.lifecycleDay = lifecycleDay
-        self.readThrough = readThrough
+        self.upstream = upstream
     }
 
     func completeUpload(_ request: CompleteUploadRequest) async throws(ClusterError) -> CompleteUploadOutcome {
@@ -119,7 +119,7 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> CompleteUploadOutcome? {
         let layout = self.metadata.layouts.layout
         var plan = try await self.plan(request)
-        if plan.upload != nil, try await self.readThrough.prepare(for: request.condition, at: plan.target) {
+        if plan.upload != nil, try await self.upstream.prepare(for: request.condition, at: plan.target) {
             plan = try await self.plan(request)
         }
         plan.attempt = attempt

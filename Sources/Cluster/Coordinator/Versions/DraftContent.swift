@@ -2,19 +2,19 @@ import ChunkClient
 import Encryption
 import Manifests
 import ObjectStore
-import StoreModel
+package import StoreModel
 
 /// The content of a new version, with all that describes its bytes.
 ///
 /// The stored bytes and their encryption are one value, so that no writer can commit one without the other.
-struct DraftContent: Sendable {
+package struct DraftContent: Sendable {
     /// The bytes that clients read.
     let size: UInt64
-    var etag: String
-    var hasOpaqueETag = false
-    var checksums: [Checksum] = []
+    package var etag: String
+    package var hasOpaqueETag = false
+    package var checksums: [Checksum] = []
     /// See ``Version/parts``.
-    var parts: [PartRun] = []
+    package var parts: [PartRun] = []
     var stored: VersionContent
     /// Nil if the stored bytes are plain.
     var encryption: VersionEncryption?

@@ -1,18 +1,18 @@
-import Content
+package import Content
 import Manifests
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
 import Register
-import StoreModel
+package import StoreModel
 
 #if INJECTED_BUGS
 import Runtime
 #endif
 
 /// The version that a draft has committed.
-struct CommittedVersion {
-    let version: Version
+package struct CommittedVersion {
+    package let version: Version
     /// The earlier try of the request that added the version; nil if this try added it.
     let firstTry: RecentRequest?
 }
@@ -25,7 +25,7 @@ extension VersionDraft {
     /// The version that consists of this content.
     ///
     /// - Throws: `preconditionFailed` if it is to be the replica of other content.
-    func version(
+    package func version(
         of content: DraftContent,
         attributes: ObjectAttributes,
         modified: HybridTime,
@@ -55,7 +55,7 @@ extension VersionDraft {
     }
 
     /// The version that equals one of another key or cluster, but has these stored bytes.
-    func version(of content: DraftContent, like other: Version) -> Version {
+    package func version(of content: DraftContent, like other: Version) -> Version {
         var version = other
         version.id = self.id
         version.content = content.stored
@@ -70,7 +70,7 @@ extension VersionDraft {
     /// - Returns: the version as it was committed, by this try of `request` or by an earlier one.
     /// - Throws: `preconditionFailed`, `objectNotFound` (a condition on an absent target), `tooManyVersions`,
     ///   `bucketNotFound`, `busy`, `quorumUnavailable`, `lockNotEnabled`, `timeUnconfirmed`, `outcomeUnknown`.
-    func commit(
+    package func commit(
         _ version: Version,
         if condition: WriteCondition,
         request: PutChange.Request? = nil,
@@ -191,7 +191,7 @@ extension VersionDraft {
     /// It gets no default retention. `isNull` is nil if the bucket's versioning decides that.
     ///
     /// - Throws: `cancelled` if the move is closed, and as ``commit(_:if:request:isCopy:)``.
-    func commit(
+    package func commit(
         imported version: Version,
         isNull: Bool?,
         after origin: KeyOrigin
@@ -215,7 +215,7 @@ extension VersionDraft {
     ///
     /// - Returns: false if the key no longer has the version with that manifest.
     /// - Throws: as ``commit(imported:isNull:after:)``.
-    func replaceContent(_ lost: ManifestID, by version: Version) async throws(ClusterError) -> Bool {
+    package func replaceContent(_ lost: ManifestID, by version: Version) async throws(ClusterError) -> Bool {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
             var terms = terms
             terms.keepsOrigin = true
@@ -336,7 +336,7 @@ extension ImportChange.Outcome: AdditionOutcome {
         if case .done(let newest) = self { newest } else { nil }
     }
 
-    var refusal: WriteRefusal? {
+    package var refusal: WriteRefusal? {
         if case .refused(let refusal) = self { refusal } else { nil }
     }
 }

@@ -1,13 +1,13 @@
 import ChunkClient
-import Encryption
+package import Encryption
 import Manifests
 import MetadataClient
 import NIOCore
-import ObjectStore
+package import ObjectStore
 import PeerProtocol
 import Placement
 import Runtime
-import StoreModel
+package import StoreModel
 import Wire
 
 /// The ways in which a draft gets its content.
@@ -16,7 +16,7 @@ extension VersionDraft {
     ///
     /// `announced` is its length in bytes, if that is known. `key` encrypts it, and the manifest lists what `parts`
     /// returns once the body has ended.
-    func store(
+    package func store(
         _ body: any BodySource,
         announced: UInt64?,
         as storageClass: StorageClass,

@@ -20,7 +20,7 @@ import StoreModel
 /// then decides. Source: docs/protocol/content.md.
 ///
 /// A draft belongs to one task, and is valid only within ``VersionWriter/withDraft``.
-final class VersionDraft {
+package final class VersionDraft {
     /// The result of the draft's admission.
     struct Room {
         /// Nil if no quota applies.

@@ -1,13 +1,13 @@
 import Content
-import Manifests
-import MetadataClient
-import ObjectStore
-import StoreModel
+package import Manifests
+package import MetadataClient
+package import ObjectStore
+package import StoreModel
 
 /// Admits new versions, and lends each writer the ``VersionDraft`` through which it adds one.
-final class VersionWriter: Sendable {
+package final class VersionWriter: Sendable {
     /// What has to have room for a new version; the disks always have to.
-    enum Admission: Sendable {
+    package enum Admission: Sendable {
         /// The quotas count it with this size in bytes; with nil they count the body as it arrives.
         ///
         /// If an earlier try of the request `retrying` has used up the quota, the draft is admitted all the same, but
@@ -17,9 +17,9 @@ final class VersionWriter: Sendable {
         case diskOnly
     }
 
-    let metadata: MetadataClient
-    let manifests: ManifestStore
-    let idempotency: Idempotency
+    package let metadata: MetadataClient
+    package let manifests: ManifestStore
+    package let idempotency: Idempotency
 
     init(manifests: ManifestStore, idempotency: Idempotency) {
         self.metadata = manifests.metadata
@@ -37,7 +37,7 @@ final class VersionWriter: Sendable {
     ///   - write: Gives the draft its content, and commits it at most once.
     /// - Returns: the result of `write`.
     /// - Throws: `rollbackInProgress`, `storageFull`, `quotaExceeded` or `notReady` before `write` runs; or its error.
-    func withDraft<Value>(
+    package func withDraft<Value>(
         at target: ObjectLocation,
         admission: Admission,
         id: VersionID? = nil,

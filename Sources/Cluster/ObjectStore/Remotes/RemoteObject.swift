@@ -36,3 +36,14 @@ package struct RemoteObject: Hashable, Sendable {
         return count
     }
 }
+
+extension RemoteObject {
+    /// The ETag without its quotes; nil if there is none that headers and conditions can carry.
+    package static func etag(in text: String?) -> String? {
+        let bytes = (text ?? "").utf8.filter { $0 != UInt8(ascii: "\"") }
+        guard (1...Version.etagBytes).contains(bytes.count), bytes.allSatisfy({ (0x2D...0x7A).contains($0) }) else {
+            return nil
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}

@@ -14,6 +14,9 @@ package protocol RemoteConnector: Sendable {
 
 /// The bucket into which an import reads; no other cluster has its id.
 package struct ImportTarget: Sendable, CustomStringConvertible {
+    /// The header in which each request of an import names its target, so that the target's own cluster can refuse it.
+    package static let header = "x-triolet-import-target"
+
     /// `NAME/ID`.
     package let description: String
 

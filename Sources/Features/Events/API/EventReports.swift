@@ -1,4 +1,4 @@
-package import AdminAPI
+import AdminAPI
 import S3Gateway
 import StoreModel
 

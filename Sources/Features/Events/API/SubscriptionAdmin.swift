@@ -1,6 +1,7 @@
 import AdminAPI
+import AdminCore
 import Coordinator
-import Feed
+import Events
 import MetadataClient
 import ObjectStore
 import StoreModel
@@ -13,12 +14,14 @@ struct SubscriptionAdmin {
     private static let resendTime = Duration.seconds(5)
 
     private let store: Coordinator
+    private let feed: ChangeFeed
     private let settings: BucketSettings
     private let subscription: Subscription
 
     /// `names` are the bucket and the webhook.
-    init(_ names: [String], of admin: Administrator) async throws {
-        self.store = admin.access.store
+    init(_ names: [String], of feature: EventsFeature) async throws {
+        self.store = feature.store
+        self.feed = feature.feed
         let bucket = try NodeAccess.bucketName(names[0], kind: .unknown)
         let record = try await self.store.metadata.bucketRecord(bucket)
         guard
@@ -43,7 +46,7 @@ struct SubscriptionAdmin {
         var isAnswered = page.letters.isEmpty
         for start in stride(from: 0, to: page.letters.count, by: Self.batchLetters) {
             let batch = Array(page.letters[start...].prefix(Self.batchLetters))
-            let (sent, failure) = try await self.store.feed.deadLetters.resend(batch, to: self.subscription)
+            let (sent, failure) = try await self.feed.deadLetters.resend(batch, to: self.subscription)
             progress.removed += sent
             progress.error = failure?.description ?? progress.error
             if sent > 0 || failure?.isRefusal == true { isAnswered = true }
@@ -58,7 +61,7 @@ struct SubscriptionAdmin {
 
     func discard(after: String?) async throws -> DeadLetterProgress {
         let page = try await self.page(after: after)
-        try await self.store.feed.deadLetters.remove(page.letters.map { $0.register(for: self.subscription.id) })
+        try await self.feed.deadLetters.remove(page.letters.map { $0.register(for: self.subscription.id) })
         var progress = DeadLetterProgress()
         progress.removed = page.letters.count
         progress.next = page.next
@@ -83,7 +86,7 @@ struct SubscriptionAdmin {
     private func page(after: String?) async throws -> (letters: [DeadLetter], next: String?) {
         let marker = after.flatMap { Hexadecimal.bytes($0) }
         try AdminError.require(after == nil || marker != nil, "after (valid: the next of a response)")
-        let page = try await self.store.feed.deadLetters.list(
+        let page = try await self.feed.deadLetters.list(
             of: self.subscription.id,
             after: marker,
             limit: Limit.listEntries

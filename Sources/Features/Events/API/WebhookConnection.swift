@@ -1,15 +1,16 @@
+import CommandSupport
+import Events
 import NIOCore
 import NIOHTTP1
-import NodeSettings
 import ObjectStore
 import OutgoingHTTP
-import Runtime
+package import Runtime
 import S3Gateway
 import S3Protocol
-import StoreModel
+package import StoreModel
 
 /// Posts events to one webhook, over a pool of connections.
-final class WebhookConnection: EventSink {
+package final class WebhookConnection: EventSink {
     /// The longest time for a request and its response.
     private static let timeout = TimeAmount.seconds(10)
     private static let userAgent = "triolet/\(ProductVersion.text)"
@@ -20,7 +21,7 @@ final class WebhookConnection: EventSink {
     private let time: any TimeSource
 
     /// - Throws: if the URL or the authorities are invalid.
-    init(to webhook: WebhookRecord, region: String, time: any TimeSource) throws {
+    package init(to webhook: WebhookRecord, region: String, time: any TimeSource) throws {
         guard let url = ServerURL(webhook.url, allowsPlain: true) else { throw Failure("invalid URL") }
         self.endpoint = try HTTPEndpoint(pooledTo: url, authorities: webhook.authorities, idleTimeout: Self.timeout)
         self.target = url.target

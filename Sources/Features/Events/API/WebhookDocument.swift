@@ -1,3 +1,5 @@
+import AdminAPI
+
 /// A receiver of events: the body of `POST /v1/webhooks`.
 ///
 /// If the webhook exists, an absent field keeps its value.

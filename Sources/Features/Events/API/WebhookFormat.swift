@@ -1,5 +1,7 @@
 import Cryptography
-package import ObjectStore
+package import Events
+import ObjectStore
+import S3Gateway
 package import S3Protocol
 package import StoreModel
 

@@ -19,16 +19,17 @@ package struct ChangeFeed: Sendable {
     package let monitor: FeedMonitor
     private let dispatcher: FeedDispatcher
 
-    package init(metadata: MetadataClient, settings: FeedSettings, logger: Logger) {
-        self.webhooks = WebhookDirectory(metadata: metadata, settings: settings, logger: logger)
+    /// Without a `connector` the node delivers nothing.
+    package init(metadata: MetadataClient, connector: WebhookConnector?, settings: FeedSettings, logger: Logger) {
+        self.webhooks = WebhookDirectory(metadata: metadata, connector: connector, settings: settings, logger: logger)
         self.monitor = FeedMonitor(time: metadata.environment.time)
         self.deadLetters = DeadLetters(metadata: metadata, webhooks: self.webhooks)
         self.dispatcher = FeedDispatcher(deadLetters: self.deadLetters, monitor: self.monitor, settings: settings)
-        if settings.connect != nil { metadata.writer.dispatcher = self.dispatcher }
+        if connector != nil { metadata.writer.dispatcher = self.dispatcher }
     }
 
     package var workers: [any Worker] {
-        guard self.dispatcher.settings.connect != nil else { return [] }
+        guard self.webhooks.connector != nil else { return [] }
         return [OutboxSurvey(self.dispatcher), DeadLetterSurvey(dispatcher: self.dispatcher)]
     }
 

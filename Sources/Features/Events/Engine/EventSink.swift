@@ -1,3 +1,4 @@
+package import ObjectStore
 package import StoreModel
 
 /// An event, with all that its receiver is told.
@@ -46,9 +47,5 @@ package protocol EventSink: Sendable {
     func deliver(_ message: EventMessage) async throws(DeliveryFailure)
 }
 
-/// The cause of `busy` if too many events of the key wait (rule FEED-7).
-package struct OutboxFull: Error, CustomStringConvertible {
-    package let description = "Too many events of this key wait for a webhook of its bucket."
-
-    package init() {}
-}
+/// Creates the sink of a webhook; it throws if the webhook's URL or CA certificates are invalid.
+package typealias WebhookConnector = @Sendable (WebhookRecord) throws -> any EventSink

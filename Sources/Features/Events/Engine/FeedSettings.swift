@@ -1,10 +1,8 @@
-package import ObjectStore
+import ObjectStore
 package import StoreModel
 
 /// Settings of the delivery of events, with defaults for production.
 package struct FeedSettings: Sendable {
-    /// Makes the sink of a webhook; without it the node delivers nothing.
-    package var connect: (@Sendable (WebhookRecord) throws -> any EventSink)?
     /// The webhooks of this node's environment; they hide those of the cluster.
     package var fixedWebhooks: [String: WebhookRecord] = [:]
     /// How long an event is left to the node that has touched it; a delivery times out earlier.

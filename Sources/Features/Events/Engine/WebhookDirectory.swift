@@ -19,15 +19,17 @@ package final class WebhookDirectory: Sendable {
     }
 
     private let metadata: MetadataClient
-    private let settings: FeedSettings
+    package let connector: WebhookConnector?
+    package let settings: FeedSettings
     private let logger: Logger
     private let cache = Mutex(Cache())
     private let refreshes = SingleFlight<Bool>()
     /// Stands for each webhook that was deleted; all its deliveries fail.
     private let closed: WebhookChannel
 
-    init(metadata: MetadataClient, settings: FeedSettings, logger: Logger) {
+    init(metadata: MetadataClient, connector: WebhookConnector?, settings: FeedSettings, logger: Logger) {
         self.metadata = metadata
+        self.connector = connector
         self.settings = settings
         self.logger = logger
         self.closed = WebhookChannel(
@@ -81,7 +83,7 @@ package final class WebhookDirectory: Sendable {
         }
         for (name, record) in records.sortedByName where channels[name] == nil {
             // The same call has validated the webhook before it was stored.
-            let sink = try? self.settings.connect?(record)
+            let sink = try? self.connector?(record)
             channels[name] = WebhookChannel(
                 name,
                 record: record,

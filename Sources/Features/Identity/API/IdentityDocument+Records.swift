@@ -1,11 +1,12 @@
 import AdminAPI
+import OutgoingHTTP
 import S3Gateway
 import S3Protocol
-import StoreModel
+package import StoreModel
 
 extension IdentityDocument {
     /// All stored identities, with the client secrets of issuers.
-    init(_ identities: Identities) {
+    package init(_ identities: Identities) {
         self.init(
             policies: identities.policies.sortedByName.map { Policy(name: $0.key, $0.value) },
             users: identities.users.sortedByName.map { User($0.value) },
@@ -19,25 +20,16 @@ extension IdentityDocument {
 // MARK: - Policies
 
 extension IdentityDocument.Policy {
-    init(name: String, _ policy: StoredPolicy) {
+    package init(name: String, _ policy: StoredPolicy) {
         self.init(name: name, document: policy.text)
         self.minio = policy.isWidened ? true : nil
-    }
-}
-
-extension StoredPolicy {
-    init(checking text: String, isWidened: Bool) throws(AdminError) {
-        self.init(text, isWidened: isWidened)
-        do throws(S3Error) { try self.check() } catch {
-            throw AdminError(.invalid, "invalid policy: \(error.message)")
-        }
     }
 }
 
 // MARK: - Users and groups
 
 extension IdentityDocument.User {
-    init(_ record: UserRecord) {
+    package init(_ record: UserRecord) {
         self.init(name: record.user.name)
         self.id = record.user.id
         self.account = record.user.account
@@ -47,17 +39,8 @@ extension IdentityDocument.User {
     }
 }
 
-extension KeyUser {
-    init?(checking user: KeyReport.User) {
-        guard Self.isID(user.id), !Self.reservedIDs.contains(user.id), Self.isName(user.name),
-            Self.isAccount(user.account)
-        else { return nil }
-        self.init(id: user.id, name: user.name, account: user.account)
-    }
-}
-
 extension IdentityDocument.Group {
-    init(name: String, _ record: GroupRecord) {
+    package init(name: String, _ record: GroupRecord) {
         self.init(name: name)
         self.members = record.members
         self.policies = record.policies
@@ -67,7 +50,7 @@ extension IdentityDocument.Group {
 // MARK: - Issuers
 
 extension IdentityDocument.Issuer {
-    init(name: String, _ record: IssuerRecord) {
+    package init(name: String, _ record: IssuerRecord) {
         self.init(name: name, url: record.url)
         self.caFile = record.caFile.unlessEmpty
         self.tokenFile = record.tokenFile.unlessEmpty
@@ -98,7 +81,7 @@ extension IssuerRecord {
 // MARK: - Roles
 
 extension IdentityDocument.Role {
-    init(name: String, _ record: RoleRecord) {
+    package init(name: String, _ record: RoleRecord) {
         let trust = record.trust
         self.init(name: name, issuer: trust.issuer, audience: trust.audience, claims: trust.conditions)
         self.policies = record.policies
@@ -155,8 +138,4 @@ extension RoleRecord {
             throw AdminError(.invalid, "a role needs a claim that not every token matches, such as sub=NAME")
         }
     }
-}
-
-extension String {
-    var unlessEmpty: String? { self.isEmpty ? nil : self }
 }

@@ -1,3 +1,5 @@
+import AdminAPI
+
 /// Policies, users, groups, issuers and roles: the body of `GET` and `PUT /v1/identities`.
 ///
 /// In a request each entry creates or replaces the one with its name, and all others stay. Source:
@@ -115,14 +117,6 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         document.issuers = self.issuers?.map(\.withoutSecrets)
         return document
     }
-}
-
-/// A list of ``IdentityDocument``, as paths name it.
-package enum IdentityKind: String, Sendable, CaseIterable {
-    case policies, users, groups, issuers, roles
-
-    /// The name of one entry, and of its command.
-    package var singular: String { self == .policies ? "policy" : String(self.rawValue.dropLast()) }
 }
 
 /// Body of `PATCH /v1/identities/KIND/NAME`: changes of one user, group or role.

@@ -1,10 +1,15 @@
 import AdminAPI
+import AdminCore
 import Coordinator
 import Encryption
+import Import
+import Jobs
 import MetadataClient
 import ObjectStore
 import Placement
+import RemotesAPI
 import Runtime
+import S3Client
 import S3Gateway
 import StoreModel
 import Synchronization
@@ -28,30 +33,30 @@ struct ImportPlanner: Sendable {
 
     private let request: ImportRequest
     private let name: BucketName
-    private let access: NodeAccess
+    private let feature: ImportFeature
     private let source: RemoteBucket
     /// The settings of the bucket here; nil if it does not exist.
     private let present: BucketSettings?
 
-    init(_ request: ImportRequest, into bucket: String, access: NodeAccess) async throws {
+    init(_ request: ImportRequest, into bucket: String, of feature: ImportFeature) async throws {
         guard let name = BucketName(bucket), RemoteClient.isBucketName(request.source) else {
             throw AdminError(.invalid, "invalid bucket name: \(bucket) (an import can give it another)")
         }
         self.request = request
         self.name = name
-        self.access = access
-        let target = try await access.existingBucket(name)
+        self.feature = feature
+        let target = try await feature.access.existingBucket(name)
         self.present = target?.settings
         self.source = RemoteBucket(
             request.source,
-            client: try await access.client(
+            client: try await feature.remotes.client(
                 of: request.remote,
                 importingInto: target.map { ImportTarget(name, id: $0.id) }
             )
         )
     }
 
-    private var store: Coordinator { self.access.store }
+    private var store: Coordinator { self.feature.access.store }
     private var emptyPlan: ImportPlan {
         ImportPlan(bucket: self.name.text, source: "\(self.request.remote)/\(self.request.source)")
     }
@@ -63,11 +68,11 @@ struct ImportPlanner: Sendable {
         guard plan.obstacles.isEmpty else {
             throw AdminError(.conflict, plan.obstacles.joined(separator: " "))
         }
-        try await self.store.imports.begin(self.name, settings: settings)
+        try await self.feature.registry.begin(self.name, settings: settings)
     }
 
     /// One page of the plan; a position is whether versions are listed, and the list's cursor.
-    func plan(status: () async -> StatusReport) async throws -> ImportPlan {
+    func plan() async throws -> ImportPlan {
         var plan = self.emptyPlan
         if let after = self.request.after {
             guard let position = Hexadecimal.bytes(after), let flag = position.first else {
@@ -94,7 +99,7 @@ struct ImportPlanner: Sendable {
         }
         plan.losses.append("Owners, access lists, quotas, open uploads, and storage classes that are not here.")
         plan.warnings += try await self.warnings(about: settings)
-        plan.roomBytes = try await self.room(under: settings, status: await status())
+        plan.roomBytes = try await self.room(under: settings)
         return plan
     }
 
@@ -142,7 +147,7 @@ struct ImportPlanner: Sendable {
 
     /// The settings of the bucket once the move has begun; those that it has here stay.
     private func settings(from found: RemoteSettings, notingIn plan: inout ImportPlan) async throws -> BucketSettings {
-        let roster = try await self.access.roster()
+        let roster = try await self.feature.access.roster()
         let owner = try self.request.owner.map(roster.recordID)
         var theirs = found.settings
         try await self.chooseKey(in: &theirs, notingIn: &plan)
@@ -214,21 +219,21 @@ struct ImportPlanner: Sendable {
     /// The bucket of this cluster that has the name of the source; nil if there is none.
     private func localSource() async throws -> (name: BucketName, record: BucketRecord)? {
         guard let name = BucketName(self.request.source) else { return nil }
-        return try await self.access.existingBucket(name).map { (name, $0) }
+        return try await self.feature.access.existingBucket(name).map { (name, $0) }
     }
 
     /// Whether the source is a bucket of this cluster: it then refuses an import into itself.
     private func isSourceHere() async throws -> Bool {
         guard let (name, bucket) = try await self.localSource() else { return false }
         let own = ImportTarget(name, id: bucket.id)
-        let client = try await self.access.client(of: self.request.remote, importingInto: own)
+        let client = try await self.feature.remotes.client(of: self.request.remote, importingInto: own)
         return try await RemoteBucket(self.request.source, client: client).refusesOwnImport()
     }
 
     private func obstacle(to wanted: Upstream) async throws -> String? {
         guard let present = self.present else { return nil }
         guard let upstream = present.upstream else {
-            let isBusy = try await self.store.jobs.jobs().contains {
+            let isBusy = try await self.feature.registry.jobs.jobs().contains {
                 $0.state.isActive && [$0.definition.source.bucket, $0.definition.target?.bucket].contains(self.name)
             }
             if isBusy { return "A job works on the bucket: wait for its end." }
@@ -295,8 +300,8 @@ struct ImportPlanner: Sendable {
     }
 
     /// See ``ImportPlan/roomBytes``; compression can only add to it.
-    private func room(under settings: BucketSettings, status: StatusReport) async throws -> UInt64 {
-        let free = status.nodes.filter { $0.layout.capacityBytes > 0 }.compactMap(\.status?.freeBytes)
+    private func room(under settings: BucketSettings) async throws -> UInt64 {
+        let free = await self.feature.freeBytes()
         let code = self.store.layout?.code(of: settings)
         let (data, stored) = code.map { ($0.data, $0.width) } ?? (1, max(1, min(Limit.replicas, free.count)))
         let used =
@@ -397,18 +402,6 @@ struct ImportPlanner: Sendable {
             if plan.problems.count < ImportPlan.problemsMax {
                 plan.problems.append(KeyProblem(error, of: key))
             }
-        }
-    }
-}
-
-extension NodeAccess {
-    /// The record of a bucket; nil if there is no such bucket.
-    func existingBucket(_ name: BucketName) async throws(ClusterError) -> BucketRecord? {
-        do throws(ClusterError) {
-            return try await self.store.metadata.bucketRecord(name)
-        } catch {
-            guard error.code == .bucketNotFound else { throw error }
-            return nil
         }
     }
 }

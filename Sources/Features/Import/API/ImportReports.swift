@@ -1,16 +1,6 @@
-package import AdminAPI
+import AdminAPI
 import S3Gateway
 import StoreModel
-
-/// `GET /v1/remotes`.
-package struct RemoteList: Sendable, Codable {
-    package var remotes: [RemoteDocument]
-}
-
-/// `GET /v1/remotes/NAME/buckets`.
-package struct RemoteBucketList: Sendable, Codable {
-    package var buckets: [String]
-}
 
 /// `GET /v1/imports`.
 package struct ImportList: Sendable, Codable {

@@ -1,5 +1,8 @@
+import AccessPolicy
 package import ObjectStore
-import S3Protocol
+package import S3Client
+import S3Gateway
+package import S3Protocol
 package import StoreModel
 
 /// The settings of another store's bucket, as far as a bucket here can have them.

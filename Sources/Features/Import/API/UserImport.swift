@@ -1,7 +1,12 @@
+import AccessPolicy
 import AdminAPI
+import AdminCore
+import IdentityAPI
 import ObjectStore
+import OutgoingHTTP
 import Platform
 import S3Gateway
+import S3Protocol
 import StoreModel
 
 /// The files of `mc admin cluster iam export`; each is an object of JSON, by names.

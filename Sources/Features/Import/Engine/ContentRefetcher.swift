@@ -1,4 +1,6 @@
 import ChunkClient
+import Coordinator
+import Jobs
 import Manifests
 import MetadataClient
 import ObjectStore
@@ -42,7 +44,7 @@ struct ContentRefetcher: KeyVisitor {
         self.result.counts[.refetched] = refetched
         let (stored, count) = try await self.storedVersions()
         var lost = try await self.lost(among: stored)
-        let wanted = self.step.registry.settings.refetchesAllContent ? stored : lost
+        let wanted = self.step.imports.settings.refetchesAllContent ? stored : lost
         guard !wanted.isEmpty else { return }
         self.result.counts[.lost] = UInt64(lost.count)
 

@@ -1,3 +1,4 @@
+import Jobs
 import MetadataClient
 import ObjectStore
 import PeerProtocol

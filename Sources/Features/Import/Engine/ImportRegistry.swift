@@ -1,5 +1,7 @@
 import Content
+import Coordinator
 import Encryption
+package import Jobs
 import MetadataClient
 package import ObjectStore
 import PeerProtocol
@@ -28,7 +30,16 @@ package struct ImportRegistry: Sendable {
         case tooManyJobs
     }
 
-    let jobs: JobRegistry
+    package let jobs: JobRegistry
+    let connector: (any RemoteConnector)?
+    let settings: ImportSettings
+
+    /// `connector` reaches the sources of imports; without a connector their jobs fail.
+    package init(jobs: JobRegistry, connector: (any RemoteConnector)?, settings: ImportSettings) {
+        self.jobs = jobs
+        self.connector = connector
+        self.settings = settings
+    }
 
     private var metadata: MetadataClient { self.jobs.metadata }
     private var buckets: BucketRegistry { self.jobs.operations.buckets }
@@ -231,21 +242,6 @@ extension MetadataClient {
         return try connector.store(upstream.bucket, at: try await self.remote(upstream.remote), for: target)
     }
 
-    /// A remote with its plain secret.
-    ///
-    /// - Throws: `RemoteError`, or a `ClusterError`.
-    func remote(_ name: String) async throws -> RemoteRecord {
-        let body = try await self.read(.accessKeys).body
-        let record = try self.records.decoding(.accessKeys) { try AccessKeysRecord(body: body) }
-        guard let stored = record.remotes[name] else {
-            throw RemoteError(.sourceDenied, "the remote \(name) is deleted")
-        }
-        guard let remote = stored.decrypted(with: self.keyring.keys) else {
-            throw ClusterError(.keyUnavailable)
-        }
-        return remote
-    }
-
     func changeOrigin(of target: ObjectLocation, by change: OriginChange) async throws(ClusterError) {
         if change == .name {
             guard try await self.record(target).origin == nil else { return }
@@ -254,20 +250,6 @@ extension MetadataClient {
         try await self.change(target, WriteTerms(ignoresFreeze: true, keepsOrigin: true)) { bucket in
             if change == .name { try bucket.checkAcceptsImports() }
             return change
-        }
-    }
-}
-
-extension BucketRecord {
-    /// Refuses what would see only those keys of a live move that have arrived (rule UP-8).
-    func checkHasAllKeys() throws(ClusterError) {
-        if self.settings.readsThrough { throw ClusterError(.bucketMovesLive) }
-    }
-
-    /// Each write of an import calls this with the generation that its accept carries (rule UP-7).
-    func checkAcceptsImports() throws(ClusterError) {
-        guard self.settings.moveState == .open else {
-            throw ClusterError(.cancelled, "the move has ended")
         }
     }
 }

@@ -1,10 +1,12 @@
+import Coordinator
+package import Jobs
 import Maintenance
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Placement
 import Register
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// One step of an import between two checkpoints: one page of its present phase.
 ///
@@ -26,24 +28,24 @@ struct ImportStep: Sendable {
 
     let job: JobRecord
     let run: ImportRun
-    let registry: JobRegistry
+    let imports: ImportRegistry
     let share: JobShare
     let tally: ImportTally
     private let began: HybridTime
 
-    init(of job: JobRecord, registry: JobRegistry, share: JobShare) {
+    init(of job: JobRecord, imports: ImportRegistry, share: JobShare) {
         guard let run = job.run else { preconditionFailure("Job \(job.id) is no import.") }
         self.job = job
         self.run = run
-        self.registry = registry
+        self.imports = imports
         self.share = share
-        self.began = registry.metadata.ballots.now()
-        self.tally = ImportTally(of: job, logger: registry.logger)
+        self.began = imports.jobs.metadata.ballots.now()
+        self.tally = ImportTally(of: job, logger: imports.jobs.logger)
     }
 
     var metadata: MetadataClient { self.registry.metadata }
     var name: BucketName { self.job.definition.source.bucket }
-    private var imports: ImportRegistry { ImportRegistry(jobs: self.registry) }
+    var registry: JobRegistry { self.imports.jobs }
 
     /// Does the step, and stores the job's record.
     func advance() async throws(ClusterError) {
@@ -109,7 +111,7 @@ struct ImportStep: Sendable {
             since = min(now, HybridTime(microseconds: since.microseconds &+ worked))
         }
         let waited = Duration.microseconds(now.microseconds.elapsed(since: since.microseconds))
-        let waits = problem == .sourceUnavailable && waited < self.registry.settings.sourceOutageMax
+        let waits = problem == .sourceUnavailable && waited < self.imports.settings.sourceOutageMax
         // The page is repeated after the wait, so its keys must not count yet.
         var job = waits ? self.job : self.tally.job
         job.run?.sourceError = (error as? RemoteError)?.description ?? ""
@@ -131,7 +133,7 @@ struct ImportStep: Sendable {
             from: try await self.metadata.source(
                 of: upstream,
                 for: ImportTarget(self.name, id: bucket.id),
-                through: self.registry.settings.remotes
+                through: self.imports.connector
             )
         )
         switch self.run.phase {
@@ -253,7 +255,7 @@ struct ImportStep: Sendable {
         guard !redundancy.isScanning else {
             return self.afterSearch(self.tally.job, isComplete: false)
         }
-        if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0, !self.registry.settings.refetchesAllContent {
+        if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0, !self.imports.settings.refetchesAllContent {
             return self.afterSearch(self.tally.job, isComplete: true)
         }
         let own = try await self.imports.origins(
@@ -360,5 +362,11 @@ extension JobProblem {
         case let error as ClusterError: self = JobProblem(error)
         default: self = .internalError
         }
+    }
+}
+
+extension ImportRegistry: JobRunner {
+    package func advance(_ job: JobRecord, share: JobShare) async throws(ClusterError) {
+        try await ImportStep(of: job, imports: self, share: share).advance()
     }
 }

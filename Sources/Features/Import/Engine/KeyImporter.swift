@@ -1,4 +1,6 @@
 import Content
+import Coordinator
+import Jobs
 import Manifests
 import MetadataClient
 import ObjectStore

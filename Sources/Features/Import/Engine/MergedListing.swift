@@ -1,3 +1,4 @@
+import Coordinator
 import MetadataClient
 import ObjectStore
 import PeerProtocol
@@ -35,10 +36,12 @@ struct MergedListing {
     private let link: UpstreamLink
     private var rounds = 0
 
-    init(of bucket: BucketRecord, named name: BucketName, lister: ObjectLister) async throws(ClusterError) {
+    init(of bucket: BucketRecord, named name: BucketName, lister: ObjectLister, readThrough: ReadThrough)
+        async throws(ClusterError)
+    {
         self.bucket = bucket
         self.lister = lister
-        (self.source, self.link) = try await lister.readThrough.connect(bucket, named: name)
+        (self.source, self.link) = try await readThrough.connect(bucket, named: name)
     }
 
     private var metadata: MetadataClient { self.lister.metadata }
@@ -160,51 +163,5 @@ struct MergedListing {
             findings[group] = .doubtfulFolder
         }
         for case .commonPrefix(let group) in stored.entries { findings[group] = .folder }
-    }
-}
-
-extension ObjectLister {
-    /// The merged page of a live move; nil if the bucket has none, or not any more.
-    func mergedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage? {
-        try await self.merge(request, of: bucket).map { entries, next in
-            ListPage(
-                entries: entries.map { name, version in
-                    guard let version, let key = ObjectKey(name) else { return .commonPrefix(name) }
-                    return .object(key, version.summary(in: bucket))
-                },
-                next: next
-            )
-        }
-    }
-
-    /// The same for a list of versions, in which each key has only its null version.
-    func mergedPage(_ request: ListVersionsRequest, of bucket: BucketRecord) async throws(ClusterError) -> VersionPage?
-    {
-        let list = ListRequest(
-            bucket: request.bucket,
-            prefix: request.prefix,
-            delimiter: request.delimiter,
-            after: request.after?.name,
-            limit: request.limit
-        )
-        return try await self.merge(list, of: bucket).map { entries, next in
-            VersionPage(
-                entries: entries.map { name, version in
-                    guard let version, let key = ObjectKey(name) else { return .commonPrefix(name) }
-                    return .version(ListedVersion(key, version, isLatest: true))
-                },
-                next: next.map { .init($0) }
-            )
-        }
-    }
-
-    private func merge(
-        _ request: ListRequest,
-        of bucket: BucketRecord
-    ) async throws(ClusterError) -> (entries: [MergedListing.Entry], next: [UInt8]?)? {
-        guard bucket.settings.readsThrough, request.snapshot == nil, request.limit > 0 else { return nil }
-        var listing = try await MergedListing(of: bucket, named: request.bucket.name, lister: self)
-        let page = try await listing.page(request)
-        return try await self.readThrough.isStillLive(bucket, name: request.bucket) ? page : nil
     }
 }

@@ -1,10 +1,11 @@
-import ChunkClient
-import Logging
+package import ChunkClient
+package import Coordinator
+package import Logging
 import Manifests
-import MetadataClient
-import ObjectStore
+package import MetadataClient
+package import ObjectStore
 import Runtime
-import StoreModel
+package import StoreModel
 import Synchronization
 
 /// Lets the source of a live move answer for the keys that are still untouched here.
@@ -18,7 +19,7 @@ import Synchronization
 /// request. Only its own "no such key" makes that key absent.
 ///
 /// Source: docs/protocol/imports.md, "Live moves".
-final class ReadThrough: Sendable {
+package final class ReadThrough: UpstreamSource {
     /// How long a read waits for the import of a short object, before it reads the source instead.
     private static let readPatience = Duration.seconds(5)
     /// How long a copy waits for its source; the gateway keeps its client waiting meanwhile.
@@ -40,7 +41,7 @@ final class ReadThrough: Sendable {
     /// A new key of a remote takes effect when these have expired.
     private let sources = Mutex(BoundedCache<BucketID, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1)))
 
-    init(versions: VersionWriter, connector: (any RemoteConnector)?, logger: Logger) {
+    package init(versions: VersionWriter, connector: (any RemoteConnector)?, logger: Logger) {
         self.versions = versions
         self.connector = connector
         self.logger = logger
@@ -50,10 +51,7 @@ final class ReadThrough: Sendable {
 
     // MARK: - What requests need
 
-    /// Opens an object whose read has failed with `needsUpstream`.
-    ///
-    /// - Returns: nil if the key's record answers by now.
-    func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject? {
+    package func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> (any ObjectHandle)? {
         guard let object = try await self.object(name, version: version) else { return nil }
         // Without an ETag of the source only the import can compute one.
         guard object.remote.etag != nil else {
@@ -69,39 +67,20 @@ final class ReadThrough: Sendable {
         return nil
     }
 
-    /// Finds the source of a copy, and imports it first if `check` allows the copy (rule UP-3).
-    ///
-    /// - Throws: the variants of "not found" that name a source.
-    func findSource(
+    package func fetch(
         _ name: ObjectName,
         version: VersionName?,
         for copy: CopyProgress,
         check: (ObjectSummary) throws(ClusterError) -> Void
-    ) async throws(ClusterError) -> (ObjectLocation, Version) {
-        let archive = self.versions.manifests.archive
-        do throws(ClusterError) {
-            return try await archive.findVersion(name, version: version)
-        } catch {
-            guard error.code == .needsUpstream else { throw error.ofSource }
-        }
-        do throws(ClusterError) {
-            if let object = try await self.object(name, version: version) {
-                if object.remote.etag != nil { try check(object.summary) }
-                try await object.bringHere(within: Self.copyPatience, for: copy)
-            }
-            // The client may have given up, and written the target since.
-            try copy.check()
-            return try await archive.findVersion(name, version: version)
-        } catch { throw error.ofSource }
+    ) async throws(ClusterError) {
+        guard let object = try await self.object(name, version: version) else { return }
+        if object.remote.etag != nil { try check(object.summary) }
+        try await object.bringHere(within: Self.copyPatience, for: copy)
     }
 
-    /// Returns once the key's record can decide the condition of a write (rule UP-3).
-    ///
-    /// - Returns: whether what was read of that record before may be out of date.
-    /// - Throws: the refusal, without an import, if the source's object fails the condition.
-    @discardableResult
-    func prepare(for condition: WriteCondition, at target: ObjectLocation) async throws(ClusterError) -> Bool {
-        guard condition != .none, target.bucket.settings.readsThrough else { return false }
+    package func fetch(toDecide condition: WriteCondition, at target: ObjectLocation) async throws(ClusterError) -> Bool
+    {
+        precondition(target.bucket.settings.readsThrough, "The store asks only during an online import.")
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.conditionIgnoresSource) { return false }
         #endif
@@ -114,6 +93,21 @@ final class ReadThrough: Sendable {
         }
         try await object.bringHere(within: UpstreamLink.timeout)
         return true
+    }
+
+    package func lacks(_ target: ObjectLocation) async throws(ClusterError) -> Bool {
+        if case .nowhere = try await self.lookUp(target) { true } else { false }
+    }
+
+    package func mergedPage(
+        _ request: ListRequest,
+        of bucket: BucketRecord,
+        lister: ObjectLister
+    ) async throws(ClusterError) -> (entries: [(name: [UInt8], version: Version?)], next: [UInt8]?)? {
+        var listing = try await MergedListing(of: bucket, named: request.bucket.name, lister: lister, readThrough: self)
+        let page = try await listing.page(request)
+        assert(page.entries.count <= request.limit, "A merged page keeps the limit of its request.")
+        return try await self.isStillLive(bucket, name: request.bucket) ? page : nil
     }
 
     // MARK: - Asking the source

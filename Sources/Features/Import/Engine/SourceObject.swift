@@ -1,5 +1,6 @@
 import ChunkClient
 import Content
+import Coordinator
 import Encryption
 import MetadataClient
 import NIOCore

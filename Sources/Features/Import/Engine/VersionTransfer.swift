@@ -1,4 +1,5 @@
 import Content
+import Coordinator
 import Encryption
 import MetadataClient
 import NIOCore

@@ -1,5 +1,8 @@
+import AccessPolicy
+package import Jobs
 package import ObjectStore
 import Runtime
+package import S3Gateway
 import S3Protocol
 package import StoreModel
 import Synchronization
@@ -217,7 +220,7 @@ extension PolicyContext {
 
 extension JobSender {
     /// Also keeps the token of a session, which signs nothing without its secret key.
-    init?(accessKey: String, of user: S3User, context: [Attribute] = []) {
+    package init?(accessKey: String, of user: S3User, context: [Attribute] = []) {
         let token = user.session.map {
             [Attribute(name: SecurityToken.header, value: $0.token.revealed)]
         }

@@ -1,35 +1,44 @@
+import AccessPolicy
+import Jobs
 import NIOHTTP1
 import ObjectStore
+import S3Gateway
 import S3Protocol
 import StoreModel
 
 // swift-format-ignore
 /// Operations on jobs, which S3 does not have: docs/reference/jobs.md.
-extension S3Operation {
-    static let ofJobs: [S3Operation] = [.startJob, .getJobs, .cancelJob]
+extension JobOperations {
+    var operations: [S3Operation] { [self.startJob, self.getJobs, self.cancelJob] }
 
     /// The handler authorizes the listing of the source; the job authorizes each key.
-    static let startJob = S3Operation(
-        "StartJob", route: .bucket(.POST, JobOperations.subresource), action: "s3:ListBucket",
-        authority: .bucket(.read), effect: .none, traits: [.authorizedByHandler]
-    ) { gateway, request, _ throws(S3Error) in
-        try await gateway.jobs.start(request)
+    private var startJob: S3Operation {
+        S3Operation(
+            "StartJob", route: .bucket(.POST, JobOperations.subresource), action: "s3:ListBucket",
+            authority: .bucket(.read), effect: .none, traits: [.authorizedByHandler, .keepsAttributes]
+        ) { _, request, _ throws(S3Error) in
+            try await self.start(request)
+        }
     }
 
-    static let getJobs = S3Operation(
-        "GetJobs",
-        route: Route(resource: .service, method: .GET, subresource: JobOperations.subresource),
-        action: "s3:GetJobs", authority: .authenticatedUsers, effect: .none
-    ) { gateway, request, _ throws(S3Error) in
-        try await gateway.jobs.get(request)
+    private var getJobs: S3Operation {
+        S3Operation(
+            "GetJobs",
+            route: .service(.GET, JobOperations.subresource),
+            action: "s3:GetJobs", authority: .authenticatedUsers, effect: .none
+        ) { _, request, _ throws(S3Error) in
+            try await self.get(request)
+        }
     }
 
-    static let cancelJob = S3Operation(
-        "CancelJob",
-        route: Route(resource: .service, method: .DELETE, subresource: JobOperations.subresource),
-        action: "s3:CancelJob", authority: .authenticatedUsers, effect: .none
-    ) { gateway, request, _ throws(S3Error) in
-        try await gateway.jobs.cancel(request)
+    private var cancelJob: S3Operation {
+        S3Operation(
+            "CancelJob",
+            route: .service(.DELETE, JobOperations.subresource),
+            action: "s3:CancelJob", authority: .authenticatedUsers, effect: .none
+        ) { _, request, _ throws(S3Error) in
+            try await self.cancel(request)
+        }
     }
 }
 
@@ -39,10 +48,10 @@ final class JobOperations: StoreClient {
     static let subresource = "triolet-job"
 
     let store: any ObjectStore
-    private let jobs: (any JobStore)?
+    private let jobs: JobRegistry
     private let credentials: any Credentials
 
-    init(store: any ObjectStore, jobs: (any JobStore)?, credentials: any Credentials) {
+    init(store: any ObjectStore, jobs: JobRegistry, credentials: any Credentials) {
         self.store = store
         self.jobs = jobs
         self.credentials = credentials
@@ -68,10 +77,9 @@ final class JobOperations: StoreClient {
         )
 
         let subject = ErrorSubject(bucket: definition.target?.bucket.text, sourceBucket: request.bucket.text)
-        let jobs = try self.jobStore()
         let earlier = request.target[Self.subresource] == "" ? nil : try await self.job(request)
         let started = try await self.withS3Errors(subject) { () throws(ClusterError) in
-            try await jobs.start(definition, in: request.authorizedBucket, for: sender, following: earlier)
+            try await self.jobs.start(definition, in: request.authorizedBucket, for: sender, following: earlier)
         }
         return await self.response(try started.mapError { S3Error($0) }.get())
     }
@@ -98,33 +106,27 @@ final class JobOperations: StoreClient {
         if let own = request.sender.user?.role?.name, let role = job.sender.role, role != own {
             throw S3Error(.accessDenied, "The job was started in another role.")
         }
-        let jobs = try self.jobStore()
         guard job.sender != .administrator else {
             throw S3Error(.accessDenied, "Only the admin API can cancel a job that it has started.")
         }
         let cancelled = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
-            try await request.rights.confirm()
-            return try await jobs.cancel(job.id)
+            try await request.confirmPermissions()
+            return try await self.jobs.cancel(job.id)
         }
         return await self.response(cancelled ?? job)
     }
 
-    private func jobStore() throws(S3Error) -> any JobStore {
-        guard let jobs = self.jobs else { throw .notImplemented("A job") }
-        return jobs
-    }
-
     private func visibleJobs(_ request: GatewayRequest) async throws(S3Error) -> [JobRecord] {
-        let jobs = try self.jobStore()
         let all = try await self.withS3Errors(ErrorSubject()) { () throws(ClusterError) in
-            try await jobs.jobs()
+            try await self.jobs.jobs()
         }
         guard case .user(let verified, _) = request.sender, let user = request.sender.user else { return [] }
         let context = try request.policyContext(version: nil)
+        let action = self.getJobs
         let rules = IdentityRules(policies: user.rules.policies)
         var budget = PolicyBudget(steps: PolicyBudget.requestSteps / 4)
         return all.filter { job in
-            guard Authorizer.allows(user, .getJobs, onPropertyOf: job.sender.user) else { return false }
+            guard Authorizer.allows(user, action, onPropertyOf: job.sender.user) else { return false }
             // The other jobs of the user may concern keys that are outside the sender's boundaries.
             let isOwn = job.sender.accessKey == verified.accessKey
             guard isOwn || user.rules.boundaries.isEmpty else { return false }

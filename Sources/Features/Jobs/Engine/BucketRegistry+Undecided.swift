@@ -1,7 +1,8 @@
 import Content
+import Coordinator
 import MetadataClient
-import ObjectStore
-import StoreModel
+package import ObjectStore
+package import StoreModel
 
 /// Marks the buckets in which an absent node may have a write of a job that no other node knows.
 ///
@@ -10,7 +11,7 @@ extension BucketRegistry {
     /// Sets ``BucketRecord/undecidedBelow`` of the bucket to which a job adds objects.
     ///
     /// - Precondition: the job's record already stops the runner in question (rule JOB-6).
-    func markUndecidedWrites(of job: JobRecord) async throws(ClusterError) {
+    package func markUndecidedWrites(of job: JobRecord) async throws(ClusterError) {
         guard job.definition.operation != .delete else { return }
         do throws(ClusterError) {
             for _ in 0..<Self.attemptsMax {
@@ -32,7 +33,7 @@ extension BucketRegistry {
     /// Decides the writes of a marked bucket, and removes the mark.
     ///
     /// - Throws: `snapshotUnavailable` while a node is absent, or the layout changes.
-    func decideWrites(in name: BucketName) async throws(ClusterError) {
+    package func decideWrites(in name: BucketName) async throws(ClusterError) {
         guard let bucket = try await self.existingBucket(name), let generation = bucket.undecidedBelow,
             bucket.state == .active
         else { return }

@@ -6,7 +6,7 @@ import StoreModel
 import Synchronization
 
 /// Finds out whether any node has requests of clients, to which jobs yield.
-final class ClientActivity: Sendable {
+package final class ClientActivity: Sendable {
     /// How long a request counts as activity.
     private static let window = Duration.milliseconds(500)
     /// The shortest time between two questions to the other nodes.
@@ -27,11 +27,8 @@ final class ClientActivity: Sendable {
         self.local = local
     }
 
-    /// Records a request of a client on this node.
-    func recordRequest() { self.local.recordRequest(at: self.metadata.environment.time.now) }
-
     /// Whether a client was active lately, as far as is known; asks the others in the background.
-    func areClientsActive() -> Bool {
+    package func areClientsActive() -> Bool {
         let now = self.metadata.environment.time.now
         let (isDue, activeUntil) = self.state.withLock { state in
             let isDue = state.polled.map { now.elapsed(since: $0) >= Self.pollInterval } ?? true

@@ -1,12 +1,12 @@
 import ChunkClient
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Runtime
 import StoreModel
 import Synchronization
 
 /// What the tasks of one page of a job share: the sender's rights, limits, and whether to stop.
-final class JobControl: WritingJob {
+package final class JobControl: WritingJob {
     /// Why the work on a page ends early.
     enum Stop: Hashable, Sendable {
         case cancelled
@@ -136,7 +136,7 @@ final class JobControl: WritingJob {
     }
 
     /// - Throws: `cancelled` if the work is to stop.
-    func check() throws(ClusterError) {
+    package func check() throws(ClusterError) {
         if self.reasonToStop != nil { throw ClusterError(.cancelled) }
     }
 

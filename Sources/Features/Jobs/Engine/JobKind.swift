@@ -1,13 +1,14 @@
-import MetadataClient
-import ObjectStore
-import StoreModel
+package import Coordinator
+package import MetadataClient
+package import ObjectStore
+package import StoreModel
 
 /// One kind of job: which keys it visits, and what it does with each.
 ///
 /// ``JobWorker`` does all that jobs have in common: turns, checkpoints, takeovers and progress. Every call may be
-/// repeated, and may run on two nodes at once. A new kind is a type and a line in ``JobDefinition/Operation/kind``.
-/// Source: docs/protocol/jobs.md.
-protocol JobKind: Sendable {
+/// repeated, and may run on two nodes at once. A new kind is a type and a line in
+/// `NodeFeatures.runner(for:authority:)`. Source: docs/protocol/jobs.md.
+package protocol JobKind: Sendable {
     /// Reads the job's buckets and the rights of its sender; a problem ends the job.
     static func basis(
         of job: JobRecord,
@@ -46,47 +47,40 @@ protocol JobKind: Sendable {
 }
 
 extension JobKind {
-    static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {}
+    package static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {}
 
-    func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? { nil }
-}
-
-extension JobDefinition.Operation {
-    /// Nil for an import, whose keys are those of another store: see ``ImportStep``.
-    var kind: (any JobKind.Type)? {
-        switch self {
-        case .copy, .move, .delete: PrefixJob.self
-        case .rollback: RollbackJob.self
-        case .fork: ForkJob.self
-        case .import: nil
-        }
-    }
+    package func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? { nil }
 }
 
 /// The present state of a job's buckets, and of its sender's rights.
-struct JobBasis: Sendable {
+package struct JobBasis: Sendable {
     /// A job without a target has its source as both.
     let buckets: (source: BucketRecord, target: BucketRecord)
     let rights: any JobRights
+
+    package init(buckets: (source: BucketRecord, target: BucketRecord), rights: any JobRights) {
+        self.buckets = buckets
+        self.rights = rights
+    }
 }
 
 /// What a job works with during one step.
-struct JobContext: Sendable {
-    let job: JobRecord
-    let buckets: (source: BucketRecord, target: BucketRecord)
-    let control: JobControl
-    let authority: any JobAuthority
-    let operations: ClientOperations
+package struct JobContext: Sendable {
+    package let job: JobRecord
+    package let buckets: (source: BucketRecord, target: BucketRecord)
+    package let control: JobControl
+    package let authority: any JobAuthority
+    package let operations: ClientOperations
 
-    var metadata: MetadataClient { self.operations.versions.metadata }
+    package var metadata: MetadataClient { self.operations.versions.metadata }
 
     /// The location of a key in the source's bucket.
-    func source(_ key: ObjectKey) -> ObjectLocation {
+    package func source(_ key: ObjectKey) -> ObjectLocation {
         ObjectLocation(name: ObjectName(self.job.source, key), bucket: self.buckets.source, job: self.control)
     }
 
     /// The location of a key in the target's bucket.
-    func target(_ key: ObjectKey) -> ObjectLocation {
+    package func target(_ key: ObjectKey) -> ObjectLocation {
         ObjectLocation(name: ObjectName(self.job.target, key), bucket: self.buckets.target, job: self.control)
     }
 }

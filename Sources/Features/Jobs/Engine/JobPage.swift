@@ -1,8 +1,11 @@
-import ObjectStore
-import StoreModel
+package import Coordinator
+import MetadataClient
+package import ObjectStore
+import PeerProtocol
+package import StoreModel
 
 /// The next keys of a job, in order.
-struct JobPage: Sendable {
+package struct JobPage: Sendable {
     struct Entry: Sendable {
         let key: ObjectKey
         /// One key, with the size of its object, or of all its versions if the job includes them.
@@ -43,14 +46,14 @@ struct JobPage: Sendable {
     }
 
     /// Adds the keys that have an object.
-    mutating func addObjects(_ request: ListRequest, lister: ObjectLister) async throws(ClusterError) {
+    package mutating func addObjects(_ request: ListRequest, lister: ObjectLister) async throws(ClusterError) {
         let page = try await lister.list(request)
         for case .object(let key, let object) in page.entries { self.add(key, bytes: object.size) }
         self.next = page.next
     }
 
     /// Adds the keys that differ from a snapshot.
-    mutating func addChanges(
+    package mutating func addChanges(
         since snapshot: JobSnapshot,
         _ request: ListRequest,
         lister: ObjectLister
@@ -115,5 +118,27 @@ struct JobPage: Sendable {
             self.entries.append(Entry(key: key, count: KeyCount(keys: 1)))
         }
         self.entries[self.entries.count - 1].count += KeyCount(bytes: bytes)
+    }
+}
+
+extension ObjectLister {
+    /// A page of the keys that a rollback to a snapshot changes.
+    package func changes(
+        since snapshot: JobSnapshot,
+        _ request: ListRequest
+    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?) {
+        let bucket = try await self.metadata.bucketRecord(request.bucket)
+        let page = try await self.listing(of: bucket, name: request.bucket) {
+            $0.difference(from: snapshot.generation)?.encoded
+        }.entries(
+            .changed(bucket.id, snapshot.generation, prefix: request.prefix),
+            after: request.after,
+            limit: request.limit
+        )
+        var keys: [(key: ObjectKey, difference: KeyDifference)] = []
+        for case .row(.object(_, let key), let body) in page.entries {
+            keys.append((key, try decoding { try KeyDifference(decoding: body) }))
+        }
+        return (keys, page.next)
     }
 }

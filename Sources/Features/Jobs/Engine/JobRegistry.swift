@@ -1,6 +1,7 @@
 import Content
-import Logging
-import MetadataClient
+package import Coordinator
+package import Logging
+package import MetadataClient
 package import ObjectStore
 import PeerProtocol
 import Register
@@ -11,7 +12,7 @@ import Synchronization
 /// The jobs of the cluster, which are one register; ``JobWorker`` runs them.
 ///
 /// Source: docs/protocol/jobs.md.
-package final class JobRegistry: JobStore {
+package final class JobRegistry: Sendable {
     private struct Alarm {
         /// Ends the pause in progress.
         var sleeper: AsyncStream<Void>.Continuation?
@@ -19,26 +20,31 @@ package final class JobRegistry: JobStore {
         var isSet = false
     }
 
-    let metadata: MetadataClient
-    let operations: ClientOperations
-    let activity: ClientActivity
-    let settings: JobSettings
-    let logger: Logger
+    package let metadata: MetadataClient
+    package let operations: ClientOperations
+    package let activity: ClientActivity
+    package let settings: JobSettings
+    package let logger: Logger
     private let alarm = Mutex(Alarm())
 
-    init(operations: ClientOperations, activity: ClientActivity, settings: JobSettings, logger: Logger) {
+    package init(store: Coordinator, settings: JobSettings, logger: Logger) {
         self.logger = logger
-        self.metadata = operations.versions.metadata
-        self.operations = operations
-        self.activity = activity
+        self.metadata = store.metadata
+        self.operations = store.operations
+        self.activity = ClientActivity(metadata: store.metadata, local: store.inFlightOperations)
         self.settings = settings
     }
 
-    /// The background job that runs jobs on this node, with the rights that `authority` finds.
-    package func worker(authority: any JobAuthority) -> any Worker {
-        JobWorker(registry: self, authority: authority)
+    /// The worker that runs jobs on this node; `runner` returns the runner of an operation.
+    package func worker(runner: @escaping @Sendable (JobDefinition.Operation) -> any JobRunner) -> any Worker {
+        JobWorker(registry: self, runner: runner)
     }
 
+    /// Creates a job, which runs until it ends whatever happens to this node.
+    ///
+    /// With `earlier` it counts as started when that job did, and so spares all writes since then.
+    ///
+    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after `outcomeUnknown` it may run.
     package func start(
         _ definition: JobDefinition,
         in bucket: some BucketSelector,
@@ -78,7 +84,7 @@ package final class JobRegistry: JobStore {
     }
 
     /// Creates the record of a job that has been checked, with this node as its runner.
-    func create(
+    package func create(
         _ definition: JobDefinition,
         as id: JobID? = nil,
         for sender: JobSender,
@@ -99,7 +105,7 @@ package final class JobRegistry: JobStore {
     }
 
     /// Stores the record of a new job, unless too many are active.
-    func create(_ job: JobRecord) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
+    package func create(_ job: JobRecord) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
         defer { self.wake() }
         switch try await self.metadata.writer.change(.jobs, JobsChange.create(job)).outcome {
         case .stored(let job): return .success(job)
@@ -110,10 +116,14 @@ package final class JobRegistry: JobStore {
         }
     }
 
+    /// The active jobs and the last ended ones, oldest first.
     package func jobs() async throws(ClusterError) -> [JobRecord] {
         try await self.metadata.jobs()
     }
 
+    /// Asks an active job to stop; what it has done stays.
+    ///
+    /// - Returns: nil if the job is unknown.
     package func cancel(_ id: JobID) async throws(ClusterError) -> JobRecord? {
         guard self.metadata.clusterFormat >= .second else { return nil }
         return try await self.change(.cancel(id))
@@ -123,7 +133,7 @@ package final class JobRegistry: JobStore {
     ///
     /// - Returns: the job as stored; nil if another node runs it by now.
     @discardableResult
-    func update(_ job: JobRecord) async throws(ClusterError) -> JobRecord? {
+    package func update(_ job: JobRecord) async throws(ClusterError) -> JobRecord? {
         var job = job
         job.updated = max(job.updated, self.metadata.ballots.now())
         return try await self.change(.update(job))
@@ -161,4 +171,20 @@ package final class JobRegistry: JobStore {
         }
         sleeper?.finish()
     }
+}
+
+/// Why a job was not created.
+package enum JobRefusal: Error, Hashable, Sendable {
+    /// A key can be both a source and a target.
+    case overlap
+    /// Old versions are to be copied, and the target's bucket does not keep versions.
+    case targetNotVersioned
+    /// The user has ``Limit/userJobs`` active jobs.
+    case userLimit
+    /// The cluster has too many active jobs.
+    case clusterLimit
+    /// Another rollback writes to the bucket.
+    case conflict
+    /// A member runs release 0.2.0.
+    case olderRelease
 }

@@ -1,4 +1,4 @@
-package import ObjectStore
+import ObjectStore
 import StoreModel
 
 /// Settings of jobs, with defaults for production.
@@ -11,14 +11,6 @@ package struct JobSettings: Sendable {
     package var takeoverDelay = Duration.seconds(5)
     /// The pause before keys with a transient error are tried again; it doubles each time.
     package var retryPause = Duration.milliseconds(100)
-    /// How long an import waits for a source that does not answer, before its job fails.
-    package var sourceOutageMax = Duration.seconds(24 * 3_600)
-    /// Whether imports fetch all content again, as if it were lost.
-    ///
-    /// Only the simulation sets this, since its faults never lose content.
-    package var refetchesAllContent = false
-    /// Reaches the sources of imports; without it their jobs fail.
-    package var remotes: (any RemoteConnector)?
 
     package init() {}
 }

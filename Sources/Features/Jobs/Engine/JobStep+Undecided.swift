@@ -1,5 +1,6 @@
+import Coordinator
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Runtime
 import StoreModel
 
@@ -112,7 +113,7 @@ extension JobRecord {
     }
 
     /// The bucket to which the job copies; its source if it has no other.
-    var target: BucketReference {
+    package var target: BucketReference {
         self.definition.target.map { BucketReference($0.bucket, id: self.targetBucket) } ?? self.source
     }
 

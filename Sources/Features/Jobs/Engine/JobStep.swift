@@ -1,3 +1,4 @@
+import Coordinator
 import MetadataClient
 import ObjectStore
 import Runtime

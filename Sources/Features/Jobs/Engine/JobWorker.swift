@@ -27,7 +27,7 @@ struct JobWorker: Worker {
 
     let name = "run-jobs"
     let registry: JobRegistry
-    let authority: any JobAuthority
+    let runner: @Sendable (JobDefinition.Operation) -> any JobRunner
     /// The revision of each active job of another node, and since when this node sees it.
     private var seen: [JobID: (revision: UInt64, since: MonotonicInstant)] = [:]
     /// The steps in progress: one for each job of this node, so about ``Limit/activeJobs`` at most.
@@ -35,9 +35,9 @@ struct JobWorker: Worker {
     /// The last failure of a job, until that job has a successful step or has left this node.
     private var stuck: (job: JobID, failure: WorkFailure)?
 
-    init(registry: JobRegistry, authority: any JobAuthority) {
+    init(registry: JobRegistry, runner: @escaping @Sendable (JobDefinition.Operation) -> any JobRunner) {
         self.registry = registry
-        self.authority = authority
+        self.runner = runner
     }
 
     private var metadata: MetadataClient { self.registry.metadata }
@@ -79,18 +79,12 @@ struct JobWorker: Worker {
 
     private mutating func start(_ job: JobRecord, share: JobShare) {
         let registry = self.registry
-        let authority = self.authority
+        let runner = self.runner(job.definition.operation)
         let environment = self.metadata.environment
         let ending = Ending()
         let task = environment.background.run {
             let result = await outcome { () throws(ClusterError) in
-                guard let type = job.definition.operation.kind else {
-                    return try await ImportStep(of: job, registry: registry, share: share).advance()
-                }
-                let sender = EventSender(principal: job.sender.accessKey)
-                try await sender.acting { () throws(ClusterError) in
-                    try await JobStep(type: type, registry: registry, authority: authority, share: share).advance(job)
-                }
+                try await runner.advance(job, share: share)
             }
             if case .failure = result {
                 await environment.time.sleep(for: registry.settings.interval)

@@ -1,8 +1,9 @@
 import Content
+import Coordinator
 import Manifests
-import MetadataClient
-import ObjectStore
-import StoreModel
+package import MetadataClient
+package import ObjectStore
+package import StoreModel
 
 /// The versions of a source's key that a job works on; only the newest one is held in memory.
 struct KeyHistory: Sendable {
@@ -63,7 +64,7 @@ extension VersionArchive {
     private static let versionsPerRead = 250
 
     /// Maps about `limit` versions of a key, newest first; from the newest on if `after` is nil.
-    func versions<Value>(
+    package func versions<Value>(
         of location: ObjectLocation,
         after: Version?,
         limit: Int,

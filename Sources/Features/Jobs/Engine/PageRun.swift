@@ -1,12 +1,12 @@
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Runtime
 import StoreModel
 
 /// Works through one page of a job: in batches, with retries, and yielding to clients.
-struct PageRun: Sendable {
+package struct PageRun: Sendable {
     /// Tries of a key with transient errors; the pauses between them add up to 25 seconds.
-    static let triesMax = 9
+    package static let triesMax = 9
 
     let registry: JobRegistry
     let job: JobRecord
@@ -96,7 +96,7 @@ struct PageRun: Sendable {
 
 extension JobProblem {
     /// The problem of a key whose operation has failed with this error.
-    init(_ error: ClusterError) {
+    package init(_ error: ClusterError) {
         switch error.code {
         case .quotaExceeded: self = .quotaExceeded
         case .storageFull: self = .storageFull
@@ -118,7 +118,7 @@ extension JobProblem {
     }
 
     /// Whether the following keys would fail in the same way.
-    var endsJob: Bool {
+    package var endsJob: Bool {
         [.quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot, .rollbackInProgress]
             .contains(self)
     }

@@ -1,18 +1,19 @@
 import Content
+package import Coordinator
 import Manifests
 import MetadataClient
-import ObjectStore
+package import ObjectStore
 import Runtime
-import StoreModel
+package import StoreModel
 
 /// Copies, moves or deletes the keys of a prefix, by conditional writes.
 ///
 /// Each call may be repeated, and may run on two nodes at once: the rules JOB-1 to JOB-4 of docs/protocol/jobs.md
 /// depend on the keys alone, not on the record of the job.
-final class PrefixJob: JobKind {
+package final class PrefixJob: JobKind {
     private let context: JobContext
 
-    init(_ context: JobContext) { self.context = context }
+    package init(_ context: JobContext) { self.context = context }
 
     private var job: JobRecord { self.context.job }
     private var definition: JobDefinition { self.context.job.definition }
@@ -21,10 +22,10 @@ final class PrefixJob: JobKind {
     private var metadata: MetadataClient { self.context.metadata }
     private var manifests: ManifestStore { self.operations.versions.manifests }
 
-    var consumesKeys: Bool { self.definition.operation != .copy }
-    var reportsSkippedKeys: Bool { self.definition.operation == .move }
+    package var consumesKeys: Bool { self.definition.operation != .copy }
+    package var reportsSkippedKeys: Bool { self.definition.operation == .move }
 
-    static func basis(
+    package static func basis(
         of job: JobRecord,
         operations: ClientOperations,
         authority: any JobAuthority
@@ -53,7 +54,7 @@ final class PrefixJob: JobKind {
         ).map { JobBasis(buckets: (source, target), rights: $0) }
     }
 
-    static func list(
+    package static func list(
         _ request: ListRequest,
         of job: JobRecord,
         into page: inout JobPage,
@@ -66,7 +67,7 @@ final class PrefixJob: JobKind {
         }
     }
 
-    func execute(_ key: ObjectKey) async throws {
+    package func execute(_ key: ObjectKey) async throws {
         do {
             try await self.process(key, versionsMax: KeyHistory.shortVersionsMax)
         } catch JobProblem.tooManyVersions {

@@ -1,13 +1,14 @@
+import CommandSupport
 import NIOCore
 import NIOHTTP1
-import NodeSettings
 import ObjectStore
-import OutgoingHTTP
+package import OutgoingHTTP
+import S3Client
 import S3Gateway
 import S3Protocol
 
 /// Sends the requests of imports and of replication to another store, over a pool of connections.
-struct RemoteConnection: RemoteTransport {
+package struct RemoteConnection: RemoteTransport {
     /// The longest time for the head of a response, and without a byte of its body.
     private static let timeout = TimeAmount.seconds(60)
 
@@ -24,7 +25,7 @@ struct RemoteConnection: RemoteTransport {
     private let endpoint: HTTPEndpoint
 
     /// - Throws: if `authorities` is neither empty nor PEM.
-    init(to url: ServerURL, authorities: String) throws {
+    package init(to url: ServerURL, authorities: String) throws {
         self.endpoint = try HTTPEndpoint(pooledTo: url, authorities: authorities, idleTimeout: Self.timeout)
     }
 
@@ -55,18 +56,6 @@ struct RemoteConnection: RemoteTransport {
             headers: head.headers.map { HeaderField($0.name, $0.value) }
         ) {
             request.method == .head ? nil : try await body.parts.next()
-        }
-    }
-}
-
-extension HTTPEndpoint {
-    /// A server that an administrator has named; empty `authorities` stand for those of the system.
-    init(pooledTo url: ServerURL, authorities: String, idleTimeout: TimeAmount) throws {
-        self.init(HTTPOrigin(host: url.host, port: url.port))
-        self.idleTimeout = idleTimeout
-        self.reusesConnections = true
-        if url.isSecure {
-            try self.useTLS(trusting: authorities.isEmpty ? nil : Array(authorities.utf8))
         }
     }
 }

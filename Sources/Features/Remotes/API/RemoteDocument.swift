@@ -1,3 +1,5 @@
+import AdminAPI
+
 /// Another store, with the key for it: the body of `POST /v1/remotes`.
 package struct RemoteDocument: Sendable, Codable, AuditedBody, CustomReflectable {
     package var name: String
@@ -27,4 +29,14 @@ package struct RemoteDocument: Sendable, Codable, AuditedBody, CustomReflectable
     }
 
     package var customMirror: Mirror { Mirror(self, children: ["name": self.name]) }
+}
+
+/// `GET /v1/remotes`.
+package struct RemoteList: Sendable, Codable {
+    package var remotes: [RemoteDocument]
+}
+
+/// `GET /v1/remotes/NAME/buckets`.
+package struct RemoteBucketList: Sendable, Codable {
+    package var buckets: [String]
 }

@@ -1,7 +1,11 @@
 import Cryptography
+import Encryption
 import NIOCore
 import ObjectStore
+import Replication
 import Runtime
+import S3Client
+import S3Gateway
 import S3Protocol
 import StoreModel
 import Synchronization
@@ -317,5 +321,52 @@ final class ReplicaUpload: Sendable {
         await Task {
             _ = try? await self.target.write(.delete, self.name, query: [("uploadId", upload)])
         }.value
+    }
+}
+
+/// The mark at another store: user metadata, which clients may pass on to other content.
+///
+///     mark | size u64 | hash of the ETag u64
+struct MetadataMark: BinaryRecord {
+    static let header = MetadataHeaders.prefix + "triolet-replica"
+
+    private let mark: ReplicaMark
+    private let size: UInt64
+    private let etagHash: UInt64
+
+    /// `etag` is the one that S3 gives to the replica.
+    init(of version: Version, at name: ReplicaName, etag: String) {
+        self.mark = ReplicaMark(source: name.source, version: version.id, time: version.modified)
+        self.size = version.size
+        self.etagHash = StableHash.value(ofWords: Array(etag.utf8))
+    }
+
+    init?(in headers: [HeaderField]) {
+        guard let bytes = headers.first(Self.header).flatMap(Base64.bytes) else { return nil }
+        try? self.init(decoding: bytes)
+    }
+
+    var field: HeaderField { HeaderField(Self.header, Base64.text(self.encoded)) }
+
+    /// Nil if the object has other content than the replica had.
+    func mark(confirmedBy object: RemoteObject) -> ReplicaMark? {
+        guard object.size == self.size else { return nil }
+        // The ETags of other encrypted objects do not follow from their content.
+        guard let etag = object.etag,
+            object.encryption == nil || object.encryption == .managed && object.partCount == nil
+        else { return self.mark }
+        return StableHash.value(ofWords: Array(etag.lowercased().utf8)) == self.etagHash ? self.mark : nil
+    }
+
+    init(from reader: inout ByteReader) throws(RecordError) {
+        self.mark = try ReplicaMark(from: &reader)
+        self.size = try reader.read()
+        self.etagHash = try reader.read()
+    }
+
+    func encode(into writer: inout ByteWriter) {
+        self.mark.encode(into: &writer)
+        writer.write(self.size)
+        writer.write(self.etagHash)
     }
 }

@@ -1,9 +1,14 @@
 import AdminAPI
+import AdminCore
 import Coordinator
 import Encryption
+import ImportAPI
 import MetadataClient
 import ObjectStore
+import RemotesAPI
+import Replication
 import Runtime
+import S3Client
 import S3Gateway
 import StoreModel
 
@@ -13,23 +18,23 @@ final class ReplicationAdmin {
     private static let attemptsMax = 10
     private static let prefixBytesMax = 512
 
-    private let admin: Administrator
+    private let feature: ReplicationFeature
     private let name: BucketName
 
-    init(_ bucket: String, of admin: Administrator) throws {
-        self.admin = admin
+    init(_ bucket: String, of feature: ReplicationFeature) throws {
+        self.feature = feature
         self.name = try NodeAccess.bucketName(bucket, kind: .unknown)
     }
 
-    private var store: Coordinator { self.admin.access.store }
+    private var store: Coordinator { self.feature.store }
 
-    static func list(of admin: Administrator) async throws -> ReplicationList {
-        let reported = await Self.reportsOfSenders(of: admin)
-        let buckets = try await admin.access.store.metadata.listing().buckets(keeping: [
+    static func list(of feature: ReplicationFeature) async throws -> ReplicationList {
+        let reported = await Self.reportsOfSenders(of: feature)
+        let buckets = try await feature.store.metadata.listing().buckets(keeping: [
             .replication, .comparison, .acceptedSource, .objectLock, .pointTarget, .rounds,
         ])
-        let roster = try await admin.access.roster()
-        let now = admin.access.store.metadata.ballots.now()
+        let roster = try await feature.access.roster()
+        let now = feature.store.metadata.ballots.now()
         return ReplicationList(
             replications: buckets.compactMap { name, bucket in
                 bucket.settings.replication.map {
@@ -52,8 +57,8 @@ final class ReplicationAdmin {
         )
     }
 
-    private static func reportsOfSenders(of admin: Administrator) async -> [String: ReplicationReport] {
-        let all = await admin.cluster.statuses().values.flatMap { $0?.replications ?? [] }
+    private static func reportsOfSenders(of feature: ReplicationFeature) async -> [String: ReplicationReport] {
+        let all = await feature.statuses().flatMap { $0.replications ?? [] }
         return Dictionary(all.map { ($0.bucket, $0) }) { $0.lagSeconds > $1.lagSeconds ? $0 : $1 }
     }
 
@@ -69,11 +74,11 @@ final class ReplicationAdmin {
             by: rules,
             comparison: bucket.settings.comparison(of: rules),
             rounds: bucket.settings.rounds(of: rules),
-            counts: await Self.reportsOfSenders(of: self.admin)[self.name.text],
+            counts: await Self.reportsOfSenders(of: self.feature)[self.name.text],
             at: self.store.metadata.ballots.now()
         )
         let sender = report
-        let (count, isComplete) = try await self.store.replicator.count(in: self.name, bucket: bucket, by: rules)
+        let (count, isComplete) = try await self.feature.replicator.count(in: self.name, bucket: bucket, by: rules)
         report.set(count, in: self.store)
         guard !isComplete else { return report }
         if sender.waiting + sender.failed >= count.waiting + count.failed { report = sender }
@@ -101,11 +106,11 @@ final class ReplicationAdmin {
             guard report.state == .active, report.counted, report.waiting == 0 else { return report }
         }
         do {
-            guard try await self.store.replicator.verify(self.name, bucket: bucket, by: rules) else {
+            guard try await self.feature.replicator.verify(self.name, bucket: bucket, by: rules) else {
                 return try await self.report()
             }
             if rules.hasPoints {
-                report.points?.request = try await self.store.replicator.requestPoint(
+                report.points?.request = try await self.feature.replicator.requestPoint(
                     of: self.name,
                     bucket: bucket,
                     by: rules
@@ -144,11 +149,11 @@ final class ReplicationAdmin {
         let bucket = try await self.store.bucket(self.name)
         let settings = bucket.settings
         if settings.isReplicaOnly { throw ClusterError(replicaOnly: self.name) }
-        let url = try await self.admin.access.remote(target.remote).url
+        let url = try await self.feature.remotes.remote(target.remote).url
         let profile: TargetProfile
         let lack: String?
         do {
-            let store = try await self.store.replicator.open(target)
+            let store = try await self.feature.replicator.open(target)
             profile = store.profile
             lack = try await self.lackOfPoints(for: request, from: bucket, to: target, in: store)
         } catch let error as RemoteError {
@@ -323,7 +328,7 @@ final class ReplicationAdmin {
     func skip(_ text: String) async throws -> ReplicationReport {
         guard let key = ObjectKey(text) else { throw AdminError(.invalid, "invalid key") }
         let (bucket, rules) = try await self.read()
-        guard try await self.store.replicator.skip(key, in: self.name, bucket: bucket, by: rules) else {
+        guard try await self.feature.replicator.skip(key, in: self.name, bucket: bucket, by: rules) else {
             throw AdminError(
                 .conflict,
                 "the key has not failed, or has just changed "
@@ -355,7 +360,7 @@ final class ReplicationAdmin {
             after == nil || position?.count ?? .max <= Limit.keyBytes,
             "after (valid: the next of a response)"
         )
-        let page = try await self.store.replicator.notes(
+        let page = try await self.feature.replicator.notes(
             in: self.name,
             bucket: try await self.read().bucket,
             failed: true,

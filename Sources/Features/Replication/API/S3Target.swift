@@ -1,5 +1,8 @@
 package import ObjectStore
+package import Replication
 import Runtime
+import S3Client
+import S3Gateway
 import S3Protocol
 package import StoreModel
 import Synchronization
@@ -197,7 +200,7 @@ final class S3Target: ReplicaStore {
         let response = try await self.client.send(
             .post,
             "/\(bucket)",
-            query: [(TargetProfile.subresource, "")],
+            query: [(ReplicaHeader.subresource, "")],
             headers: [HeaderField(ReplicaHeader.name, Base64.text(request.encoded))]
         )
         guard response.status == 204 else { throw await self.client.refusal(in: response).error }

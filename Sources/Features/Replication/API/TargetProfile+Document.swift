@@ -1,10 +1,12 @@
 import ObjectStore
+import Replication
+import S3Client
+import S3Gateway
 import S3Protocol
 import StoreModel
 
 /// The probe of a target: a Triolet describes its bucket, and other stores list theirs.
 extension TargetProfile {
-    static let subresource = "replica-target"
     private static let root = "ReplicaTarget"
 
     /// The answer of a Triolet; only a sender that may write replicas learns anything.
@@ -28,7 +30,7 @@ extension TargetProfile {
         self.init()
         let path = "/\(target.bucket)"
         let list = [("max-keys", "2"), ("prefix", ObjectKey(target.prefix)?.description)]
-        var response = try await client.send(.get, path, query: list + [(Self.subresource, "")])
+        var response = try await client.send(.get, path, query: list + [(ReplicaHeader.subresource, "")])
         if [400, 405, 501].contains(response.status) {
             response = try await client.send(.get, path, query: list)
         }

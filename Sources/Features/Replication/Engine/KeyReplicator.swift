@@ -1,4 +1,5 @@
 import Content
+import Coordinator
 import Manifests
 import MetadataClient
 import Metrics

@@ -1,3 +1,4 @@
+package import ObjectStore
 package import StoreModel
 
 /// Reaches the targets of replication: the gateway has one for real stores, as has the simulation.

@@ -1,4 +1,5 @@
 import Content
+import Coordinator
 import MetadataClient
 import ObjectStore
 package import StoreModel

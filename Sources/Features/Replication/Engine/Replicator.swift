@@ -1,18 +1,19 @@
 import Content
-import Logging
+import Coordinator
+import Jobs
+package import Logging
 import MetadataClient
 package import ObjectStore
 import PeerProtocol
 import Placement
 import Register
 package import Runtime
+package import Snapshots
 package import StoreModel
 import Synchronization
 
 /// Settings of replication, with defaults for production.
 package struct ReplicatorSettings: Sendable {
-    /// Reaches the targets; without it the node sends nothing.
-    package var connector: (any ReplicaConnector)?
     /// The pause between two lists of a bucket's waiting keys; other pauses are multiples of it.
     package var interval = Duration.milliseconds(500)
     /// The longest pause before failed keys are tried again.
@@ -35,7 +36,8 @@ package struct ReplicatorSettings: Sendable {
 /// sender. Source: docs/protocol/replication.md.
 package final class Replicator: Sendable {
     let operations: ClientOperations
-    let snapshots: SnapshotRegistry
+    package let snapshots: SnapshotRegistry
+    let connector: (any ReplicaConnector)?
     let settings: ReplicatorSettings
     let logger: Logger
     let unsentCopies = UnsentCopies()
@@ -43,9 +45,16 @@ package final class Replicator: Sendable {
     private let buckets = Mutex<[ReplicatedBucket]>([])
     private let targets = Mutex<[BucketSummary]>([])
 
-    init(snapshots: SnapshotRegistry, settings: ReplicatorSettings, logger: Logger) {
+    /// `connector` reaches the targets; without a connector the node sends nothing.
+    package init(
+        snapshots: SnapshotRegistry,
+        connector: (any ReplicaConnector)?,
+        settings: ReplicatorSettings,
+        logger: Logger
+    ) {
         self.operations = snapshots.jobs.operations
         self.snapshots = snapshots
+        self.connector = connector
         self.settings = settings
         self.logger = logger
     }
@@ -53,7 +62,7 @@ package final class Replicator: Sendable {
     var metadata: MetadataClient { self.operations.versions.metadata }
 
     package var workers: [any Worker] {
-        guard self.settings.connector != nil else { return [] }
+        guard self.connector != nil else { return [] }
         let cleaner = PeriodicWorker("discard-replication-notes", every: self.settings.interval * 20) {
             try await self.discardNotes(failed: false)
             try await self.discardNotes(failed: true)
@@ -86,7 +95,7 @@ package final class Replicator: Sendable {
     ///
     /// - Throws: `RemoteError`, or a `ClusterError`.
     package func open(_ target: ReplicationTarget, throttle: UploadThrottle? = nil) async throws -> any ReplicaStore {
-        guard let connector = self.settings.connector else { throw ClusterError(.notReady) }
+        guard let connector = self.connector else { throw ClusterError(.notReady) }
         let remote = try await self.metadata.remote(target.remote)
         do { return try await connector.open(target, at: remote, throttle: throttle) } catch {
             guard error.problem == .sourceDenied, !error.description.contains(PointTarget.promotedMessage) else {

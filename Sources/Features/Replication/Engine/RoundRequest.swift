@@ -1,3 +1,4 @@
+package import ObjectStore
 package import StoreModel
 
 /// What the source of a bucket with recovery points asks of its target, apart from writes.

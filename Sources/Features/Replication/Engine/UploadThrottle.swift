@@ -1,4 +1,5 @@
 import NIOCore
+package import ObjectStore
 package import Runtime
 import Synchronization
 

@@ -1,6 +1,8 @@
 import AdminAPI
+import AdminCore
 import Coordinator
 import ObjectStore
+import Snapshots
 import StoreModel
 
 /// What a rollback would change now: one page of `POST /v1/buckets/NAME/rollback-plan`.
@@ -41,7 +43,7 @@ package struct RollbackPlan: Hashable, Sendable, Codable {
     }
 }
 
-extension NodeAccess {
+extension SnapshotsFeature {
     /// - Throws: `unknown` if neither the bucket nor the snapshot has the folder or the key.
     func plan(_ request: RollbackRequest, of bucket: String) async throws -> RollbackPlan {
         let keys = try request.keys(of: bucket)
@@ -56,7 +58,7 @@ extension NodeAccess {
             after: after.isEmpty ? nil : after,
             limit: isSingleKey ? 1 : RollbackPlan.pageKeys
         )
-        let page = try await self.store.snapshots.differences(from: request.snapshot, among: list)
+        let page = try await self.registry.differences(from: request.snapshot, among: list)
         var plan = RollbackPlan()
         for (key, difference) in page.keys where isMeant(key) {
             plan.add(key, difference: difference, below: keys)

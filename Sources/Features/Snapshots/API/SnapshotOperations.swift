@@ -1,32 +1,49 @@
+import AccessPolicy
 import HTTPServer
+import Jobs
+import JobsAPI
 import NIOHTTP1
 import ObjectStore
 import Runtime
+import S3Gateway
 import S3Protocol
+import Snapshots
 import StoreModel
 
 // swift-format-ignore
 /// Operations that the headers of snapshots select; their handlers authorize them.
-extension S3Operation {
-    static let createSnapshot = S3Operation(
-        "CreateSnapshot", route: .bucket(.PUT),
-        action: "s3:CreateSnapshot", authority: .authenticatedUsers, effect: .none
-    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.create(request) }
+extension SnapshotOperations {
+    var operations: [S3Operation] { [self.createSnapshot, self.listSnapshots, self.deleteSnapshot, self.createFork] }
 
-    static let listSnapshots = S3Operation(
-        "ListSnapshots", route: Route(resource: .service, method: .GET),
-        action: "s3:ListSnapshots", authority: .authenticatedUsers, effect: .none
-    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.list(request) }
+    private var createSnapshot: S3Operation {
+        S3Operation(
+            "CreateSnapshot", route: .bucket(.PUT), selector: .snapshotHeaders([[SnapshotHeaders.snapshot]]),
+            action: "s3:CreateSnapshot", authority: .authenticatedUsers, effect: .none, traits: [.managesSnapshots]
+        ) { _, request, _ throws(S3Error) in try await self.create(request) }
+    }
 
-    static let deleteSnapshot = S3Operation(
-        "DeleteSnapshot", route: .bucket(.DELETE),
-        action: "s3:DeleteSnapshot", authority: .authenticatedUsers, effect: .none
-    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.delete(request) }
+    private var listSnapshots: S3Operation {
+        S3Operation(
+            "ListSnapshots", route: .service(.GET), selector: .snapshotHeaders([[SnapshotHeaders.snapshot]]),
+            action: "s3:ListSnapshots", authority: .authenticatedUsers, effect: .none, traits: [.managesSnapshots]
+        ) { _, request, _ throws(S3Error) in try await self.list(request) }
+    }
 
-    static let createFork = S3Operation(
-        "CreateFork", route: .bucket(.PUT),
-        action: "s3:CreateBucket", authority: .authenticatedUsers, effect: .none
-    ) { gateway, request, _ throws(S3Error) in try await gateway.snapshots.fork(request) }
+    private var deleteSnapshot: S3Operation {
+        S3Operation(
+            "DeleteSnapshot", route: .bucket(.DELETE), selector: .snapshotHeaders([[SnapshotHeaders.version]]),
+            action: "s3:DeleteSnapshot", authority: .authenticatedUsers, effect: .none, traits: [.managesSnapshots]
+        ) { _, request, _ throws(S3Error) in try await self.delete(request) }
+    }
+
+    private var createFork: S3Operation {
+        let source = SnapshotHeaders.forkSource
+        return S3Operation(
+            "CreateFork", route: .bucket(.PUT),
+            selector: .snapshotHeaders([[source], [source, SnapshotHeaders.forkVersion]]),
+            action: "s3:CreateBucket", authority: .authenticatedUsers, effect: .none
+        ) { _, request, _ throws(S3Error) in try await self.fork(request) }
+    }
 }
 
 /// Creates, lists and deletes snapshots, and creates forks.
@@ -35,22 +52,19 @@ final class SnapshotOperations: StoreClient {
     private static let forkWaitMax = Duration.seconds(30)
 
     let store: any ObjectStore
-    let snapshots: (any SnapshotStore)?
-    private let jobs: (any JobStore)?
+    let snapshots: SnapshotRegistry
     private let credentials: any Credentials
     private let time: any TimeSource
 
     init(
         store: any ObjectStore,
-        snapshots: (any SnapshotStore)?,
-        jobs: (any JobStore)?,
+        snapshots: SnapshotRegistry,
         credentials: any Credentials,
         time: any TimeSource
     ) {
         self.credentials = credentials
         self.store = store
         self.snapshots = snapshots
-        self.jobs = jobs
         self.time = time
     }
 
@@ -68,27 +82,19 @@ final class SnapshotOperations: StoreClient {
                 text
             )
         }
-        let (snapshots, _) = try await self.authorize(.createSnapshot, of: request.bucket, for: request)
+        try await self.authorize(self.createSnapshot, of: request.bucket, for: request)
         var creation = SnapshotRequest(of: request.authorizedBucket, name: name)
         creation.token = request.invocationID
         let created = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await snapshots.create(creation)
+            try await self.snapshots.create(creation)
         }
         return .empty(.ok, headers: [SnapshotHeaders.version: created.snapshot.version])
     }
 
-    /// Executes a step of a round; the caller has authorized the request as that of the source.
-    func perform(_ step: RoundRequest, for request: GatewayRequest) async throws(S3Error) {
-        guard let snapshots = self.snapshots else { throw .notImplemented("A recovery point") }
-        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await snapshots.perform(step, in: request.authorizedBucket)
-        }
-    }
-
     /// Lists the snapshots as buckets, newest first.
     func list(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (_, bucket) = try await self.authorize(
-            .listSnapshots,
+        let bucket = try await self.authorize(
+            self.listSnapshots,
             of: try request.bucket(in: SnapshotHeaders.snapshot),
             for: request
         )
@@ -106,19 +112,20 @@ final class SnapshotOperations: StoreClient {
     }
 
     func delete(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (snapshots, _) = try await self.authorize(.deleteSnapshot, of: request.bucket, for: request)
+        try await self.authorize(self.deleteSnapshot, of: request.bucket, for: request)
         let label = request.snapshotParameter(SnapshotHeaders.version) ?? ""
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await snapshots.delete(label, of: request.authorizedBucket, asAdministrator: false)
+            try await self.snapshots.delete(label, of: request.authorizedBucket, asAdministrator: false)
         }
         return .empty(.noContent)
     }
 
     /// Answers when the fork has all its objects, or with 503; the same request then waits again.
     func fork(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let (snapshots, source) = try await self.authorize(
-            .createFork,
+        let source = try await self.authorize(
+            self.createSnapshot,
             of: try request.bucket(in: SnapshotHeaders.forkSource),
+            isFork: true,
             for: request
         )
         guard case .user(let verified, _) = request.sender, let user = request.sender.user,
@@ -128,7 +135,7 @@ final class SnapshotOperations: StoreClient {
         let label = request.snapshotParameter(SnapshotHeaders.forkVersion)
         let job = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await self.waitForEnd(
-                of: try await snapshots.fork(
+                of: try await self.snapshots.fork(
                     request.reference(to: source.name),
                     at: label,
                     as: request.bucket,
@@ -167,7 +174,8 @@ final class SnapshotOperations: StoreClient {
     private func waitForEnd(of started: JobRecord, _ name: BucketName) async throws(ClusterError) -> JobRecord {
         let began = self.time.now
         while self.time.now.elapsed(since: began) < Self.forkWaitMax, !Task.isCancelled {
-            if let job = try await self.jobs?.jobs().first(where: { $0.id == started.id }), !job.state.isActive {
+            if let job = try await self.snapshots.jobs.jobs().first(where: { $0.id == started.id }), !job.state.isActive
+            {
                 if job.failure == .quotaExceeded {
                     // The answer follows the deletion of the fork's empty bucket.
                     guard (try? await self.store.bucket(name))?.created == job.created else {
@@ -183,12 +191,13 @@ final class SnapshotOperations: StoreClient {
     }
 
     /// - Throws: `AccessDenied`, or `NoSuchBucket`.
+    @discardableResult
     private func authorize(
         _ operation: S3Operation,
         of name: BucketName,
+        isFork: Bool = false,
         for request: GatewayRequest
-    ) async throws(S3Error) -> (any SnapshotStore, BucketSummary) {
-        guard let snapshots = self.snapshots else { throw .notImplemented("A snapshot") }
+    ) async throws(S3Error) -> BucketSummary {
         let bucket = try await self.withS3Errors(ErrorSubject(bucket: name.text)) { () throws(ClusterError) in
             try await self.bucket(name, for: request)
         }
@@ -197,18 +206,18 @@ final class SnapshotOperations: StoreClient {
         // These operations ignore the parameters of a list, which must then satisfy no condition.
         let context = try request.policyContext(version: nil).with("s3:prefix", nil).with("s3:delimiter", nil)
         try Authorizer.authorizeSnapshots(
-            operation == .createFork ? .createSnapshot : operation,
+            operation,
             of: access,
             by: user,
             context: context
         )
-        if operation == .createFork {
+        if isFork {
             try Authorizer.authorizeFork(of: access, as: request.bucket, by: user, context: context)
         }
-        request.rights.onRenewal { renewed, _ throws(S3Error) in
-            _ = try await self.authorize(operation, of: name, for: renewed)
+        request.onRenewal { renewed, _ throws(S3Error) in
+            try await self.authorize(operation, of: name, isFork: isFork, for: renewed)
         }
-        return (snapshots, bucket)
+        return bucket
     }
 }
 

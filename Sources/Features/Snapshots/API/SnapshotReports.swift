@@ -1,5 +1,5 @@
 import S3Gateway
-import StoreModel
+package import StoreModel
 
 /// A snapshot of a bucket.
 package struct SnapshotReport: Hashable, Sendable, Codable {
@@ -110,7 +110,7 @@ package struct RestoreReport: Hashable, Sendable, Codable {
     /// The snapshot of the state before a rollback; only in the response to its start.
     package var undo: String?
 
-    init(_ job: JobRecord) {
+    package init(_ job: JobRecord) {
         self.id = "\(job.id)"
         self.operation = "\(job.definition.operation)"
         self.state = "\(job.state)"

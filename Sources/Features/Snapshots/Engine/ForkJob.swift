@@ -1,10 +1,12 @@
+import Coordinator
+import Jobs
 import MetadataClient
 import ObjectStore
 import Runtime
 import StoreModel
 
 /// Fills a new bucket with the objects of a snapshot.
-struct ForkJob: SnapshotJob {
+package struct ForkJob: SnapshotJob {
     /// Measurements that a refused fork waits for: until then a recent write may count twice.
     private static let measurementsAwaited = 2
 

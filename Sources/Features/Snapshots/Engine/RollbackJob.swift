@@ -1,3 +1,5 @@
+import Coordinator
+import Jobs
 import MetadataClient
 import ObjectStore
 import PeerProtocol
@@ -5,7 +7,7 @@ import Runtime
 import StoreModel
 
 /// Restores the keys of a bucket to what a snapshot shows, under a ``WriteFreeze``.
-struct RollbackJob: SnapshotJob {
+package struct RollbackJob: SnapshotJob {
     let context: JobContext
 
     init(_ context: JobContext) { self.context = context }
@@ -82,27 +84,5 @@ struct RollbackJob: SnapshotJob {
         }
         // A client that keeps changing the lock must not keep the key from being restored.
         return .newest(record.newest?.id)
-    }
-}
-
-extension ObjectLister {
-    /// A page of the keys that a rollback to a snapshot changes.
-    func changes(
-        since snapshot: JobSnapshot,
-        _ request: ListRequest
-    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, difference: KeyDifference)], next: [UInt8]?) {
-        let bucket = try await self.metadata.bucketRecord(request.bucket)
-        let page = try await self.listing(of: bucket, name: request.bucket) {
-            $0.difference(from: snapshot.generation)?.encoded
-        }.entries(
-            .changed(bucket.id, snapshot.generation, prefix: request.prefix),
-            after: request.after,
-            limit: request.limit
-        )
-        var keys: [(key: ObjectKey, difference: KeyDifference)] = []
-        for case .row(.object(_, let key), let body) in page.entries {
-            keys.append((key, try decoding { try KeyDifference(decoding: body) }))
-        }
-        return (keys, page.next)
     }
 }

@@ -1,3 +1,5 @@
+import Coordinator
+import Jobs
 import MetadataClient
 import ObjectStore
 import StoreModel

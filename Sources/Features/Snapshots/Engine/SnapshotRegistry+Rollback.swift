@@ -1,4 +1,6 @@
 import Content
+import Coordinator
+import Jobs
 import MetadataClient
 package import ObjectStore
 import Runtime
@@ -82,7 +84,7 @@ extension SnapshotRegistry {
     }
 
     /// On a full disk a rollback would delete what the snapshot lacks, and restore nothing.
-    func checkRoomForRollback() throws(ClusterError) {
+    package func checkRoomForRollback() throws(ClusterError) {
         for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
     }
 
@@ -135,7 +137,7 @@ extension SnapshotRegistry {
 
 extension BucketRecord {
     /// - Throws: `snapshotConflict` if keys are frozen.
-    func checkHasNoRollback() throws(ClusterError) {
+    package func checkHasNoRollback() throws(ClusterError) {
         if let freeze = self.freeze { throw ClusterError(conflictWith: freeze.job) }
     }
 }
@@ -143,5 +145,15 @@ extension BucketRecord {
 extension ClusterError {
     fileprivate init(conflictWith rollback: JobID) {
         self.init(.snapshotConflict, "the job \(rollback) still rolls the bucket back")
+    }
+}
+
+extension SnapshotRegistry {
+    /// - Throws: `snapshotConflict` unless the bucket is closed, and waits for this point.
+    func checkIsPromoting(_ name: BucketName, to point: Snapshot) async throws(ClusterError) {
+        let target = try await self.metadata.bucketRecord(name).settings.pointTarget
+        guard target?.state == .promoting, target?.promotion?.point == point.generation else {
+            throw ClusterError(.snapshotConflict, "another command has promoted the bucket")
+        }
     }
 }

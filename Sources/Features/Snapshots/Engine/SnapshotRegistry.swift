@@ -1,5 +1,7 @@
 import Content
-import MetadataClient
+package import Coordinator
+package import Jobs
+package import MetadataClient
 import Metrics
 package import ObjectStore
 import Placement
@@ -9,35 +11,32 @@ package import StoreModel
 /// Creates and deletes snapshots, and starts rollbacks and forks.
 ///
 /// Source: docs/protocol/snapshots.md.
-package final class SnapshotRegistry: SnapshotStore {
+package final class SnapshotRegistry: Sendable {
     /// Least time between two snapshots of a bucket, so that its writers make progress (rule B7).
     private static let spacing = Duration.milliseconds(100)
     private static let protectedAttemptsMax = 100
     /// For how long the request for a fork that has ended counts as a retry.
     private static let retrySeconds = Limit.recentRequestSeconds
 
-    let buckets: BucketRegistry
-    let jobs: JobRegistry
+    package let buckets: BucketRegistry
+    package let jobs: JobRegistry
     private let idempotency: Idempotency
     /// Serializes the forks of each sender, so that only one of them waits for the owner's lock.
     private let forks = KeyedMutex<JobSender.Party>()
 
-    init(jobs: JobRegistry) {
+    package init(jobs: JobRegistry) {
         self.jobs = jobs
         self.buckets = jobs.operations.buckets
         self.idempotency = jobs.operations.versions.idempotency
     }
 
-    var metadata: MetadataClient { self.buckets.metadata }
-
-    package func snapshot(
-        behind name: BucketName
-    ) async throws(ClusterError) -> (bucket: BucketName, snapshot: Snapshot)? {
-        try await self.buckets.snapshot(behind: name)
-    }
+    package var metadata: MetadataClient { self.buckets.metadata }
 
     // MARK: - Creating and deleting
 
+    /// Creates a snapshot that has all writes which were acknowledged before the call.
+    ///
+    /// - Throws: `snapshotUnavailable`, `snapshotConflict`, `olderRelease`.
     package func create(_ request: SnapshotRequest) async throws(ClusterError) -> CreatedSnapshot {
         func count(_ result: String) {
             Counter(label: "snapshots_total", dimensions: [("result", result)]).increment()
@@ -105,6 +104,9 @@ package final class SnapshotRegistry: SnapshotStore {
         throw ClusterError(.snapshotConflict, "a bucket has the name \(alias)")
     }
 
+    /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
+    ///
+    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
     package func delete(
         _ label: String,
         of selector: some BucketSelector,
@@ -141,6 +143,12 @@ package final class SnapshotRegistry: SnapshotStore {
 
     // MARK: - Forks
 
+    /// Creates a bucket, and starts the job that fills it from a snapshot.
+    ///
+    /// If `label` is nil, the job reads a new snapshot.
+    ///
+    /// - Returns: the job; that of an earlier request if it fills this bucket, or just has.
+    /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
     package func fork(
         _ source: some BucketSelector,
         at label: String?,
@@ -206,7 +214,7 @@ package final class SnapshotRegistry: SnapshotStore {
     }
 
     /// Creates the snapshot of a job, and names it after the time.
-    func create(
+    package func create(
         _ prefix: String,
         of bucket: BucketReference,
         isProtected: Bool,
@@ -274,7 +282,7 @@ package final class SnapshotRegistry: SnapshotStore {
 
 extension BucketRecord {
     /// Recovery points, other protected snapshots, and the rest each have their own limit.
-    func checkHasRoom(for request: SnapshotRequest) throws(ClusterError) {
+    package func checkHasRoom(for request: SnapshotRequest) throws(ClusterError) {
         let count = self.snapshots.count {
             $0.isProtected == request.isProtected && ($0.point == nil) == (request.point == nil)
         }
@@ -287,10 +295,27 @@ extension BucketRecord {
     }
 
     /// - Throws: `snapshotNotFound`.
-    func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
+    package func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
         guard let snapshot = self.snapshot(labelled: label) else {
             throw ClusterError(.snapshotNotFound, facts: ["snapshot": label])
         }
         return snapshot
+    }
+}
+
+extension BucketRecord {
+    /// Refuses a round or a point that does not belong to the generation which the snapshot closes.
+    func checkAdmitsRole(of request: SnapshotRequest) throws(ClusterError) {
+        if request.isRound, self.round != nil || self.settings.replication?.hasPoints != true {
+            throw ClusterError(.snapshotConflict, "another round has begun")
+        }
+        guard let ticket = request.point?.ticket else { return }
+        let target = self.settings.pointTarget
+        guard target?.state == .following, target?.epoch.ticket == ticket else {
+            throw ClusterError(.snapshotConflict, "the epoch has ended")
+        }
+        guard !self.snapshots.contains(where: { $0.point?.ticket == ticket }) else {
+            throw ClusterError(.snapshotUnavailable, "another request takes the point")
+        }
     }
 }

@@ -1,4 +1,6 @@
 import Content
+import Coordinator
+import Jobs
 import Logging
 import Maintenance
 import MetadataClient
@@ -49,7 +51,7 @@ struct SnapshotScheduler: Worker {
                     let own = self.local.suspects.decoding(row.key, { try BucketRecord(decoding: body) })
                 else { continue }
                 // This work needs all nodes, so the first replica alone can do it.
-                if own.undecidedBelow != nil || own.needsSettling, self.metadata.turn(of: row.key) == 0 {
+                if own.undecidedBelow != nil, self.metadata.turn(of: row.key) == 0 {
                     marked.append(name)
                 }
                 guard self.hasWork(own, name) else { continue }
@@ -68,7 +70,7 @@ struct SnapshotScheduler: Worker {
         return .after(self.interval)
     }
 
-    /// Cleans up after an interrupted job (rule JOB-8), or a promotion that has lacked a node.
+    /// Cleans up after an interrupted job (rule JOB-8).
     ///
     /// That may take seconds for a bucket.
     private func decideWrites(inOneOf marked: [BucketName]) async throws(ClusterError) {
@@ -76,7 +78,6 @@ struct SnapshotScheduler: Worker {
         let name = marked[Int(self.metadata.environment.random.next() % UInt64(marked.count))]
         do throws(ClusterError) {
             try await self.registry.buckets.decideWrites(in: name)
-            try await self.registry.settlePromotion(of: name)
         } catch {
             guard error.code == .snapshotUnavailable else { throw error }
         }
@@ -84,7 +85,7 @@ struct SnapshotScheduler: Worker {
 
     private func hasWork(_ bucket: BucketRecord, _ name: BucketName) -> Bool {
         if bucket.state == .paused || bucket.state == .filling || bucket.freeze != nil
-            || !self.abandoned(in: bucket).isEmpty || bucket.settings.pointTarget?.state == .promoting
+            || !self.abandoned(in: bucket).isEmpty
         {
             return true
         }
@@ -130,9 +131,6 @@ struct SnapshotScheduler: Worker {
             return
         }
         if stored.freeze != nil { try await self.registry.thawIfOver(name) }
-        if stored.settings.pointTarget?.state == .promoting {
-            try await self.registry.finishPromotion(of: name)
-        }
         let bucket = try await self.metadata.writableBucket(name)
         for snapshot in self.abandoned(in: bucket) {
             try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)
@@ -160,13 +158,9 @@ struct SnapshotScheduler: Worker {
     }
 }
 
-extension Coordinator {
-    /// The background job that follows the snapshot schedules of buckets.
-    package var snapshotScheduler: any Worker {
-        SnapshotScheduler(
-            registry: self.snapshots,
-            local: self.metadata.local,
-            interval: self.settings.maintenance.collectionInterval
-        )
+extension SnapshotRegistry {
+    /// The worker that follows the snapshot schedules of buckets; `interval` is the pause between two scans.
+    package func scheduler(every interval: Duration) -> any Worker {
+        SnapshotScheduler(registry: self, local: self.metadata.local, interval: interval)
     }
 }

@@ -1,4 +1,5 @@
 package import AdminAPI
+package import AdminCore
 import HTTPServer
 import NIOHTTP1
 import S3Protocol
@@ -9,7 +10,7 @@ import StoreModel
 ///
 /// A key is named by its id, or by a unique prefix of it.
 extension Endpoints {
-    static let ofAccess: [any AnyEndpoint] = [
+    static let ofAccess: [any AnyEndpoint<Administrator>] = [
         Self.keys, Self.createKey, Self.key, Self.deleteKey, Self.grant, Self.revoke, Self.buckets,
         Self.createBucket, Self.bucket, Self.deleteBucket, Self.usage, Self.setQuota,
         Self.exportSettings, Self.importSettings, Self.placement, Self.locks,
@@ -128,7 +129,7 @@ extension Endpoints {
             "exportSettings", "Export keys with their secrets, identities, buckets and quotas.",
             revealsSecrets: true
         )
-    ) { admin, _ in try await admin.access.exportSettings() }
+    ) { admin, _ in try await admin.exportSettings() }
 
     package static let importSettings = Endpoint<SettingsDocument, EmptyBody>(
         .PUT, "/v1/settings", access: .token,
@@ -136,7 +137,7 @@ extension Endpoints {
         // All keys and identities arrive together, and JSON escapes the text of policies.
         bodyBytesMax: 4 * Limit.identityBytes
     ) { admin, call in
-        try await admin.access.importSettings(call.body)
+        try await admin.importSettings(call.body)
         return EmptyBody()
     }
 }

@@ -1,4 +1,5 @@
 package import AdminAPI
+import CommandSupport
 import NIOHTTP1
 import NodeSettings
 import PeerProtocol
@@ -8,7 +9,7 @@ import StorageNode
 // swift-format-ignore
 /// The state of the cluster, its layout and its secrets.
 extension Endpoints {
-    static let ofCluster: [any AnyEndpoint] = [
+    static let ofCluster: [any AnyEndpoint<Administrator>] = [
         Self.cluster, Self.nodes, Self.status, Self.layout, Self.planLayout, Self.changeLayout,
         Self.rotateSecret, Self.traffic, Self.claimStop,
     ]

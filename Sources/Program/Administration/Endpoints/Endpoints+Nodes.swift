@@ -5,12 +5,12 @@ import S3Protocol
 // swift-format-ignore
 /// Copies, repair and scrub: of the node that answers, or of a member that the path names.
 extension Endpoints {
-    static let ofNodes: [any AnyEndpoint] =
+    static let ofNodes: [any AnyEndpoint<Administrator>] =
         [
             Self.copies, Self.copy, Self.copiesOfNode, Self.repairs, Self.repair, Self.scrub,
             Self.repairsOfNode, Self.lostOfNode,
         ]
-        + RepairWork.allCases.flatMap { work -> [any AnyEndpoint] in
+        + RepairWork.allCases.flatMap { work -> [any AnyEndpoint<Administrator>] in
             [Self.start(work), Self.startOnNode(work)]
         }
 

@@ -19,7 +19,7 @@ struct WorkerList: CommandReport {
 
     static let command = (name: "workers", abstract: "Show the background jobs of a node.")
 
-    static let endpoint = Endpoint<EmptyBody, Self>(
+    static let endpoint = Endpoints.Endpoint<EmptyBody, Self>(
         .GET,
         "/v1/workers",
         access: .localReads,

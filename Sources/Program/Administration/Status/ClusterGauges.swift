@@ -1,4 +1,5 @@
 import AdminAPI
+import AdminCore
 import Coordinator
 import FoundationEssentials
 import Maintenance
@@ -39,8 +40,7 @@ struct ClusterGauges: Worker {
         }
         if self.readySteps % Self.usageIntervals == 0 {
             self.record(try? await self.access.sizes())
-            // The series stay during an outage, so that their alerts do not start over.
-            if let moves = try? await self.access.openImports() { self.registry.record(moves) }
+            await self.monitor.features.recordBuckets(in: self.registry)
         }
         self.readySteps += 1
         return .after(Self.interval)
@@ -52,9 +52,7 @@ struct ClusterGauges: Worker {
 
     private func record(_ status: NodeStatus) {
         self.setGauge("ready", value: status.notReady == nil ? 1 : 0)
-        self.registry.record(status.subscriptions ?? [])
-        self.registry.record(status.replications ?? [])
-        self.registry.recordPoints(of: status)
+        status.recordFeatures(in: self.registry)
         self.setGauge("workers_failing", value: Double(status.failingWorkers?.count ?? 0))
         self.setGauge("disk_full_in_seconds", value: status.fullAt.map { max(0, $0 - Date().timeIntervalSince1970) })
         func tasks(_ value: (TaskReport) -> Double?) -> [(labels: [(String, String)], value: Double)] {

@@ -1,5 +1,6 @@
 import AdminAPI
 import ChunkStore
+import CommandSupport
 import Coordinator
 import FoundationEssentials
 import Maintenance
@@ -21,6 +22,7 @@ final class NodeMonitor: Sendable {
     }
 
     let admin: NodeAdmin
+    let features: FeatureAPIs
     let secrets: [RotatingSecret]
     let traffic: TrafficHistory
     private let certificateExpiry: @Sendable () -> Date?
@@ -31,11 +33,13 @@ final class NodeMonitor: Sendable {
 
     init(
         _ admin: NodeAdmin,
+        features: FeatureAPIs,
         secrets: [RotatingSecret],
         traffic: TrafficHistory,
         certificateExpiry: @escaping @Sendable () -> Date?
     ) {
         self.admin = admin
+        self.features = features
         self.secrets = secrets
         self.traffic = traffic
         self.certificateExpiry = certificateExpiry
@@ -52,7 +56,7 @@ final class NodeMonitor: Sendable {
             let free = space.freeBytes - min(space.freeBytes, self.configuration.diskReserveBytes)
             status.diskBytes = space.sizeBytes
             status.freeBytes = free
-            status.add(self.admin.disks(), reserveBytes: self.configuration.diskReserveBytes)
+            status.store.add(self.admin.disks(), reserveBytes: self.configuration.diskReserveBytes)
             status.fullAt = self.trends.withLock { [left = status.freeBytes] in
                 $0.disk.secondsLeft(freeBytes: left, at: now)
             }.map { $0 + Date().timeIntervalSince1970 }
@@ -60,18 +64,15 @@ final class NodeMonitor: Sendable {
         let coordinator = self.admin.coordinator
         let repair = coordinator.maintenance.repair.status
         status.chunkBytes = self.admin.node.chunkStatistics.recordBytes
-        status.undecodableRecords = Array(coordinator.maintenance.records.undecodable.prefix(NodeStatus.recordsMax))
+        status.undecodableRecords = Array(coordinator.maintenance.records.undecodable.prefix(StoreStatus.recordsMax))
         status.failingWorkers = self.admin.clusterNode.runner.statuses.filter(\.keepsFailing).map {
-            NodeStatus.FailingWorker(name: $0.name, error: $0.error ?? "")
+            StoreStatus.FailingWorker(name: $0.name, error: $0.error ?? "")
         }
         if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
             status.clockSkew = skew.seconds
         }
         status.metadataSyncSeconds = self.admin.node.slowMetadataSync.map { $0 / .seconds(1) }
-        status.subscriptions = coordinator.subscriptionReports
-        status.replications = coordinator.replicationReports
-        status.pointTargets = coordinator.pointTargetReports
-        status.replicatedBuckets = coordinator.bucketsNeedingSender
+        self.features.fill(&status)
         status.certificateExpires = self.certificateExpiry()?.timeIntervalSince1970
         status.differences = self.configuration.differences(from: coordinator.layout, as: self.admin.node.id)
         status.rotating = self.secrets.filter { $0.valid.count > 1 }.map(\.kind)

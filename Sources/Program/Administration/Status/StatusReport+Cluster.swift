@@ -1,4 +1,6 @@
 import AdminAPI
+import AdminCore
+import CommandSupport
 import FoundationEssentials
 import Membership
 import NodeSettings
@@ -35,9 +37,15 @@ extension StatusReport {
         self.warnings =
             self.quorumWarnings() + self.nodes.flatMap { self.warnings(of: $0, now: now) } + self.recordWarnings()
             + self.contentWarnings(redundancy) + self.clusterWarnings() + Self.warnings(of: sizes)
-            + self.eventWarnings() + self.replicationWarnings()
+            + self.featureWarnings
         let isOK = self.warnings.allSatisfy { $0.isAdvice == true }
         self.health = self.tolerance.nodes < 0 ? .unavailable : isOK ? .ok : .degraded
+    }
+
+    /// Appends warnings; each one that is no advice degrades the health.
+    mutating func add(_ warnings: [StatusWarning]) {
+        self.warnings += warnings
+        if self.health == .ok, warnings.contains(where: { $0.isAdvice != true }) { self.health = .degraded }
     }
 
     /// The state of a node without a layout.
@@ -47,7 +55,7 @@ extension StatusReport {
         self.tolerance.nodes = -1
         self.nodes = [Node(.init(node, state: .waiting, partitions: 0, up: true), status)]
         self.warnings = [
-            Warning(status?.notReady ?? "no layout yet", cure: "start all nodes of peer.seeds, with one secret")
+            StatusWarning(status?.notReady ?? "no layout yet", cure: "start all nodes of peer.seeds, with one secret")
         ]
     }
 
@@ -66,7 +74,7 @@ extension StatusReport {
         return task
     }
 
-    private func warnings(of node: Node, now: Double) -> [Warning] {
+    private func warnings(of node: Node, now: Double) -> [StatusWarning] {
         let name = node.layout.name
         guard node.layout.up else {
             var cure = Kubernetes.isPresent ? "kubectl describe pod \(name)" : "systemctl start triolet, on \(name)"
@@ -74,12 +82,12 @@ extension StatusReport {
             if self.tolerance.nodes >= 0 {
                 cure += "; if it is lost: triolet layout replace \(name)"
             }
-            return node.layout.state == .leaving ? [] : [Warning("\(name) is down", cure: cure)]
+            return node.layout.state == .leaving ? [] : [StatusWarning("\(name) is down", cure: cure)]
         }
         guard let status = node.status else { return [] }
-        var warnings: [Warning] = []
+        var warnings: [StatusWarning] = []
         func add(_ text: String, _ cure: String) {
-            warnings.append(Warning("\(name) \(text)", cure: cure))
+            warnings.append(StatusWarning("\(name) \(text)", cure: cure))
         }
         if let reason = status.notReady {
             add(
@@ -128,7 +136,7 @@ extension StatusReport {
         }
         warnings += (status.disks ?? []).flatMap(Self.warnings(ofDiskInService:))
         if let seconds = status.metadataSyncSeconds {
-            var warning = Warning(
+            var warning = StatusWarning(
                 "\(name) needs \(Int(seconds * 1_000)) ms for each sync of its metadata",
                 cure: "put node.data on an SSD: every write and copy waits for several syncs"
             )
@@ -136,18 +144,18 @@ extension StatusReport {
             warnings.append(warning)
         }
         for text in (status.disks ?? []).compactMap(\.sharingWarning) {
-            var warning = Warning(text, cure: "give each disk a device of its own")
+            var warning = StatusWarning(text, cure: "give each disk a device of its own")
             warning.isAdvice = true
             warnings.append(warning)
         }
         return warnings
     }
 
-    private static func warnings(ofDiskInService disk: DiskReport) -> [Warning] {
+    private static func warnings(ofDiskInService disk: DiskReport) -> [StatusWarning] {
         let subject = "the disk \(disk.path) of \(disk.node)"
-        var warnings: [Warning] = []
+        var warnings: [StatusWarning] = []
         if let note = disk.speedNote {
-            var warning = Warning(
+            var warning = StatusWarning(
                 "\(subject) \(note)",
                 cure: "requests avoid it; check its health and its load (smartctl, iostat)"
             )
@@ -156,23 +164,23 @@ extension StatusReport {
             warnings.append(warning)
         }
         if let note = disk.scanNote {
-            warnings.append(Warning("\(subject) \(note)", cure: "wait; a restart keeps the progress"))
+            warnings.append(StatusWarning("\(subject) \(note)", cure: "wait; a restart keeps the progress"))
         }
         return warnings
     }
 
     /// One warning for each undecodable record, and one for each worker that keeps failing.
-    private func recordWarnings() -> [Warning] {
+    private func recordWarnings() -> [StatusWarning] {
         let records = Set(self.nodes.flatMap { $0.status?.undecodableRecords ?? [] }.map(ExactText.init))
-        var warnings = records.sorted().prefix(NodeStatus.recordsMax).map {
-            Warning(
+        var warnings = records.sorted().prefix(StoreStatus.recordsMax).map {
+            StatusWarning(
                 "the record of \($0.text) cannot be decoded; its content is kept",
                 cure: "start all nodes, with the newest release; if it stays, report a bug"
             )
         }
         for node in self.nodes {
             warnings += (node.status?.failingWorkers ?? []).map {
-                Warning(
+                StatusWarning(
                     "\(node.layout.name) keeps failing at \($0.name): \($0.error)",
                     cure: "end that cause; the node then tries again"
                 )
@@ -181,10 +189,10 @@ extension StatusReport {
         return warnings
     }
 
-    private func quorumWarnings() -> [Warning] {
+    private func quorumWarnings() -> [StatusWarning] {
         guard self.tolerance.nodes < 0 else { return [] }
         return [
-            Warning(
+            StatusWarning(
                 "\(self.tolerance.unavailablePartitions) partitions have no quorum",
                 cure: "start the nodes that are down; if they are lost: triolet recover"
             )
@@ -192,10 +200,10 @@ extension StatusReport {
     }
 
     /// The warnings about chunks and rows; each ends with the first survey after its cause.
-    private func contentWarnings(_ redundancy: Redundancy) -> [Warning] {
+    private func contentWarnings(_ redundancy: Redundancy) -> [StatusWarning] {
         guard !redundancy.isScanning else {
             return [
-                Warning(
+                StatusWarning(
                     "whether chunks are missing is unknown while a disk is being scanned",
                     cure: "stop no node until the scan has ended"
                 )
@@ -203,18 +211,18 @@ extension StatusReport {
         }
         guard redundancy.isKnown else {
             return [
-                Warning(
+                StatusWarning(
                     "whether chunks are missing is unknown, checking: a disk or a node is gone",
                     cure: "stop no node until the repair round has counted them"
                 )
             ]
         }
-        var warnings: [Warning] = []
+        var warnings: [StatusWarning] = []
         let deficit = redundancy.deficit
         let missing = deficit.missingCopies
         if missing > 0 {
             warnings.append(
-                Warning(
+                StatusWarning(
                     "\(missing) replicas of chunks are missing",
                     cure: "start all nodes and make room, then wait: triolet repair status"
                 )
@@ -222,7 +230,7 @@ extension StatusReport {
         }
         if let bare = deficit.stripes[0] {
             warnings.append(
-                Warning(
+                StatusWarning(
                     "\(bare) stripes of coded objects have no spare chunk",
                     cure: "stop no node; bring nodes and disks back"
                 )
@@ -230,7 +238,7 @@ extension StatusReport {
         }
         if deficit.lostChunks > 0 {
             warnings.append(
-                Warning(
+                StatusWarning(
                     "\(ByteSize.text(bytes: deficit.lostBytes)) in \(deficit.lostChunks) chunks" + " cannot be read",
                     cure: "bring nodes and disks back; otherwise write again, or delete, what"
                         + " triolet repair lost lists"
@@ -240,7 +248,7 @@ extension StatusReport {
         for node in redundancy.layout.record.nodes where redundancy.reports[node.id]?.damagedPartitions.isEmpty == false
         {
             warnings.append(
-                Warning(
+                StatusWarning(
                     "\(node.name) has damaged rows",
                     cure: "with the other nodes up it repairs them; check its disk"
                 )
@@ -249,12 +257,12 @@ extension StatusReport {
         return warnings
     }
 
-    private func clusterWarnings() -> [Warning] {
-        var warnings: [Warning] = []
+    private func clusterWarnings() -> [StatusWarning] {
+        var warnings: [StatusWarning] = []
         let statuses = self.nodes.compactMap(\.status)
         for kind in SecretKind.allCases where statuses.contains(where: { $0.rotating.contains(kind) }) {
             warnings.append(
-                Warning(
+                StatusWarning(
                     "the previous \(kind) secret is still valid",
                     cure: Kubernetes.isPresent
                         ? "once it is unused, empty the value auth.previous… with helm upgrade, or"
@@ -266,17 +274,17 @@ extension StatusReport {
         }
         let versions = Set(self.nodes.filter(\.layout.up).map { $0.status?.version ?? "unknown" })
         if versions.count > 1 {
-            warnings.append(Warning("nodes run different releases", cure: "upgrade the others, one at a time"))
+            warnings.append(StatusWarning("nodes run different releases", cure: "upgrade the others, one at a time"))
         }
         return warnings
     }
 
-    private static func warnings(of sizes: ClusterSizes?) -> [Warning] {
+    private static func warnings(of sizes: ClusterSizes?) -> [StatusWarning] {
         (sizes?.accounts ?? []).compactMap { account in
             guard let ratio = account.usedRatio, ratio >= Self.quotaRatio else { return nil }
             let quota = account.report.quota
             let subject = quota.bucket.map { "bucket \($0)" } ?? "user \(quota.user ?? "")"
-            return Warning(
+            return StatusWarning(
                 "\(subject) uses \(Int(min(ratio, 1e6) * 100)) % of its quota",
                 cure: "triolet quota set --\(subject) --bytes SIZE --objects COUNT"
             )

@@ -28,7 +28,7 @@ extension StatusReport {
         self.encryptionKeys = keys.sorted { ($0.name, $0.version) < ($1.name, $1.version) }
         for key in keys where key.state == .waiting && !key.waitsFor.isEmpty {
             self.warnings.append(
-                Warning(
+                StatusWarning(
                     "the encryption key \(key.name) \(key.version) is missing or differs on "
                         + key.waitsFor.joined(separator: ", "),
                     cure: "give all nodes the same encryption.key_file"

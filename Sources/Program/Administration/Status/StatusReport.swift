@@ -1,3 +1,5 @@
+package import AdminAPI
+
 /// The state of the whole cluster: `GET /v1/status`.
 package struct StatusReport: Hashable, Sendable, Codable {
     package enum Health: String, Hashable, Sendable, Codable, CaseIterable {
@@ -19,19 +21,6 @@ package struct StatusReport: Hashable, Sendable, Codable {
         }
     }
 
-    package struct Warning: Hashable, Sendable, Codable {
-        package var text: String
-        /// What to run or do.
-        package var cure: String
-        /// True if the warning is about a set-up that works, and so leaves the health `ok`.
-        package var isAdvice: Bool?
-
-        package init(_ text: String, cure: String) {
-            self.text = text
-            self.cure = cure
-        }
-    }
-
     package var health = Health.ok
     package var epoch: UInt64 = 0
     package var tolerance = ToleranceReport()
@@ -40,7 +29,7 @@ package struct StatusReport: Hashable, Sendable, Codable {
     /// Members, including those that join and leave.
     package var nodes: [Node] = []
     package var tasks: [TaskReport] = []
-    package var warnings: [Warning] = []
+    package var warnings: [StatusWarning] = []
     /// Of all buckets; null while it is not available.
     package var usage: UsageReport?
     /// Logical bytes that take no space of their own, because they are copies by reference.
@@ -105,10 +94,10 @@ package struct ToleranceReport: Hashable, Sendable, Codable {
     package init() {}
 }
 
-/// What a node reports of itself.
+/// What a node reports of itself, apart from its features.
 ///
 /// Times are in seconds since 1970.
-package struct NodeStatus: Hashable, Sendable, Codable {
+package struct StoreStatus: Hashable, Sendable, Codable {
     /// A background job whose steps have all failed for a minute, with its last error.
     package struct FailingWorker: Hashable, Sendable, Codable {
         package var name: String
@@ -150,14 +139,6 @@ package struct NodeStatus: Hashable, Sendable, Codable {
     package var undecodableRecords: [String]?
     /// Null from a node of an older release.
     package var failingWorkers: [FailingWorker]?
-    /// The 200 subscriptions that are furthest behind; null if no event is undelivered.
-    package var subscriptions: [SubscriptionReport]?
-    /// The 1,000 buckets furthest behind among those that it replicates; null if there is none.
-    package var replications: [ReplicationReport]?
-    /// The first 1,000 buckets that some node has to send; null if it knows of none.
-    package var replicatedBuckets: [String]?
-    /// The 1,000 buckets with the oldest points among those that get some; null without any.
-    package var pointTargets: [PointTargetReport]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has further disks.

@@ -4,7 +4,7 @@ import NIOHTTP1
 // swift-format-ignore
 /// Disks and erasure codes.
 extension Endpoints {
-    static let ofStorage: [any AnyEndpoint] = [
+    static let ofStorage: [any AnyEndpoint<Administrator>] = [
         Self.disks, Self.changeDisk, Self.codes, Self.enableCode, Self.setBucketCode,
     ]
 

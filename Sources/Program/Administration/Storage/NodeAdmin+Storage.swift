@@ -1,5 +1,7 @@
 package import AdminAPI
+import AdminCore
 import ChunkStore
+import CommandSupport
 import Coordinator
 import Membership
 import MetadataClient
@@ -150,7 +152,7 @@ extension DiskReport {
     }
 }
 
-extension NodeStatus {
+extension StoreStatus {
     /// Adds the further disks, whose space then replaces that of the data directory.
     ///
     /// The disk of a node without further ones is added only if it is slow or being scanned.

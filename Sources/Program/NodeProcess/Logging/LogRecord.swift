@@ -1,3 +1,4 @@
+import CommandSupport
 import FoundationEssentials
 import Logging
 import Runtime
@@ -76,10 +77,10 @@ package struct LogRecord {
         var fields = ""
         for (name, field) in self.fields {
             switch field {
-            case .value(let text), .text(let text): fields += "  \(name)=\(Self.printable(text))"
+            case .value(let text), .text(let text): fields += "  \(name)=\(Terminal.printable(text))"
             }
         }
-        return "\(time) \(level)\(component) \(Self.printable(self.message))\(fields)"
+        return "\(time) \(level)\(component) \(Terminal.printable(self.message))\(fields)"
     }
 
     private static func padded(_ text: String, to count: Int) -> String {
@@ -90,19 +91,6 @@ package struct LogRecord {
         var bytes: [UInt8] = []
         CalendarTime.writeISO8601(sinceEpoch: self.milliseconds, into: &bytes)
         return String(decoding: bytes, as: UTF8.self)
-    }
-
-    /// Replaces control characters: names of objects must not contain terminal escape sequences.
-    package static func printable(_ text: String) -> String {
-        let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
-            switch scalar.value {
-            // C0 and C1 controls, separators of lines, and controls of the direction of text.
-            case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x061C, 0x200E, 0x200F, 0x2066...0x2069:
-                "?"
-            default: scalar
-            }
-        }
-        return String(String.UnicodeScalarView(scalars))
     }
 }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
 import Glibc
 import LoadGenerator
@@ -41,7 +42,7 @@ struct BenchCommand: AsyncParsableCommand {
 
     @Option(help: "File whose first line is the secret key. Default: AWS_SECRET_ACCESS_KEY.") var secretKeyFile: String?
 
-    @Option(help: "Region of the signatures.") var region = ClientSettings.defaultRegion
+    @Option(help: "Region of the signatures.") var region = defaultRegion
 
     @Option(help: "Comma-separated ids of the server processes to measure (CPU, memory, writes).") var pids: String?
 

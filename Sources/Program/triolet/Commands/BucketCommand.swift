@@ -1,6 +1,8 @@
 import AdminAPI
+import AdminCore
 import Administration
 import ArgumentParser
+import CommandSupport
 import NodeSettings
 
 /// Administration of the buckets of all users.
@@ -125,7 +127,7 @@ enum BucketText {
         [["bucket", "owner", "created", "versioning", "settings"] + self.sizeColumns]
             + buckets.map { bucket in
                 [
-                    bucket.name, bucket.owner.shown, KeyText.time(bucket.created), bucket.versioning,
+                    bucket.name, bucket.owner.shown, Terminal.time(bucket.created), bucket.versioning,
                     bucket.settings.isEmpty ? "-" : bucket.settings.joined(separator: ", "),
                 ] + self.cells(bucket.usage)
             }
@@ -146,7 +148,7 @@ enum BucketText {
         ]
         return sizes.map {
             "\($0)\($1.versions) versions, \(StatusText.size(Int64(clamping: $1.bytes)))"
-        } + (report.retainedUntil.map { ["last ends:   \(KeyText.time(Double($0)))"] } ?? [])
+        } + (report.retainedUntil.map { ["last ends:   \(Terminal.time(Double($0)))"] } ?? [])
     }
 
     static func lines(_ bucket: BucketReport) -> [String] {
@@ -154,7 +156,7 @@ enum BucketText {
         var lines = [
             "bucket:      \(bucket.name)",
             "owner:       \(bucket.owner.shown)",
-            "created:     \(KeyText.time(bucket.created))",
+            "created:     \(Terminal.time(bucket.created))",
             "versioning:  \(bucket.versioning)",
             "settings:    \(settings)",
         ]

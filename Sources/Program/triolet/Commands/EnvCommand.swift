@@ -1,4 +1,6 @@
+import S3Protocol
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
 import NodeSettings
 import S3Gateway
@@ -46,7 +48,7 @@ struct EnvCommand: AsyncParsableCommand {
         try cluster.check(self.node)
         return ClientSettings(
             address: cluster.plan.s3(self.node),
-            region: ClientSettings.defaultRegion,
+            region: defaultRegion,
             key: cluster.root
         )
     }
@@ -55,8 +57,6 @@ struct EnvCommand: AsyncParsableCommand {
 /// Settings of well-known S3 clients for a node.
 struct ClientSettings: Sendable {
     static let names = ["aws", "rclone", "s3cmd", "restic", "duckdb", "terraform"]
-    /// The default of the setting `s3.region`.
-    static let defaultRegion = S3Settings().region
 
     let address: SocketName
     let region: String

@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
 import NodeSettings
 import S3Protocol
@@ -184,8 +185,9 @@ enum KeyText {
         [["key", "name", "user", "from", "created", "expires"]]
             + keys.map { key in
                 [
-                    key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key), self.time(key.created),
-                    self.time(key.expires.map { Double($0) }),
+                    key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key),
+                    Terminal.time(key.created),
+                    Terminal.time(key.expires.map { Double($0) }),
                 ]
             }
     }
@@ -195,9 +197,9 @@ enum KeyText {
             "key:      \(key.id)" + (key.name.isEmpty ? "" : " (\(key.name))"),
             "user:     \(key.user.name), account \(key.user.account)",
             "id:       \(key.user.id)",
-            "from:     \(self.source(key)), created \(self.time(key.created))",
+            "from:     \(self.source(key)), created \(Terminal.time(key.created))",
         ]
-        if let expires = key.expires { lines.append("expires:  \(self.time(Double(expires)))") }
+        if let expires = key.expires { lines.append("expires:  \(Terminal.time(Double(expires)))") }
         if let policy = key.policy { lines.append("at most:  \(policy)") }
         if key.source == .root {
             lines.append("may:      everything")
@@ -232,9 +234,5 @@ enum KeyText {
         case .file: "users file"
         case .root: "root key"
         }
-    }
-
-    static func time(_ seconds: Double?) -> String {
-        seconds.map { Date(timeIntervalSince1970: $0.rounded(.down)).ISO8601Format() } ?? "-"
     }
 }

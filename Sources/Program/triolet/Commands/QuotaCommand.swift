@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import NodeSettings
 
 /// Sizes and quotas of buckets and users.

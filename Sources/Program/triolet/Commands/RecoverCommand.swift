@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import Coordinator
 import FoundationEssentials
 import MetadataClient

@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
 import NIOHTTP1
 import NodeProcess
@@ -189,7 +190,7 @@ enum RepairText {
             item.part.map { "part \($0) of upload \(item.upload ?? "")" } ?? item.version.map {
                 "version \($0)" + (item.inSnapshots ? ", in snapshots only" : "")
             } ?? "a list of old versions"
-        let name = LogRecord.printable("\(item.bucket)/\(item.key)")
+        let name = Terminal.printable("\(item.bucket)/\(item.key)")
         return "\(name)  \(ByteSize.text(bytes: item.bytes))  \(what)"
     }
 

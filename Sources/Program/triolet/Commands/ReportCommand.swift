@@ -1,5 +1,6 @@
 import Administration
 import ArgumentParser
+import CommandSupport
 
 /// A command that requests one report from the admin port, and prints it.
 struct ReportCommand<Report: CommandReport>: AsyncParsableCommand {

@@ -1,12 +1,12 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import Encryption
 import FoundationEssentials
 import NodeSettings
 import Platform
 import Runtime
-import S3Client
 import Salvage
 import StoreModel
 

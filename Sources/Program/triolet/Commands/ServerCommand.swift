@@ -1,8 +1,9 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import Coordinator
-import Feed
+import EventsAPI
 import FoundationEssentials
 import Logging
 import NodeSettings
@@ -52,7 +53,7 @@ extension MinIOOptions {
             webhook.buckets = ["*"]
             webhook.token = token
             do throws(AdminError) {
-                configuration.coordinator.feed.fixedWebhooks[name] = try WebhookRecord(checking: webhook)
+                configuration.fixedWebhooks[name] = try WebhookRecord(checking: webhook)
             } catch {
                 throw ConfigurationError(errors: ["MINIO_NOTIFY_WEBHOOK_* of \(name): \(error.message)"])
             }

@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
 import Glibc
 import NIOHTTP1
@@ -62,20 +63,6 @@ extension AdminOptions {
     }
 }
 
-/// How long a command waits for work that continues without it.
-struct WaitTime: ExpressibleByArgument, Sendable {
-    let duration: Duration
-
-    init(_ duration: Duration) { self.duration = duration }
-
-    init?(argument: String) {
-        guard let duration = DurationText.duration(argument), duration <= .seconds(365 * 86_400) else { return nil }
-        self.duration = duration
-    }
-
-    var defaultValueDescription: String { DurationText.setting(self.duration) }
-}
-
 /// Text output of the cluster's state.
 enum StatusText {
     static func lines(_ report: StatusReport) -> [String] {
@@ -94,15 +81,7 @@ enum StatusText {
                     + " on \(StatusReport.day(first.status?.fullAt ?? 0))"
             )
         }
-        for replication in report.replications {
-            lines.append(
-                "target:    \(replication.bucket) to \(replication.target), lag: \(replication.lag)"
-                    + ", contact: \(ReplicationReport.age(replication.contact)),"
-                    + " compared: \(ReplicationReport.age(replication.compared))"
-                    + (replication.points.map { "; " + $0.summary } ?? "")
-            )
-        }
-        lines += report.pointTargets.map { "replica:   " + $0.line }
+        lines += report.featureLines
         if let keys = report.encryptionKeys {
             lines += keys.map { key in
                 let nodes = key.waitsFor.joined(separator: ", ")

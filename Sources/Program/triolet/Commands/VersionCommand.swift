@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import NodeSettings
 
 struct VersionCommand: AsyncParsableCommand {

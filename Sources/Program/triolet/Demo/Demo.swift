@@ -1,3 +1,4 @@
+import CommandSupport
 import Cryptography
 import FoundationEssentials
 import Glibc
@@ -194,18 +195,5 @@ extension S3Client {
             while let part = try await body.next() { received.update(part) }
             return received.finalize()
         }
-    }
-
-    init(_ address: SocketName, _ key: NodeConfiguration.RootKey, token: String? = nil, region: String) {
-        self.init(
-            HTTPOrigin(host: address.host, port: address.port),
-            signer: RequestSigner(
-                accessKey: key.accessKey,
-                secret: SecretKey(key.secretKey.text),
-                token: token,
-                region: region
-            ),
-            now: { CalendarTime(seconds: Int64(Date().timeIntervalSince1970)) }
-        )
     }
 }

@@ -1,3 +1,4 @@
+import CommandSupport
 import Cryptography
 import Glibc
 import LoadGenerator

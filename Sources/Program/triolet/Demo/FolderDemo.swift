@@ -1,9 +1,12 @@
 import Administration
 import ArgumentParser
+import CommandSupport
 import Glibc
+import JobsAPI
 import NodeSettings
 import Platform
 import S3Client
+import SnapshotsAPI
 import StoreModel
 
 /// Uploads a folder, copies it by one request, takes a snapshot, deletes it, and rolls back.
@@ -48,7 +51,7 @@ struct FolderDemo {
         time = try await self.measure {
             try await admin.outlasting {
                 let request = NewSnapshot(name: "before")
-                _ = try await admin.send(request, to: Endpoints.createSnapshot, of: bucket)
+                _ = try await admin.send(request, to: SnapshotsFeature.createSnapshot, of: bucket)
             }
         }
         try await self.compare("folder/", in: snapshot, with: files)
@@ -60,7 +63,7 @@ struct FolderDemo {
 
         time = try await self.measure {
             let request = RollbackRequest(snapshot: "before")
-            let started = try await admin.send(request, to: Endpoints.rollBack, of: bucket)
+            let started = try await admin.send(request, to: SnapshotsFeature.rollBack, of: bucket)
             let job = try await admin.follow(started.response, writingTo: bucket)
             guard job.state == "done" else { throw Failure(job.failure ?? job.state) }
         }

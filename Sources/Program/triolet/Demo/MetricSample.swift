@@ -1,3 +1,4 @@
+import CommandSupport
 import OutgoingHTTP
 
 /// The sum of the metrics of all nodes that run.

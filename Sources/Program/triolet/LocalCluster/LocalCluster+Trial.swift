@@ -1,3 +1,5 @@
+import S3Protocol
+import CommandSupport
 import FoundationEssentials
 import Glibc
 import NodeSettings
@@ -6,7 +8,12 @@ import S3Client
 extension LocalCluster {
     /// An S3 client of one node with the root key.
     func client(_ number: Int) -> S3Client {
-        S3Client(self.plan.s3(number), self.root, region: ClientSettings.defaultRegion)
+        S3Client(
+            self.plan.s3(number),
+            accessKey: self.root.accessKey,
+            secretKey: self.root.secretKey,
+            region: defaultRegion
+        )
     }
 
     /// A session with the trial cluster in `.triolet`; says so on standard error.

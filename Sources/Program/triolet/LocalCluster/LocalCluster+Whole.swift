@@ -1,3 +1,4 @@
+import CommandSupport
 import Console
 import Foundation
 import NodeSettings

@@ -1,10 +1,12 @@
 import Administration
+import CommandSupport
 import FoundationEssentials
 import Glibc
 import NIOCore
 import NodeSettings
 import OutgoingHTTP
 import Platform
+import StoreModel
 
 /// A cluster of several node processes on this machine.
 struct LocalCluster: Sendable {
@@ -54,7 +56,7 @@ struct LocalCluster: Sendable {
         // A stored plan keeps its ports, so it is stored only if they are free.
         for number in plan.numbers { try self.checkPorts(of: number, in: plan) }
         let given = environment["TRIOLET_ROOT_ACCESS_KEY"]
-        let accessKey = Secret(given ?? RootKeyFile.newAccessKey())
+        let accessKey = Secret(given ?? AccessKey.randomID())
         var secretKey = SecretFile.random(40)
         if given != nil {
             if let text = environment["TRIOLET_ROOT_SECRET_KEY"] {

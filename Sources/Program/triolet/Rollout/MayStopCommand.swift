@@ -1,5 +1,6 @@
 import Administration
 import ArgumentParser
+import CommandSupport
 import NIOCore
 import NIOHTTP1
 import NodeSettings

@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import NodeSettings
 
 /// The hooks of the Helm chart, before and after an upgrade.

@@ -1,3 +1,4 @@
+import CommandSupport
 import Cryptography
 import FoundationEssentials
 import Glibc
@@ -124,7 +125,7 @@ final class FolderTarget: SalvageTarget {
             file: file,
             size: version.size,
             etag: version.etag,
-            modified: KeyText.time(Double(version.lastModified.seconds)),
+            modified: Terminal.time(Double(version.lastModified.seconds)),
             headers: headers,
             tags: Dictionary(version.tags.map { ($0.key, $0.value) }) { first, _ in first }
         )

@@ -1,4 +1,5 @@
 import ChunkStore
+import CommandSupport
 import Encryption
 import FoundationEssentials
 import Glibc
@@ -170,7 +171,7 @@ extension Salvage {
     }
 
     private static func text(_ time: HybridTime?) -> String {
-        KeyText.time(time.map { Double($0.seconds) })
+        Terminal.time(time.map { Double($0.seconds) })
     }
 }
 
@@ -181,7 +182,7 @@ struct SalvageOutput {
     func report(_ summary: SalvageSummary, _ losses: [SalvageLoss]) {
         if !losses.isEmpty { self.progress.clear() }
         for loss in losses {
-            Terminal.print("missing: \(LogRecord.printable("\(loss.name)")): \(Self.text(loss.reason))")
+            Terminal.print("missing: \(Terminal.printable("\(loss.name)")): \(Self.text(loss.reason))")
         }
         self.progress.show(Self.text(summary))
     }
@@ -213,7 +214,7 @@ struct SalvageOutput {
         switch reason {
         case .content(let version): "the content of version \(version)"
         case .replacedByOlder(let time):
-            "the newest content; that of \(KeyText.time(Double(time.seconds))) takes its place"
+            "the newest content; that of \(Terminal.time(Double(time.seconds))) takes its place"
         case .refused(let version, let reason): "not restored from version \(version) on: \(reason)"
         case .encrypted(let version, let isCustomer):
             "version \(version) is encrypted with "

@@ -1,5 +1,6 @@
 import Administration
 import ArgumentParser
+import CommandSupport
 
 /// Shows and enables erasure codes.
 struct CodeCommand: AsyncParsableCommand {

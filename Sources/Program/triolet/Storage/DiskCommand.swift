@@ -1,6 +1,7 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import NodeSettings
 
 /// Administration of the disks of nodes.

@@ -1,5 +1,7 @@
 import ArgumentParser
+import CommandSupport
 import Glibc
+import JobsAPI
 import NodeSettings
 import S3Client
 import UnixSignals

@@ -1,3 +1,4 @@
+import CommandSupport
 import Glibc
 import NIOCore
 import NodeSettings
@@ -7,6 +8,7 @@ import S3Client
 import S3Gateway
 import S3Protocol
 import StoreModel
+import Wire
 
 /// Downloads an object, or all objects of a folder.
 ///

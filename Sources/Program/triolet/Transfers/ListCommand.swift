@@ -1,4 +1,5 @@
 import ArgumentParser
+import CommandSupport
 import NodeProcess
 import NodeSettings
 import S3Client
@@ -68,7 +69,7 @@ struct ListCommand: AsyncParsableCommand {
             let time = padded(entry.modified.map { $0.prefix(19) + "Z" } ?? "", to: 20)
             let size = padded(entry.size.map { "\($0)" } ?? "", to: 13)
             Terminal.print(
-                self.json ? try AdminOption.encode(entry) : "\(time) \(size)  \(LogRecord.printable(entry.name))"
+                self.json ? try AdminOption.encode(entry) : "\(time) \(size)  \(Terminal.printable(entry.name))"
             )
         }
     }

@@ -1,9 +1,11 @@
+import CommandSupport
 import Glibc
 import NIOCore
 import NodeSettings
 import Platform
 import S3Gateway
 import StoreModel
+import Wire
 
 /// A regular file that several tasks read at once, and that must not change meanwhile.
 struct LocalFile: Sendable {

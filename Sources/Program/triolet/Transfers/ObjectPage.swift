@@ -1,3 +1,4 @@
+import CommandSupport
 import NodeSettings
 import S3Client
 import S3Protocol

@@ -1,12 +1,14 @@
 import AdminAPI
 import Administration
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
+import JobsAPI
 import NodeProcess
 import NodeSettings
 
 /// The copies of single objects that nodes coordinate, from the admin port.
-extension NodeSelection {
+extension NodeSelection: SingleCopyOptions {
     func listCopies() async throws {
         let copies = try await self.copies().copies
         try self.print(copies, copies.map { [CopyText.line($0)] }, empty: "no copies")
@@ -43,7 +45,7 @@ extension NodeSelection {
 enum CopyText {
     static func line(_ copy: CopiesReport.Copy) -> String {
         let part = copy.part.map { " part \($0)" } ?? ""
-        let names = LogRecord.printable("\(copy.source) -> \(copy.target)")
+        let names = Terminal.printable("\(copy.source) -> \(copy.target)")
         var text = "\(copy.id.prefix(8))  \(names)\(part)  \(copy.state.rawValue)"
         if let mode = copy.mode { text += ", \(mode)" }
         if copy.chunks > 0 { text += ", \(copy.chunksDone) of \(copy.chunks) chunks" }

@@ -1,3 +1,4 @@
+import CommandSupport
 import Glibc
 import NodeProcess
 import NodeSettings
@@ -71,7 +72,7 @@ extension Transfer {
             cause = Failure(self.describe(error), error.number == ENOENT ? .notFound : .failed)
         default: cause = self.client.s3.failure(error)
         }
-        return Failure(LogRecord.printable("\(subject): \(cause)"), cause.kind)
+        return Failure(Terminal.printable("\(subject): \(cause)"), cause.kind)
     }
 
     private func copy(_ item: TransferItem, recordingIn progress: TransferProgress) async throws {

@@ -1,4 +1,6 @@
 import ArgumentParser
+import CommandSupport
+import JobsAPI
 import NodeSettings
 import StoreModel
 

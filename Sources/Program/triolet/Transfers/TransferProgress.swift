@@ -1,3 +1,5 @@
+import CommandSupport
+import JobsAPI
 import NodeProcess
 import NodeSettings
 import Synchronization
@@ -104,7 +106,7 @@ final class TransferProgress: Sendable {
         case .kept: self.line.show(self.text)
         case .leftOut(let reason):
             self.line.clear()
-            let name = LogRecord.printable(item.name)
+            let name = Terminal.printable(item.name)
             Terminal.warn("skipped \(name): \(reason)")
         }
     }

@@ -1,3 +1,4 @@
+import CommandSupport
 import NIOCore
 import NodeProcess
 import NodeSettings
@@ -156,7 +157,7 @@ extension Upload {
         let result = await Task { [client] in try await client.send(upload.abortRequest) }.result
         guard case .failure(let error) = result, (error as? S3Failure)?.status != 404 else { return }
         Terminal.warn(
-            LogRecord.printable(
+            Terminal.printable(
                 "the upload \(upload.id) of s3://\(self.client.bucket)/\(key) could not be"
                     + " aborted, so its parts still take space"
             )

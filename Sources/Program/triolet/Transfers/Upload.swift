@@ -1,7 +1,7 @@
+import CommandSupport
 import Glibc
 import NodeSettings
 import Platform
-import S3Client
 import StoreModel
 
 /// Uploads a file, or all files of a folder.

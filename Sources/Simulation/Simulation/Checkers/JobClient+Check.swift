@@ -1,5 +1,7 @@
 import Coordinator
+import Jobs
 import NIOCore
+import Node
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
@@ -86,7 +88,7 @@ extension JobClient {
     private func endedJobs() async -> [JobRecord]? {
         for _ in 0..<120 {
             let result = await self.cluster.execute("list jobs") { coordinator throws(ClusterError) in
-                try await coordinator.jobs.jobs()
+                try await self.cluster.features(of: coordinator).jobs.jobs()
             }
             // The end of an import rightly waits for a node that is lost for good (rule UP-7).
             let lacksNode = self.cluster.all.contains(where: \.isRetired)

@@ -1,5 +1,7 @@
 import Coordinator
+import Jobs
 import NIOCore
+import Node
 import ObjectStore
 import Runtime
 import SimulatedRuntime
@@ -156,7 +158,11 @@ final class JobClient: Sendable {
         guard let sender = JobSender(accessKey: "simulation", user: "") else { return nil }
         let result = await self.cluster.execute("\(definition.operation) \(definition.source)") {
             coordinator throws(ClusterError) in
-            try await coordinator.jobs.start(definition, in: definition.source.bucket, for: sender)
+            try await self.cluster.features(of: coordinator).jobs.start(
+                definition,
+                in: definition.source.bucket,
+                for: sender
+            )
         }
         return try? result?.get().get().id
     }

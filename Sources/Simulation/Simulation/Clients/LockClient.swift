@@ -1,5 +1,7 @@
 import Coordinator
+import Jobs
 import NIOCore
+import Node
 import ObjectStore
 import Runtime
 import SimulatedRuntime
@@ -177,7 +179,11 @@ final class LockClient: Sendable {
         var definition = JobDefinition(.delete, prefix, to: nil)
         definition.includesVersions = true
         _ = await self.cluster.execute("delete \(prefix) by a job") { [definition] coordinator throws(ClusterError) in
-            try await coordinator.jobs.start(definition, in: definition.source.bucket, for: sender)
+            try await self.cluster.features(of: coordinator).jobs.start(
+                definition,
+                in: definition.source.bucket,
+                for: sender
+            )
         }
     }
 

@@ -1,7 +1,10 @@
 import Coordinator
+import Jobs
 import MetadataClient
+import Node
 import ObjectStore
 import SimulatedRuntime
+import Snapshots
 import StoreModel
 import Synchronization
 
@@ -13,7 +16,7 @@ extension SnapshotClient {
     func takeSnapshot() async {
         let start = self.simulator.nanoseconds
         let result = await self.cluster.execute("snapshot") { coordinator throws(ClusterError) in
-            try await coordinator.snapshots.create(SnapshotRequest(of: self.bucket)).snapshot
+            try await self.cluster.features(of: coordinator).snapshots.create(SnapshotRequest(of: self.bucket)).snapshot
         }
         guard case .success(let snapshot)? = result else { return }
         let index = self.state.withLock { state in
@@ -37,7 +40,11 @@ extension SnapshotClient {
     private func delete(_ snapshot: Snapshot) async -> Bool {
         let result = await self.cluster.execute("delete the snapshot \(snapshot.generation)") {
             coordinator throws(ClusterError) in
-            try await coordinator.snapshots.delete(snapshot.version, of: self.bucket, asAdministrator: true)
+            try await self.cluster.features(of: coordinator).snapshots.delete(
+                snapshot.version,
+                of: self.bucket,
+                asAdministrator: true
+            )
         }
         return (try? result?.get()) != nil
     }
@@ -125,7 +132,11 @@ extension SnapshotClient {
         }
         let result = await self.cluster.execute("roll back to \(taken.snapshot.generation), undo: \(keepsUndo)") {
             coordinator throws(ClusterError) in
-            try await coordinator.snapshots.rollBack(prefix, to: taken.snapshot.version, keepsUndo: keepsUndo)
+            try await self.cluster.features(of: coordinator).snapshots.rollBack(
+                prefix,
+                to: taken.snapshot.version,
+                keepsUndo: keepsUndo
+            )
         }
         if case .failure(let error)? = result, error.code != .outcomeUnknown {
 
@@ -145,8 +156,8 @@ extension SnapshotClient {
     private func cancel(_ job: JobRecord) async {
         await self.simulator.sleep(nanoseconds: UInt64(self.simulator.draw { $0.number(in: 1...100) }) * 1_000_000)
         _ = await self.cluster.execute("cancel the rollback") { coordinator throws(ClusterError) in
-            _ = try await coordinator.jobs.cancel(job.id)
-            try await coordinator.snapshots.thawIfOver(self.bucket)
+            _ = try await self.cluster.features(of: coordinator).jobs.cancel(job.id)
+            try await self.cluster.features(of: coordinator).snapshots.thawIfOver(self.bucket)
         }
         for key in Self.restoredKeys { await self.put(key) }
     }
@@ -154,7 +165,12 @@ extension SnapshotClient {
     private func fork(_ taken: Taken, as name: BucketName, until end: UInt64) async {
         let result = await self.cluster.execute("fork \(taken.snapshot.generation)") {
             coordinator throws(ClusterError) in
-            try await coordinator.snapshots.fork(self.bucket, at: taken.snapshot.version, as: name, for: .administrator)
+            try await self.cluster.features(of: coordinator).snapshots.fork(
+                self.bucket,
+                at: taken.snapshot.version,
+                as: name,
+                for: .administrator
+            )
         }
         guard case .success(let job)? = result, await self.succeeds(job, until: end), var view = taken.view else {
             return
@@ -200,7 +216,7 @@ extension SnapshotClient {
 
     private func jobs() async -> [JobRecord]? {
         try? await self.cluster.execute("list jobs") { coordinator throws(ClusterError) in
-            try await coordinator.jobs.jobs()
+            try await self.cluster.features(of: coordinator).jobs.jobs()
         }?.get()
     }
 

@@ -1,9 +1,13 @@
 import Coordinator
+import Import
+import Jobs
 import MetadataClient
 import NIOCore
+import Node
 import ObjectStore
 import Runtime
 import SimulatedRuntime
+import Snapshots
 import StoreModel
 import Synchronization
 
@@ -94,7 +98,9 @@ struct FrozenRunner: Sendable {
         }
         guard self.operation == .fork || self.operation == .rollback else { return }
         try await self.perform("create a snapshot", accepting: .snapshotConflict) {
-            _ = try await $0.snapshots.create(SnapshotRequest(of: self.source.bucket, name: SnapshotName("old")))
+            _ = try await self.drill.cluster.features(of: $0).snapshots.create(
+                SnapshotRequest(of: self.source.bucket, name: SnapshotName("old"))
+            )
         }
         try await self.deleteObjects(in: self.source)
     }
@@ -107,7 +113,7 @@ struct FrozenRunner: Sendable {
             settings[.upstream] = Upstream(remote: "old", bucket: "old", includesVersions: false, isLive: false).encoded
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }
-            try await coordinator.imports.begin(self.source.bucket, settings: settings)
+            try await self.drill.cluster.features(of: coordinator).imports.begin(self.source.bucket, settings: settings)
         }
     }
 
@@ -151,18 +157,32 @@ struct FrozenRunner: Sendable {
     private func start(at coordinator: Coordinator) async throws {
         let bucket = self.source.bucket
         switch self.operation {
-        case .import: _ = try await coordinator.imports.start(ImportRun(.copy), into: bucket)
+        case .import:
+            _ = try await self.drill.cluster.features(of: coordinator).imports.start(ImportRun(.copy), into: bucket)
         case .rollback:
-            _ = try await coordinator.snapshots.rollBack(self.source, to: "old", keepsUndo: false)
+            _ = try await self.drill.cluster.features(of: coordinator).snapshots.rollBack(
+                self.source,
+                to: "old",
+                keepsUndo: false
+            )
         case .fork:
-            _ = try await coordinator.snapshots.fork(bucket, at: "old", as: self.target.bucket, for: .administrator)
+            _ = try await self.drill.cluster.features(of: coordinator).snapshots.fork(
+                bucket,
+                at: "old",
+                as: self.target.bucket,
+                for: .administrator
+            )
         case .copy, .move, .delete:
             let definition = JobDefinition(
                 self.operation,
                 self.source,
                 to: self.operation == .delete ? nil : self.target
             )
-            _ = try await coordinator.jobs.start(definition, in: bucket, for: .administrator).get()
+            _ = try await self.drill.cluster.features(of: coordinator).jobs.start(
+                definition,
+                in: bucket,
+                for: .administrator
+            ).get()
         }
     }
 
@@ -173,8 +193,8 @@ struct FrozenRunner: Sendable {
         }
         try await self.perform("cancel") { coordinator in
             let active = try await self.activeJobs(at: coordinator)
-            for job in active { _ = try await coordinator.jobs.cancel(job.id) }
-            try await coordinator.snapshots.thawIfOver(self.source.bucket)
+            for job in active { _ = try await self.drill.cluster.features(of: coordinator).jobs.cancel(job.id) }
+            try await self.drill.cluster.features(of: coordinator).snapshots.thawIfOver(self.source.bucket)
             guard active.isEmpty || self.operation == .rollback else { throw ClusterError(.busy) }
         }
         guard self.operation == .import else { return }
@@ -182,13 +202,16 @@ struct FrozenRunner: Sendable {
         let mode = self.simulator.draw { $0.pick([ImportRun.Mode.finish, .abandon]) }
         try await self.perform("\(mode)") { coordinator in
             guard try await coordinator.bucket(self.source.bucket).settings.moveState == .open else { return }
-            _ = try await coordinator.imports.start(ImportRun(mode), into: self.source.bucket)
+            _ = try await self.drill.cluster.features(of: coordinator).imports.start(
+                ImportRun(mode),
+                into: self.source.bucket
+            )
             throw ClusterError(.busy)
         }
     }
 
     private func activeJobs(at coordinator: Coordinator) async throws -> [JobRecord] {
-        try await coordinator.jobs.jobs().filter {
+        try await self.drill.cluster.features(of: coordinator).jobs.jobs().filter {
             $0.state.isActive && $0.definition.source == self.source
         }
     }
@@ -217,7 +240,11 @@ struct FrozenRunner: Sendable {
             else { throw ClusterError(.busy) }
         }
         try await self.perform("delete the snapshot", accepting: .snapshotNotFound) {
-            try await $0.snapshots.delete("old", of: self.source.bucket, asAdministrator: true)
+            try await self.drill.cluster.features(of: $0).snapshots.delete(
+                "old",
+                of: self.source.bucket,
+                asAdministrator: true
+            )
         }
         try await self.deleteObjects(in: self.source)
         for bucket in self.buckets {

@@ -1,6 +1,7 @@
 import Coordinator
-import Feed
+import Events
 import MetadataClient
+import Node
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
@@ -43,14 +44,17 @@ extension EventClient {
             let buckets = try await coordinator.metadata.listing().buckets(keeping: [.notification])
             var fault: String?
             for subscription in try decoding({ try buckets.flatMap(Subscription.all) }) {
-                let page = try await coordinator.feed.deadLetters.list(
+                let page = try await self.cluster.features(of: coordinator).feed.deadLetters.list(
                     of: subscription.id,
                     after: nil,
                     limit: Limit.listEntries
                 )
                 let ids = page.letters.map { $0.id(for: subscription.id) }
                 self.resent.withLock { $0.formUnion(ids) }
-                _ = try await coordinator.feed.deadLetters.resend(page.letters, to: subscription)
+                _ = try await self.cluster.features(of: coordinator).feed.deadLetters.resend(
+                    page.letters,
+                    to: subscription
+                )
                 guard fault == nil, !SimulatedReceivers.late.contains(subscription.webhook) else { continue }
                 fault = try await self.replay(subscription, through: coordinator)
             }

@@ -1,5 +1,6 @@
 import Coordinator
-import Feed
+import Events
+import Node
 import ObjectStore
 import SimulatedRuntime
 import StoreModel
@@ -42,9 +43,10 @@ final class SimulatedReceivers: Sendable {
     }
 
     /// In half of the runs nodes take events from dispatchers that are merely slow.
+    var connector: WebhookConnector { { Sink(name: $0.url, receivers: self) } }
+
     func settings(seed: UInt64) -> FeedSettings {
         var settings = FeedSettings()
-        settings.connect = { Sink(name: $0.url, receivers: self) }
         settings.takeoverDelay = .milliseconds(seed.isMultiple(of: 2) ? 100 : 1_500)
         settings.surveyInterval = .milliseconds(700)
         settings.patience = .milliseconds(400)
@@ -80,7 +82,7 @@ extension Cluster {
         if self.replicates {
             settings[.replication] = SimulatedTarget.rules.encoded
         }
-        if self.settings.feed.connect != nil {
+        if self.featureConfiguration.webhooks != nil {
             settings[.notification] = SimulatedReceivers.rules([SimulatedReceivers.steady])
         }
         return settings

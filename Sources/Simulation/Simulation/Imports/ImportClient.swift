@@ -1,6 +1,9 @@
 import Coordinator
+import Import
+import Jobs
 import MetadataClient
 import NIOCore
+import Node
 import ObjectStore
 import Runtime
 import SimulatedRuntime
@@ -61,8 +64,8 @@ final class ImportClient: Sendable {
         return await self.execute("begin the move") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }
-            try await coordinator.imports.begin(Self.bucket, settings: settings)
-            try await coordinator.imports.name(self.unlisted, in: Self.bucket)
+            try await self.cluster.features(of: coordinator).imports.begin(Self.bucket, settings: settings)
+            try await self.cluster.features(of: coordinator).imports.name(self.unlisted, in: Self.bucket)
         } != nil
     }
 
@@ -152,14 +155,14 @@ final class ImportClient: Sendable {
         let cancels = mayCancel && self.simulator.draw { $0.chance(permille: 30) }
         await self.execute("import: \(mode)") { [run] coordinator in
             guard
-                let active = try await coordinator.jobs.jobs().last(where: {
+                let active = try await self.cluster.features(of: coordinator).jobs.jobs().last(where: {
                     $0.run != nil && $0.state.isActive
                 })
             else {
-                _ = try await coordinator.imports.start(run, into: Self.bucket)
+                _ = try await self.cluster.features(of: coordinator).imports.start(run, into: Self.bucket)
                 return
             }
-            if cancels { _ = try await coordinator.jobs.cancel(active.id) }
+            if cancels { _ = try await self.cluster.features(of: coordinator).jobs.cancel(active.id) }
         }
     }
 

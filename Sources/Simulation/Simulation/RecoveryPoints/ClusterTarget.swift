@@ -1,6 +1,8 @@
 import Coordinator
 import NIOCore
+import Node
 import ObjectStore
+import Replication
 import Runtime
 import SimulatedRuntime
 import StoreModel
@@ -201,7 +203,8 @@ private struct Store: ReplicaStore {
         let client = request.step == .point ? self.target.observer.withLock { $0.client } : nil
         try await client?.expect(request)
         try await self.target.send {
-            try await $0.snapshots.perform(request, in: BucketReference(PointClient.bucket, id: nil))
+            let snapshots = self.target.cluster.features(of: $0).snapshots
+            try await snapshots.perform(request, in: BucketReference(PointClient.bucket, id: nil))
         }
         await client?.checkPoints()
     }

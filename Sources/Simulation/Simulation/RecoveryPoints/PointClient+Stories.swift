@@ -1,7 +1,9 @@
 import Coordinator
 import MetadataClient
 import NIOCore
+import Node
 import ObjectStore
+import Replication
 import Runtime
 import SimulatedRuntime
 import StoreModel
@@ -161,7 +163,7 @@ extension PointClient {
             throw Fault(text: "a recovered source has changed the target without being accepted")
         }
         try await self.retry("accept again", at: self.site2) {
-            _ = try await $0.snapshots.acceptAgain(Self.bucket)
+            _ = try await self.site2.features(of: $0).snapshots.acceptAgain(Self.bucket)
         }
         try await self.expectEqualPoint(after: "a recovery")
         for _ in 0..<2 { await self.writeAndWait(seconds: Self.patience) }
@@ -207,8 +209,12 @@ extension PointClient {
                 let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
                 guard bucket.settings.isReplicaOnly else { return true }
                 guard bucket.freeze == nil else { return false }
-                try await coordinator.snapshots.finishPromotion(of: Self.bucket)
-                _ = try await coordinator.snapshots.promote(Self.bucket, to: point.label, keepsUndo: absent == nil)
+                try await self.site2.features(of: coordinator).snapshots.finishPromotion(of: Self.bucket)
+                _ = try await self.site2.features(of: coordinator).snapshots.promote(
+                    Self.bucket,
+                    to: point.label,
+                    keepsUndo: absent == nil
+                )
                 return false
             }
             return (try? state?.get()) == true

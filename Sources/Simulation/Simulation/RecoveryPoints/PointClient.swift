@@ -2,7 +2,9 @@ import Coordinator
 import Membership
 import MetadataClient
 import NIOCore
+import Node
 import ObjectStore
+import Replication
 import Runtime
 import SimulatedRuntime
 import StoreModel
@@ -53,6 +55,7 @@ final class PointClient: Sendable {
         _ simulator: Simulator,
         _ scenario: Scenario,
         settings: CoordinatorSettings,
+        features: FeatureConfiguration,
         thirdSite: SimulatedTarget,
         log: EventLog
     ) -> Cluster {
@@ -65,8 +68,9 @@ final class PointClient: Sendable {
         plain.hasSnapshots = true
         var settings = settings
         settings.membership.isAutomatic = false
-        settings.replicator.connector = thirdSite
-        return Cluster(simulator, plain, settings: settings, log: log, prefix: "m")
+        var features = features
+        features.replicationTargets = thirdSite
+        return Cluster(simulator, plain, settings: settings, features: features, log: log, prefix: "m")
     }
 
     var simulator: Simulator { self.cluster.simulator }
@@ -184,7 +188,11 @@ final class PointClient: Sendable {
                 }
                 let rounds = bucket.settings.rounds(of: rules)
                 guard let request, request <= rounds.requested else {
-                    return try await coordinator.replicator.requestPoint(of: Self.bucket, bucket: bucket, by: rules)
+                    return try await self.cluster.features(of: coordinator).replicator.requestPoint(
+                        of: Self.bucket,
+                        bucket: bucket,
+                        by: rules
+                    )
                 }
                 return rounds.answered >= request ? nil : request
             }

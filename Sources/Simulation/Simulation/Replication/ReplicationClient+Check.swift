@@ -1,6 +1,8 @@
 import Coordinator
 import MetadataClient
+import Node
 import ObjectStore
+import Replication
 import SimulatedRuntime
 import StoreModel
 import Synchronization
@@ -26,7 +28,7 @@ extension ReplicationClient {
             let result = await self.execute("wait") { coordinator -> String?? in
                 let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
                 guard let rules = bucket.settings.replication else { return .some(nil) }
-                let replicator = coordinator.replicator
+                let replicator = self.cluster.features(of: coordinator).replicator
                 let progress = bucket.settings.comparison(of: rules)
                 guard progress.finished != nil else { return .some(nil) }
                 let (count, _) = try await replicator.count(in: Self.bucket, bucket: bucket, by: rules)
@@ -100,14 +102,23 @@ extension ReplicationClient {
         let progress = bucket.settings.comparison(of: rules)
         self.target.ids.withLock { $0[name] = bucket.id }
         for failed in [false, true] {
-            let page = try await coordinator.replicator.notes(in: name, bucket: bucket, failed: failed, after: nil)
+            let page = try await self.cluster.features(of: coordinator).replicator.notes(
+                in: name,
+                bucket: bucket,
+                failed: failed,
+                after: nil
+            )
             if let (key, note) = page.notes.first(where: {
                 $0.note.problem != .customerKey
                     && (ObjectName(name, $0.key), $0.note.problem) != (Self.shared, .conflict)
             }) {
                 // Conflicts and SSE-C hold deletions until an operator releases those.
                 if name != Self.bucket, !note.hasVersions, note.barrier != nil,
-                    try await coordinator.replicator.count(in: name, bucket: bucket, by: rules).count.failed > 0
+                    try await self.cluster.features(of: coordinator).replicator.count(
+                        in: name,
+                        bucket: bucket,
+                        by: rules
+                    ).count.failed > 0
                 {
                     rules.released = HybridTime(microseconds: 1 << 62)
                     try await coordinator.set(.document(.replication, rules.encoded), of: name)

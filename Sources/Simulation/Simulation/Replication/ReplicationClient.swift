@@ -1,6 +1,7 @@
 import Coordinator
 import NIOCore
 import ObjectStore
+import Replication
 import Runtime
 import SimulatedRuntime
 import StoreModel

@@ -1,6 +1,7 @@
 import Cryptography
 import NIOCore
 package import ObjectStore
+package import Replication
 import SimulatedRuntime
 package import StoreModel
 import Synchronization

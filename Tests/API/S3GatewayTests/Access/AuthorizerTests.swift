@@ -29,8 +29,10 @@ struct AuthorizerTests {
 
     @Test("Jobs and snapshots are for their owner and the root user")
     func property() {
-        #expect(self.allowed(.getJobs, on: .property(of: "alice")) == ["root", "alice"])
-        #expect(self.allowed(.createSnapshot, on: .property(of: "")) == ["root"])
-        #expect(self.allowed(.getJobs, on: .property(of: Principal.anonymousID)) == ["root"])
+        // Like the operations on jobs and snapshots, this operation needs no consent of a bucket.
+        let operation = S3Operation.createBucket
+        #expect(self.allowed(operation, on: .property(of: "alice")) == ["root", "alice"])
+        #expect(self.allowed(operation, on: .property(of: "")) == ["root"])
+        #expect(self.allowed(operation, on: .property(of: Principal.anonymousID)) == ["root"])
     }
 }

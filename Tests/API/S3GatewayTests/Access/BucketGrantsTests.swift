@@ -1,3 +1,4 @@
+import AccessPolicy
 import StoreModel
 import TestSupport
 import Testing

@@ -7,6 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import EnvironmentSupport
+
 @Suite(.sockets)
 struct KeyDirectoryTests {
     /// A directory with a manual clock.
@@ -232,21 +234,5 @@ final class MemoryKeys: Sendable {
         await gate?.value
         if let failure { throw ClusterError(failure, "read the access keys") }
         return keys
-    }
-}
-
-/// Background work that a test can wait for.
-final class TestBackground: Background {
-    private let tasks = Mutex<[Task<Void, Never>]>([])
-
-    @discardableResult
-    func run(_ work: @escaping @Sendable () async -> Void) -> Task<Void, Never>? {
-        let task = Task { await work() }
-        self.tasks.withLock { $0.append(task) }
-        return task
-    }
-
-    func settle() async {
-        for task in self.tasks.withLock({ $0 }) { await task.value }
     }
 }

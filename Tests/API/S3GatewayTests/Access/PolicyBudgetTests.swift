@@ -1,3 +1,4 @@
+import AccessPolicy
 import Testing
 
 @testable import S3Gateway

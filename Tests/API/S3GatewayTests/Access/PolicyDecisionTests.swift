@@ -1,5 +1,6 @@
 import Testing
 
+@testable import AccessPolicy
 @testable import S3Gateway
 
 /// Policy decisions: elements of a policy, a request, and the decision of S3.

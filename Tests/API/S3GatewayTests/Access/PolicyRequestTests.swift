@@ -4,6 +4,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import EnvironmentSupport
+
 /// Request contexts of policies: no spelling of a request evades a condition.
 @Suite(.sockets)
 struct PolicyRequestTests {

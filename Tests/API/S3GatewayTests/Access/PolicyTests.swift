@@ -1,4 +1,7 @@
+import AccessPolicy
 import HTTPServer
+import Platform
+import S3Protocol
 import Testing
 
 @testable import S3Gateway

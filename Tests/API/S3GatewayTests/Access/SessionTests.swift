@@ -5,6 +5,7 @@ import StoreModel
 import Synchronization
 import Testing
 
+@testable import EnvironmentSupport
 @testable import S3Gateway
 
 struct SessionTests {

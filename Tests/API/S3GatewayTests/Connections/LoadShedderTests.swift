@@ -3,6 +3,7 @@ import S3Protocol
 import TestSupport
 import Testing
 
+@testable import EnvironmentSupport
 @testable import S3Gateway
 
 /// Load shedding of a node that answers nothing in time.

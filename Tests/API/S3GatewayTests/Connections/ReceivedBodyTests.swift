@@ -4,6 +4,7 @@ import Runtime
 import S3Protocol
 import Testing
 
+@testable import EnvironmentSupport
 @testable import S3Gateway
 
 struct ReceivedBodyTests {

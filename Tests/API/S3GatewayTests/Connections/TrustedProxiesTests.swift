@@ -2,6 +2,7 @@ import HTTPServer
 import Logging
 import NIOCore
 import NIOHTTP1
+import Platform
 import S3Gateway
 import TestSupport
 import Testing

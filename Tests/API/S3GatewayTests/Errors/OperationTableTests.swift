@@ -7,7 +7,7 @@ import Testing
 struct OperationTableTests {
     @Test("No two operations have the same route")
     func routes() {
-        let routes = S3Operation.all.map(\.route).map {
+        let routes = OperationTable().all.map(\.route).map {
             "\($0.resource) \($0.method) \($0.subresource ?? "") \($0.variant)"
         }
         #expect(Set(routes).count == routes.count)

@@ -1,3 +1,5 @@
+import AccessPolicy
+
 @testable import S3Gateway
 
 extension BucketPolicy {

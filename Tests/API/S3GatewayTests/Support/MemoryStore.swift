@@ -7,6 +7,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import EnvironmentSupport
+
 /// Object store in memory, with the errors of a real one and with injected faults.
 actor MemoryStore: ObjectStore {
     struct Object {
@@ -476,5 +478,5 @@ extension MemoryStore {
 }
 
 extension MemoryStore {
-    func webhooks(allowedFor bucket: BucketName) -> [String] { ["first", "second"] }
+    func snapshot(behind name: BucketName) -> (bucket: BucketName, snapshot: Snapshot)? { nil }
 }

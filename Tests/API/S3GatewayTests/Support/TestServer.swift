@@ -10,6 +10,8 @@ import ServiceLifecycle
 import StoreModel
 import Testing
 
+@testable import EnvironmentSupport
+
 /// A gateway on a free port, with buckets `src` and `dst` and an object `src/o`.
 struct TestServer: Sendable {
     static let accessKey = "AKIAIOSFODNN7EXAMPLE"

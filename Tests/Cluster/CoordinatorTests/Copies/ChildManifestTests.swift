@@ -11,6 +11,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Content with more copies than one manifest has room for.

@@ -3,6 +3,7 @@ import ObjectStore
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 struct CopyMethodTests {

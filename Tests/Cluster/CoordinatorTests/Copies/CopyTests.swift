@@ -5,6 +5,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 struct CopyTests {
     static func request(
         _ source: String,

@@ -5,6 +5,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Many concurrent copies of one object.
 struct HotSourceTests {
     @Test("64 concurrent copies of one source change its manifest a few times only")

@@ -8,6 +8,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Independent copies of many chunks, with failures during the copy.
@@ -164,7 +165,7 @@ struct IndependentCopyTests {
     private static func expectReleased(_ cluster: TestCluster) async throws {
         await cluster.wait(.seconds(30))
         #expect(cluster.chunks == 3 * Self.chunkCount)
-        let missing = await CoordinatorTests.code { _ = try await cluster[1].open(object("d")) }
+        let missing = await ClusterSupport.code { _ = try await cluster[1].open(object("d")) }
         #expect(missing == .objectNotFound)
         // The temporary reference is released too: deleting the source frees its chunks.
         try await cluster[1].delete(object("s"))

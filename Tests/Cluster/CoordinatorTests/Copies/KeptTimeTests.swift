@@ -1,13 +1,17 @@
 import Coordinator
+import Jobs
 import Membership
 import MetadataClient
 import NIOCore
+import Node
 import ObjectStore
 import Runtime
 import SimulatedRuntime
 import StorageNode
 import StoreModel
 import Testing
+
+@testable import ClusterSupport
 
 /// Which time a job gives its copies: the rule JOB-5 of docs/protocol/jobs.md.
 struct KeptTimeTests {
@@ -20,7 +24,7 @@ struct KeptTimeTests {
         )
         definition.includesVersions = withVersions
         try await cluster.end(
-            of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: .administrator).get()
+            of: cluster.features(0).jobs.start(definition, in: definition.source.bucket, for: .administrator).get()
         )
     }
 

@@ -10,6 +10,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Many copies of one object, deleted in random order.
 struct ManyCopiesTests {
     @Test("Of a thousand copies the last is intact, and its deletion frees all space", .slow)

@@ -8,6 +8,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 @Suite(.slow)
 struct PartCopyTests {
     private static let chunk = UInt64(Limit.chunkBytes)

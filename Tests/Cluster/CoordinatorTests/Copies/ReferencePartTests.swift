@@ -9,6 +9,7 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Objects that clients copy in ranges, as they do above some size.
@@ -24,7 +25,7 @@ struct ReferencePartTests {
         bytes: Int,
         _ cluster: TestCluster
     ) async throws -> ByteBuffer {
-        let upload = try await cluster[0].createUpload(CoordinatorTests.object(name))
+        let upload = try await cluster[0].createUpload(ClusterSupport.object(name))
         var (stored, body): ([PartSummary], ByteBuffer) = ([], ByteBuffer())
         for number in 1...parts {
             let piece = content(bytes, seed: UInt64(number))
@@ -45,12 +46,12 @@ struct ReferencePartTests {
         ranges bytes: Int,
         _ cluster: TestCluster
     ) async throws -> ObjectSummary {
-        let upload = try await cluster[0].createUpload(CoordinatorTests.object(target))
+        let upload = try await cluster[0].createUpload(ClusterSupport.object(target))
         var parts: [PartSummary] = []
         for start in stride(from: 0, to: size, by: bytes) {
             let copied = try await cluster[parts.count].copyPart(
                 CopyPartRequest(
-                    source: CoordinatorTests.object(source),
+                    source: ClusterSupport.object(source),
                     upload: upload,
                     number: part(parts.count + 1),
                     range: UInt64(start)..<UInt64(min(start + bytes, size))
@@ -78,10 +79,10 @@ struct ReferencePartTests {
                 #expect(node.ledger.counts["compose chunk"] == nil)
                 #expect(node.ledger.counts["pull chunk"] == nil)
             }
-            try await cluster[0].delete(CoordinatorTests.object("s"))
+            try await cluster[0].delete(ClusterSupport.object("s"))
             await cluster.collectAll()
-            #expect(try await cluster[2].get(CoordinatorTests.object("d")) == body)
-            try await cluster[0].delete(CoordinatorTests.object("d"))
+            #expect(try await cluster[2].get(ClusterSupport.object("d")) == body)
+            try await cluster[0].delete(ClusterSupport.object("d"))
             await cluster.collectAll()
             await cluster.collectAll()
             #expect(cluster.chunks == 0)
@@ -100,10 +101,10 @@ struct ReferencePartTests {
                 try await Self.copy("s", 100_000, to: "d\(number)", ranges: 30_000, cluster)
             }
             #expect(cluster.chunks == 6)
-            try await cluster[0].delete(CoordinatorTests.object("s"))
+            try await cluster[0].delete(ClusterSupport.object("s"))
             await cluster.collectAll()
             for number in 0..<6 {
-                let target = CoordinatorTests.object("d\(number)")
+                let target = ClusterSupport.object("d\(number)")
                 #expect(try await cluster[number].get(target) == body)
                 try await cluster[number].delete(target)
             }
@@ -117,13 +118,13 @@ struct ReferencePartTests {
     func shareOfAllParts() throws {
         try TestCluster.run(settings: Self.smallParts) { cluster in
             let body = try await Self.object("s", parts: 8, bytes: 50_000, cluster)
-            let upload = try await cluster[0].createUpload(CoordinatorTests.object("d"))
+            let upload = try await cluster[0].createUpload(ClusterSupport.object("d"))
             var (parts, wanted): ([PartSummary], ByteBuffer) = ([], ByteBuffer())
             for (place, chunk) in [1, 5, 1].enumerated() {
                 let start = chunk * 50_000
                 let copied = try await cluster[place].copyPart(
                     CopyPartRequest(
-                        source: CoordinatorTests.object("s"),
+                        source: ClusterSupport.object("s"),
                         upload: upload,
                         number: part(place + 1),
                         range: UInt64(start)..<UInt64(start + 50_000)
@@ -136,12 +137,12 @@ struct ReferencePartTests {
             // Chunks 1 and 5 of 8, one of them twice: a quarter.
             _ = try await cluster[0].complete(upload, parts)
             #expect(cluster.chunks == 24)
-            #expect(try await cluster[2].get(CoordinatorTests.object("d")) == wanted)
+            #expect(try await cluster[2].get(ClusterSupport.object("d")) == wanted)
 
-            let second = try await cluster[0].createUpload(CoordinatorTests.object("e"))
+            let second = try await cluster[0].createUpload(ClusterSupport.object("e"))
             let copied = try await cluster[1].copyPart(
                 CopyPartRequest(
-                    source: CoordinatorTests.object("s"),
+                    source: ClusterSupport.object("s"),
                     upload: second,
                     number: part(1),
                     range: 50_000..<100_000
@@ -156,7 +157,7 @@ struct ReferencePartTests {
     @Test("An object that is copied from itself again and again keeps a few times its size at most")
     func rolling() throws {
         try TestCluster.run(settings: Self.smallParts) { cluster in
-            let log = CoordinatorTests.object("log")
+            let log = ClusterSupport.object("log")
             var body = try await Self.object("log", parts: 6, bytes: 50_000, cluster)
             for round in 0..<20 {
                 let upload = try await cluster[round].createUpload(log)
@@ -184,12 +185,12 @@ struct ReferencePartTests {
         try TestCluster.run(countsRoundTrips: true, settings: settings) { cluster in
             _ = try await Self.object("s", parts: 24, bytes: 20_000, cluster)
             let before = cluster.chunks
-            let upload = try await cluster[0].createUpload(CoordinatorTests.object("d"))
+            let upload = try await cluster[0].createUpload(ClusterSupport.object("d"))
             var parts: [PartSummary] = []
             for number in 1...4 {
                 let copied = try await cluster[0].copyPart(
                     CopyPartRequest(
-                        source: CoordinatorTests.object("s"),
+                        source: ClusterSupport.object("s"),
                         upload: upload,
                         number: part(number),
                         range: 10_000..<30_000
@@ -216,13 +217,13 @@ struct ReferencePartTests {
     func sealedFirst() throws {
         try TestCluster.run(settings: Self.smallParts) { cluster in
             let body = try await Self.object("s", parts: 4, bytes: 50_000, cluster)
-            let upload = try await cluster[0].createUpload(CoordinatorTests.object("d"))
+            let upload = try await cluster[0].createUpload(ClusterSupport.object("d"))
             var parts: [PartSummary] = []
             let ranges: [Range<UInt64>] = [0..<70_000, 70_000..<200_000]
             for (number, range) in ranges.enumerated() {
                 let copied = try await cluster[number].copyPart(
                     CopyPartRequest(
-                        source: CoordinatorTests.object("s"),
+                        source: ClusterSupport.object("s"),
                         upload: upload,
                         number: part(number + 1),
                         range: range
@@ -254,7 +255,7 @@ struct ReferencePartTests {
 
             #expect(await code { _ = try await cluster[1].complete(upload, [parts[1]]) } == .uploadConflict)
             _ = try await cluster[2].complete(upload, parts)
-            #expect(try await cluster[1].get(CoordinatorTests.object("d")) == body)
+            #expect(try await cluster[1].get(ClusterSupport.object("d")) == body)
         }
     }
 
@@ -262,10 +263,10 @@ struct ReferencePartTests {
     func completedTwice() throws {
         try TestCluster.run(settings: Self.smallParts) { cluster in
             let body = try await Self.object("s", parts: 8, bytes: 50_000, cluster)
-            let upload = try await cluster[0].createUpload(CoordinatorTests.object("d"))
+            let upload = try await cluster[0].createUpload(ClusterSupport.object("d"))
             let copied = try await cluster[0].copyPart(
                 CopyPartRequest(
-                    source: CoordinatorTests.object("s"),
+                    source: ClusterSupport.object("s"),
                     upload: upload,
                     number: part(1),
                     range: 10_000..<90_000
@@ -286,9 +287,9 @@ struct ReferencePartTests {
             #expect(outcomes.allSatisfy { $0 == nil || $0 == .uploadNotFound || $0 == .busy })
             _ = try await cluster[2].complete(upload, [copied.part])
             let wanted = body.getSlice(at: 10_000, length: 80_000)
-            #expect(try await cluster[1].get(CoordinatorTests.object("d")) == wanted)
-            try await cluster[0].delete(CoordinatorTests.object("s"))
-            try await cluster[0].delete(CoordinatorTests.object("d"))
+            #expect(try await cluster[1].get(ClusterSupport.object("d")) == wanted)
+            try await cluster[0].delete(ClusterSupport.object("s"))
+            try await cluster[0].delete(ClusterSupport.object("d"))
             for _ in 0..<3 { await cluster.collectAll() }
             #expect(cluster.chunks == 0)
         }

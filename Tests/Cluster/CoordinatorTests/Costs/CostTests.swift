@@ -9,6 +9,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// What operations cost: messages by kind, round trips waited for, syncs.
 ///
 /// All coordinators have cached the bucket, and the cache does not expire during the test: see `bucketCacheAge`.

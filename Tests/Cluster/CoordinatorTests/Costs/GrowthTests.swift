@@ -10,6 +10,7 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Maintenance
 
 /// Background work and memory do not grow with the store.

@@ -10,6 +10,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// The cost of listings, and their results when rows or nodes are missing.
 struct ListingCostTests {
     private static func key(_ number: Int) -> String {

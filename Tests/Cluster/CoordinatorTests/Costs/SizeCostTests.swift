@@ -4,6 +4,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// The exact cost of the benchmark's operations: at 1 KiB, inline in the version, and at 64 KiB, in a chunk.
 ///
 /// On an idle cluster of three with the bucket in its caches; stragglers are included.

@@ -3,6 +3,8 @@ import ObjectStore
 import SimulatedRuntime
 import Testing
 
+@testable import ClusterSupport
+
 /// Tasks that writes start on all nodes together; `ReadTests` has those of reads.
 struct TaskCostTests {
     @Test("A put and a copy of a short object start few tasks")

@@ -10,6 +10,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Lists of buckets in which most keys are deleted.
 struct DeletedKeysTests {
     /// Why a bucket's rows are listed.

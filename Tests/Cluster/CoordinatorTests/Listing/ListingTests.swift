@@ -5,6 +5,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 struct ListingTests {
     private static func text(_ entry: ListPage.Entry) -> String {
         switch entry {

@@ -11,6 +11,7 @@ import StoreModel
 import Synchronization
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Listings over tombstones that cannot be erased, since a node is down.

@@ -12,6 +12,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Old versions in archive pages, on whole clusters.

@@ -13,31 +13,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
-
-extension TestCluster {
-    /// Restarts nodes with all rows of their chunk indexes damaged; no scan runs.
-    fileprivate func withDamagedIndexes(on indices: [Int]) async throws -> TestCluster {
-        var cluster = self
-        await self.wait()
-        for index in indices {
-            let node = self.nodes[index]
-            var batch = RowBatch()
-            for key in node.machine.engine.keys(of: .chunks) { batch.put(.chunks, key, [0]) }
-            try await node.machine.engine.commit(batch, durable: true)
-            node.machine.crash()
-            self.network.crashed(node.storage.id)
-            cluster = try await cluster.restarted(index)
-            await cluster.wait()
-        }
-        return cluster
-    }
-
-    fileprivate func scanDisks() async {
-        for node in self.nodes { node.start(node.storage.disks.workers) }
-        await self.wait()
-    }
-}
 
 /// What a cluster makes of disks that hang or are being scanned (docs/protocol/disks.md).
 struct BadDiskTests {
@@ -114,16 +91,4 @@ struct BadDiskTests {
         )
     }
 
-    @Test("An import does not finish while a disk is being scanned")
-    func importFinish() throws {
-        try ImportTests.run { cluster, remote in
-            remote.write(Self.body, to: object("a").key)
-            try await ImportTests.complete(.copy, in: cluster)
-            let cluster = try await cluster.withDamagedIndexes(on: [2])
-            let finish = try await cluster[0].imports.start(ImportRun(.finish), into: photos)
-            #expect(try await cluster.end(of: finish, as: .failed).failure == .lossUnknown)
-            await cluster.scanDisks()
-            #expect(try await ImportTests.complete(.finish, in: cluster).state == .done)
-        }
-    }
 }

@@ -10,6 +10,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Anti-entropy updates a node that was down; damaged rows are repaired and never served.
 @Suite(.slow)
 struct CatchUpTests {

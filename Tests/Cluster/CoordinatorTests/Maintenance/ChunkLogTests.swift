@@ -10,6 +10,7 @@ import Testing
 import Wire
 
 @testable import ChunkClient
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// The log lines of the chunk client.

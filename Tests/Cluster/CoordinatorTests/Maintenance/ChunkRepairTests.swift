@@ -11,6 +11,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Repair of copies that are missing, damaged, or on handoff nodes.

@@ -9,6 +9,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Disks that are full, and disks that fail.
 struct DiskTroubleTests {
     private static let large = content(Limit.chunkBytes + 5)

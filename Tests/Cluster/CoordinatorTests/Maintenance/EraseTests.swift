@@ -10,6 +10,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Tombstones are erased in the end, and deleted objects never return.
 struct EraseTests {
     private static func settings(

@@ -12,6 +12,7 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Lifecycle rules on whole clusters, in virtual time.

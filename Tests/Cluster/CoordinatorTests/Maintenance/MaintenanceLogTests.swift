@@ -9,6 +9,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// What the log of one node tells operators about the cluster.

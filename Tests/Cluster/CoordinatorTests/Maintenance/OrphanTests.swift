@@ -13,6 +13,7 @@ import StoreModel
 import Testing
 import Wire
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// The orphan search finds and removes what interrupted operations have left.

@@ -12,6 +12,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// A node that was down is repaired soon after it is up, without requests.

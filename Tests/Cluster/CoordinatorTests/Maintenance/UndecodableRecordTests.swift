@@ -1,5 +1,6 @@
 import Content
 import Encryption
+import Jobs
 import Maintenance
 import Membership
 import MetadataClient
@@ -14,6 +15,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// No record that cannot be decoded is proposed; one that exists is unknown, never absent.
@@ -32,7 +34,7 @@ struct UndecodableRecordTests {
             switch self {
             case .record: try await cluster.overwrite(key)
             case .rows: for index in 0..<3 { try await cluster.damage(key, at: index) }
-            case .bucket: try await cluster.overwrite(.bucket(CoordinatorTests.bucket("other")))
+            case .bucket: try await cluster.overwrite(.bucket(ClusterSupport.bucket("other")))
             }
         }
 
@@ -210,12 +212,12 @@ struct UndecodableRecordTests {
     func job(fault: Fault, includesVersions: Bool) throws {
         try Self.run { cluster in
             try await fault.inject(into: cluster)
-            cluster.nodes[0].start([cluster[0].jobs.worker(authority: AllRights())])
+            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllRights())])
             var definition = JobDefinition(.delete, try #require(KeyPrefix("", in: photos)), to: nil)
             definition.includesVersions = includesVersions
             let sender = try #require(JobSender(accessKey: "root", user: ""))
             let job = try await cluster.end(
-                of: cluster[0].jobs.start(definition, in: definition.source.bucket, for: sender).get()
+                of: cluster.features(0).jobs.start(definition, in: definition.source.bucket, for: sender).get()
             )
             #expect(job.progress.done.keys == 2)
             #expect(job.progress.report.map(\.key.description) == ["b/bad"])

@@ -4,6 +4,8 @@ import Membership
 import SimulatedRuntime
 import Testing
 
+@testable import ClusterSupport
+
 /// Clock skew: how it is measured, and which nodes it makes unready.
 struct ClockTests {
     private static func levels(_ clocks: [Double]) -> [ClockSkew.Level] {

@@ -12,6 +12,7 @@ import Testing
 import Wire
 
 @testable import ChunkClient
+@testable import ClusterSupport
 
 /// Rolling upgrades from the first release to this one.
 struct ClusterFormatTests {

@@ -16,6 +16,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// A layout change is done when all content is on its new replicas.

@@ -11,6 +11,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Nodes are added, removed and replaced while the cluster serves.
 @Suite(.slow)
 struct LayoutChangeTests {

@@ -10,6 +10,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// A node that starts with an empty directory is a new node, whatever its name and address.
 struct NewDirectoryTests {
     private static func wiped(_ index: Int, _ cluster: TestCluster) async throws -> TestCluster {

@@ -11,6 +11,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Recovery of a new cluster from directories of different times.
 struct RecoveryTests {
     /// A state of a key that a client was told, or that it may have had; nil is no object.

@@ -4,6 +4,7 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// What a node does with the mark that a new connection brings.

@@ -10,6 +10,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// A node whose directory was rolled back to an earlier state must not serve.
 struct StartTests {
     private typealias Rows = [(family: ColumnFamily, key: [UInt8], value: [UInt8])]

@@ -9,6 +9,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// One node of three is partitioned.
 struct AvailabilityTests {
     /// Partitions a node, in both directions.

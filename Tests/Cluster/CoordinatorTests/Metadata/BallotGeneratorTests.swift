@@ -6,6 +6,8 @@ import StoreModel
 import Synchronization
 import Testing
 
+@testable import ClusterSupport
+
 struct BallotGeneratorTests {
     /// A clock that a test sets.
     private final class TestClock: TimeSource {

@@ -11,6 +11,7 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Rules of docs/protocol/content.md, with and without bugs, in cases that random runs seldom hit.

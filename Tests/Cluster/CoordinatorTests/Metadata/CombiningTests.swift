@@ -7,6 +7,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Concurrent changes of one key through one node, which are proposed together.
 struct CombiningTests {
     /// Runs `count` concurrent clients; returns how many ended with each code, nil for success.

@@ -8,6 +8,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Many clients change one key.
 @Suite(.slow)
 struct ContentionTests {

@@ -11,6 +11,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// The node that coordinates an operation, and is a replica, crashes before one of its jobs: at every `await` of it in
 /// turn.
 @Suite(.slow)

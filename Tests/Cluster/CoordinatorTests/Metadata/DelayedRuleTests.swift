@@ -11,6 +11,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Rules of docs/protocol/content.md, with and without bugs, if an operation is delayed at the worst moment.
@@ -225,7 +226,7 @@ private final class Outcome<Value: Sendable>: Sendable {
     func code() async -> ClusterError.Code? {
         while true {
             if let result = self.result.withLock({ $0 }) {
-                return await CoordinatorTests.code { _ = try result.get() }
+                return await ClusterSupport.code { _ = try result.get() }
             }
             await self.cluster.wait(.milliseconds(1))
         }

@@ -11,6 +11,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Changes that are forwarded to a key's affinity node.
 struct ForwardingTests {
     /// A cluster that forwards changes after so many lost attempts.

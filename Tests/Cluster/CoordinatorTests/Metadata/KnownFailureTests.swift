@@ -9,6 +9,7 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Failures that have cost users of other stores their data, replayed here.

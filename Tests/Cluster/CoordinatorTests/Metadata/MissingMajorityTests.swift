@@ -6,6 +6,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Two of three nodes are paused: they keep their connections, but do not reply.
 struct MissingMajorityTests {
     /// When the gateway begins the response to an unfinished copy: `keepAliveDelay` of `S3Settings`.

@@ -11,6 +11,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// A node is paused: it keeps its connections, but does not reply.
 @Suite(.slow)
 struct PausedNodeTests {

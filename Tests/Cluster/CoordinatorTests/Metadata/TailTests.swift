@@ -10,6 +10,7 @@ import StoreModel
 import Synchronization
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// References of objects with many parts cost as much as those with few.

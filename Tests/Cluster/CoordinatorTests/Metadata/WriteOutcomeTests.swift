@@ -4,6 +4,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Errors that clients get if a node is partitioned during their request.
 struct WriteOutcomeTests {
     enum Request: CaseIterable {

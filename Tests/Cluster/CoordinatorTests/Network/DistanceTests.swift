@@ -14,6 +14,7 @@ import Testing
 import Wire
 
 @testable import ChunkClient
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Nodes at different distances: the choice of replicas, hedges, and the read-ahead.

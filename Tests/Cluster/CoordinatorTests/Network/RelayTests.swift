@@ -13,6 +13,7 @@ import Testing
 import Wire
 
 @testable import ChunkClient
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Chunks that reach replicas through another one (rules RELAY-1 to RELAY-4).

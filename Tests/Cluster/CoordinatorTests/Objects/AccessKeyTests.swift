@@ -5,6 +5,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 struct AccessKeyTests {
     private static func user(_ name: String) -> KeyUser {
         let account = String(repeating: "0", count: 9) + "\(100 + name.utf8.count)"

@@ -8,6 +8,7 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Writes that one replica has accepted, which the deletion of their bucket does not fence.

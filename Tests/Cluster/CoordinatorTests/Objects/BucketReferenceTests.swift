@@ -1,8 +1,12 @@
+import Jobs
 import MetadataClient
+import Node
 import ObjectStore
+import Snapshots
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Source: docs/protocol/authorization.md, rules AUTH-1 and AUTH-3.
@@ -23,12 +27,15 @@ struct BucketReferenceTests {
     /// The bucket `photos` with an object, an upload of one part, and a snapshot.
     private struct Scene {
         let store: Coordinator
+        let features: NodeFeatures
         let upload: UploadID
         let part: PartSummary
         let snapshot: Snapshot
 
-        init(_ store: Coordinator) async throws {
+        init(on cluster: TestCluster) async throws {
+            let store = cluster[0]
             self.store = store
+            self.features = cluster.features(0)
             try await store.put(object("a"), content(100))
             self.upload = try await store.createUpload(
                 CreateUploadRequest(name: object("a"), metadata: ObjectMetadata())
@@ -39,7 +46,7 @@ struct BucketReferenceTests {
                 number: try #require(PartNumber(1))
             )
             self.part = try await store.copyPart(copy).part
-            self.snapshot = try await store.snapshots.create(SnapshotRequest(of: photos)).snapshot
+            self.snapshot = try await self.features.snapshots.create(SnapshotRequest(of: photos)).snapshot
         }
 
         func perform(_ operation: Operation, in bucket: BucketReference) async throws {
@@ -65,7 +72,7 @@ struct BucketReferenceTests {
                 _ = try await store.copyPart(CopyPartRequest(source: name, upload: own, number: number))
             case .startJob:
                 let job = JobDefinition(.delete, try #require(KeyPrefix("", in: photos)))
-                _ = try await store.jobs.start(job, in: bucket, for: .administrator)
+                _ = try await self.features.jobs.start(job, in: bucket, for: .administrator)
             case .put: try await store.put(name, content(200))
             case .copy: _ = try await store.copy(CopyRequest(source: object("a"), target: name))
             case .rename:
@@ -91,11 +98,11 @@ struct BucketReferenceTests {
             case .abort: try await store.abortUpload(upload)
             case .set: try await store.set(.versioning(.enabled), of: bucket)
             case .deleteBucket: try await store.deleteBucket(bucket)
-            case .createSnapshot: _ = try await store.snapshots.create(SnapshotRequest(of: bucket))
+            case .createSnapshot: _ = try await self.features.snapshots.create(SnapshotRequest(of: bucket))
             case .deleteSnapshot:
-                try await store.snapshots.delete(self.snapshot.version, of: bucket, asAdministrator: false)
+                try await self.features.snapshots.delete(self.snapshot.version, of: bucket, asAdministrator: false)
             case .fork:
-                _ = try await store.snapshots.fork(
+                _ = try await self.features.snapshots.fork(
                     bucket,
                     at: nil,
                     as: try #require(BucketName("fork")),
@@ -111,7 +118,7 @@ struct BucketReferenceTests {
             let old = BucketReference(photos, id: try await cluster[0].bucket(photos).id)
             try await cluster[1].deleteBucket(photos)
             try await cluster[1].createBucket(photos)
-            let scene = try await Scene(cluster[0])
+            let scene = try await Scene(on: cluster)
             for operation in Operation.allCases {
                 let isSource = [.copyFrom, .copyPartFrom, .startJob].contains(operation)
                 let found = await code { try await scene.perform(operation, in: old) }
@@ -123,7 +130,7 @@ struct BucketReferenceTests {
     @Test("No change is made after the rights of its request have ended")
     func endedRights() throws {
         try TestCluster.run { cluster in
-            let scene = try await Scene(cluster[0])
+            let scene = try await Scene(on: cluster)
             let before = try await cluster[0].bucket(photos)
             let version = try await cluster[0].open(object("a")).summary
             let bucket = BucketReference(photos, id: before.id, rights: EndedRights())

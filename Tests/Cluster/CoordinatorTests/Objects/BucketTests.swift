@@ -5,6 +5,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 struct BucketTests {
     @Test("With a deleted bucket in the cache, reads and writes use the new bucket of that name")
     func followed() throws {

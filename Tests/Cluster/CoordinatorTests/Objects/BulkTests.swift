@@ -15,6 +15,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// The cost of work on many keys: deletions, garbage collection, and lists during a layout change.
 struct BulkTests {
     private static func fill(_ cluster: TestCluster, count: Int, bytes: Int) async -> [DeleteRequest] {

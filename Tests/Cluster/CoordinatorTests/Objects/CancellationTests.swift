@@ -8,6 +8,7 @@ import Placement
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
 @testable import Coordinator
 
 /// Cancelled tasks do not wait for replies, and must not take missing ones for success.

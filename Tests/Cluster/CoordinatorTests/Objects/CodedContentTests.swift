@@ -16,6 +16,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Buckets with the code 4+2 (rules E12 to E19 and E34 to E38).
 struct CodedContentTests {
     private static let mebibyte = 1 << 20

@@ -5,6 +5,8 @@ import TestSupport
 import Testing
 import Wire
 
+@testable import ClusterSupport
+
 /// Golden files: the example of docs/protocol/encryption.md, which another library has computed.
 struct EncryptionFormatTests {
     private let page: DocumentedBytes

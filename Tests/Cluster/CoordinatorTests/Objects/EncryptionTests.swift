@@ -11,6 +11,8 @@ import TestSupport
 import Testing
 import Wire
 
+@testable import ClusterSupport
+
 /// Encryption at rest: blocks, part copies, and the agreement on cluster keys.
 struct EncryptionTests {
     private static let mebibyte: UInt64 = 1 << 20

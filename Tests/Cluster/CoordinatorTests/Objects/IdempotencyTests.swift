@@ -13,6 +13,8 @@ import StoreModel
 import Testing
 import Wire
 
+@testable import ClusterSupport
+
 /// A write with a client token takes effect once, and each try gets its answer.
 struct IdempotencyTests {
     private static let token = ClientToken("one", accessKey: "alice")

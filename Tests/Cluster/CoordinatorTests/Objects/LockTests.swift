@@ -5,6 +5,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Object lock on whole clusters.
 struct LockTests {
     private static let key = object("o")

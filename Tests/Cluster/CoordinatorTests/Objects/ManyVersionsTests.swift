@@ -9,6 +9,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Keys whose record is full.
 struct ManyVersionsTests {
     private static let name = object("index")

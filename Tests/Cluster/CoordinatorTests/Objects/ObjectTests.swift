@@ -6,6 +6,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 struct ObjectTests {
     /// Lengths around the limits of inline content, blocks and chunks.
     static let lengths = [

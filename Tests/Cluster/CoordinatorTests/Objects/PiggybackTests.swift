@@ -4,6 +4,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// When the creation of a manifest travels with its chunk, and when it needs a round of its own.
 struct PiggybackTests {
     /// Messages of a put: chunks with their manifest, and accepts of the manifest alone.

@@ -12,6 +12,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Sizes of buckets, and quotas.
 struct QuotaTests {
     private static func limit(_ cluster: TestCluster, bytes: UInt64) async throws {

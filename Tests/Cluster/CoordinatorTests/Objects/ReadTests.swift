@@ -9,6 +9,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Replicas that a read requests: a majority first, and the others if that does not suffice.
 struct ReadTests {
     /// The nodes in the order in which node 0 reads from them: itself, the second, the third.

@@ -8,6 +8,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Buckets that keep versions, on whole clusters.
 @Suite(.slow)
 struct VersionTests {

@@ -10,6 +10,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// A download outlasts the deletion of its object while it makes progress.
 struct LongReadTests {
     private static let body = content(8 << 20)

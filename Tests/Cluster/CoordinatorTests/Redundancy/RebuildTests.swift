@@ -12,6 +12,7 @@ import StoreModel
 import Synchronization
 import Testing
 
+@testable import ClusterSupport
 @testable import Maintenance
 
 /// Repair rounds of a store that is large for its disks (docs/protocol/background-work.md).

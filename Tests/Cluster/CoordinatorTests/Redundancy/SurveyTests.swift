@@ -12,6 +12,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Whole nodes with two disks each and the code 4+2 lose disks (docs/protocol/redundancy.md).
 struct SurveyTests {
     /// Four blocks, so that each stripe has all six chunks.

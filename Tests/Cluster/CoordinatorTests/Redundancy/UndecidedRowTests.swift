@@ -12,6 +12,8 @@ import StorageNode
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Rows that some replicas lack: the write of a minority, and the rows of a full node.
 struct UndecidedRowTests {
     @Test("Anti-entropy decides the write of one replica, on that replica or on another", arguments: 0...2)

@@ -9,6 +9,8 @@ import SimulatedRuntime
 import StoreModel
 import Testing
 
+@testable import ClusterSupport
+
 /// Steps of uploads that run at the same time; each test shows a rule, and the bug that breaks it.
 struct ConcurrentStepTests {
     private static func run(_ bug: InjectedBug?, _ body: @escaping @Sendable (TestCluster) async throws -> Void) throws

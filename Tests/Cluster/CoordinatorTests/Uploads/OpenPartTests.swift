@@ -8,6 +8,8 @@ import StoreModel
 import TestSupport
 import Testing
 
+@testable import ClusterSupport
+
 /// Reading the parts of uploads, and how long they exist.
 struct OpenPartTests {
     private static func smallParts(_ settings: inout CoordinatorSettings) {

@@ -1,7 +1,10 @@
-import S3Protocol
+import AccessPolicy
 import StoreModel
 
+@testable import EventsAPI
+@testable import ReplicationAPI
 @testable import S3Gateway
+@testable import S3Protocol
 
 /// Documents in request bodies: XML, by the name of their root element, and JSON policies.
 ///

@@ -1,6 +1,7 @@
 import HTTPServer
 import NIOCore
 import NIOHTTP1
+import Platform
 
 /// What proxies send: no text of a client changes the address that a proxy has appended, and a PROXY header does not
 /// depend on the bytes behind it.

@@ -2,6 +2,7 @@ import ObjectStore
 import S3Protocol
 import StoreModel
 
+@testable import S3Client
 @testable import S3Gateway
 
 /// The answers of another store: the input is a list, or the headers of an object.

@@ -5,7 +5,9 @@ import StoreModel
 import Wire
 
 @testable import ChunkStore
+@testable import EventsAPI
 @testable import MetadataStore
+@testable import ReplicationAPI
 @testable import S3Gateway
 
 /// Rows and records, as disks store and peers send them: a byte for the type, then the bytes.

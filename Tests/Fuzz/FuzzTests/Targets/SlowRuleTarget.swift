@@ -1,3 +1,4 @@
+import AccessPolicy
 import S3Protocol
 import StoreModel
 

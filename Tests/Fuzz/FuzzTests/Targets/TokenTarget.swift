@@ -1,6 +1,9 @@
+import AccessPolicy
+import OutgoingHTTP
 import S3Protocol
 import StoreModel
 
+@testable import IdentityAPI
 @testable import S3Gateway
 
 /// Session tokens, the tokens and keys of issuers, and requests to STS.

@@ -1,7 +1,6 @@
 import AdminAPI
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
 
 struct EventsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,12 +18,13 @@ struct EventsCommand: AsyncParsableCommand {
 
         @OptionGroup var port: AdminOption
 
-        func page<Page>(of endpoint: Endpoint<EmptyBody, Page>, after: String?) async throws -> Page {
+        func page<Page>(of endpoint: EventsFeature.Endpoint<EmptyBody, Page>, after: String?) async throws -> Page {
             try await self.port.call(endpoint, of: self.bucket, self.webhook, query: after.map { "?after=" + $0 } ?? "")
         }
 
         /// Calls an endpoint for all pages, and prints how many dead letters are gone.
-        func removeAll(by endpoint: Endpoint<EmptyBody, DeadLetterProgress>, as verb: String) async throws {
+        func removeAll(by endpoint: EventsFeature.Endpoint<EmptyBody, DeadLetterProgress>, as verb: String) async throws
+        {
             var total = DeadLetterProgress()
             let progress = ProgressLine()
             repeat {
@@ -50,7 +50,7 @@ struct EventsCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let all = try await self.port.call(Endpoints.subscriptions).subscriptions
+            let all = try await self.port.call(EventsFeature.subscriptions).subscriptions
             let rows = all.map { report -> [String] in
                 [
                     report.bucket, report.webhook, "\(report.waiting)", "\(report.oldestSeconds) s",
@@ -77,7 +77,7 @@ struct EventsCommand: AsyncParsableCommand {
         func run() async throws {
             var after: String?
             repeat {
-                let page = try await self.selection.page(of: Endpoints.deadLetters, after: after)
+                let page = try await self.selection.page(of: EventsFeature.deadLetters, after: after)
                 for letter in page.letters {
                     try self.selection.port.print(letter, ["\(letter.time)  \(letter.event)  \(letter.key)"])
                 }
@@ -95,7 +95,7 @@ struct EventsCommand: AsyncParsableCommand {
         @OptionGroup var selection: Selection
 
         func run() async throws {
-            try await self.selection.removeAll(by: Endpoints.resendDeadLetters, as: "sent")
+            try await self.selection.removeAll(by: EventsFeature.resendDeadLetters, as: "sent")
         }
     }
 
@@ -117,9 +117,9 @@ struct EventsCommand: AsyncParsableCommand {
                 throw Failure("the receiver would never get these events (add --yes to confirm)", .usage)
             }
             guard self.waiting else {
-                return try await selection.removeAll(by: Endpoints.discardDeadLetters, as: "discarded")
+                return try await selection.removeAll(by: EventsFeature.discardDeadLetters, as: "discarded")
             }
-            _ = try await selection.port.call(Endpoints.discardEvents, of: selection.bucket, selection.webhook)
+            _ = try await selection.port.call(EventsFeature.discardEvents, of: selection.bucket, selection.webhook)
             try selection.port.print(["discarded": "all"], ["dead letters and waiting events discarded"])
         }
     }

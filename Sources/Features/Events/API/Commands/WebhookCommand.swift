@@ -1,7 +1,6 @@
 import AdminAPI
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
 
 struct WebhookCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -58,7 +57,7 @@ struct WebhookCommand: AsyncParsableCommand {
                 }
                 return Int(time.components.seconds)
             }
-            let stored = try await self.port.send(webhook, to: Endpoints.setWebhook).response
+            let stored = try await self.port.send(webhook, to: EventsFeature.setWebhook).response
             var lines = ["webhook \(stored.name): \(stored.bucketText) may subscribe to \(stored.arn ?? "")"]
             if let secret = stored.signingSecret { lines.append("signing secret: \(secret)") }
             try self.port.print(stored, lines)
@@ -71,7 +70,7 @@ struct WebhookCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let webhooks = try await self.port.call(Endpoints.webhooks).webhooks
+            let webhooks = try await self.port.call(EventsFeature.webhooks).webhooks
             let rows = webhooks.map {
                 [
                     $0.name, $0.url ?? "", $0.bucketText, DurationText.setting(.seconds($0.retrySeconds ?? 0)),
@@ -100,7 +99,7 @@ struct WebhookCommand: AsyncParsableCommand {
 
         func run() async throws {
             _ = try await self.port.call(
-                Endpoints.deleteWebhook,
+                EventsFeature.deleteWebhook,
                 of: self.name,
                 query: self.port.query(confirming: self.yes)
             )

@@ -1,8 +1,8 @@
 import AdminAPI
-import Administration
+import AdminCore
 import ArgumentParser
+import CommandSupport
 import Glibc
-import NodeSettings
 import Platform
 
 /// The command for one kind of identity; all kinds share the subcommands of this file.
@@ -25,7 +25,7 @@ struct ListIdentities<Command: IdentityCommand>: AsyncParsableCommand {
     @OptionGroup var port: AdminOption
 
     func run() async throws {
-        let rows = Command.rows(in: try await self.port.call(Endpoints.identities))
+        let rows = Command.rows(in: try await self.port.call(IdentityFeature.identities))
         try self.port.print(rows.map(\.entry), [Command.columns] + rows.map(\.cells), empty: "no \(Command.kind)")
     }
 }
@@ -44,7 +44,7 @@ struct DeleteIdentity<Command: IdentityCommand>: AsyncParsableCommand {
 
     func run() async throws {
         guard self.yes else { throw Failure("this \(Command.loss) (add --yes to confirm)", .usage) }
-        _ = try await self.port.call(Endpoints.deleteIdentity, of: Command.kind.rawValue, self.name)
+        _ = try await self.port.call(IdentityFeature.deleteIdentity, of: Command.kind.rawValue, self.name)
         try self.port.report("deleted", Command.kind, named: self.name)
     }
 }
@@ -95,7 +95,7 @@ extension AdminOptions {
         by patch: IdentityPatch,
         reporting result: String
     ) async throws {
-        try await self.send(patch, to: Endpoints.changeIdentity, of: kind.rawValue, name)
+        try await self.send(patch, to: IdentityFeature.changeIdentity, of: kind.rawValue, name)
         try self.report(result, kind, named: name)
     }
 
@@ -107,20 +107,5 @@ extension AdminOptions {
 
 extension [String] {
     /// The names in one cell of a table.
-    var cell: String { self.isEmpty ? "-" : self.joined(separator: ",") }
-}
-
-/// Reads a file that an argument names.
-enum ArgumentFile {
-    /// The whole text; `-` stands for standard input.
-    static func text(_ path: String) throws(Failure) -> String {
-        do { return try PlainFile(path == "-" ? "/dev/stdin" : path, O_RDONLY).text() } catch {
-            throw Failure("cannot read \(path): \(error)", .usage)
-        }
-    }
-
-    /// The first line of a file that not all users can read.
-    static func secret(_ path: String) throws(Failure) -> String {
-        do { return try SecretFile.read(path).text } catch { throw Failure("\(error)", .usage) }
-    }
+    package var cell: String { self.isEmpty ? "-" : self.joined(separator: ",") }
 }

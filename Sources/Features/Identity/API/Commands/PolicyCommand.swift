@@ -1,8 +1,7 @@
 import AdminAPI
-import Administration
+import AdminCore
 import ArgumentParser
-import NodeProcess
-import NodeSettings
+import CommandSupport
 import S3Protocol
 
 struct PolicyCommand: IdentityCommand {
@@ -48,7 +47,7 @@ struct PolicyCommand: IdentityCommand {
         func run() async throws {
             var policy = IdentityDocument.Policy(name: self.name, document: try ArgumentFile.text(self.file))
             policy.minio = self.minio
-            try await self.port.send(IdentityDocument(policies: [policy]), to: Endpoints.setIdentities)
+            try await self.port.send(IdentityDocument(policies: [policy]), to: IdentityFeature.setIdentities)
             try self.port.report("stored", .policies, named: self.name)
         }
     }
@@ -60,7 +59,7 @@ struct PolicyCommand: IdentityCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let policies = try await self.port.call(Endpoints.identities).policies
+            let policies = try await self.port.call(IdentityFeature.identities).policies
             guard let policy = policies?.first(where: { $0.name == self.name }) else {
                 throw Failure("no such policy: \(self.name) (list all with: triolet policy list)", .notFound)
             }
@@ -138,10 +137,10 @@ struct PolicyCommand: IdentityCommand {
             let query = items.map {
                 PercentEncoding.encode($0.utf8) + "=" + PercentEncoding.encode($1.utf8)
             }
-            let report = try await self.port.call(Endpoints.explain, query: "?" + query.joined(separator: "&"))
+            let report = try await self.port.call(IdentityFeature.explain, query: "?" + query.joined(separator: "&"))
             let verdict = report.allowed ? "allowed" : "denied"
             // The owner of a bucket chooses the names of its statements.
-            try self.port.print(report, ["\(verdict) by \(LogRecord.printable(report.reason))"])
+            try self.port.print(report, ["\(verdict) by \(Terminal.printable(report.reason))"])
         }
     }
 }

@@ -1,7 +1,7 @@
 import AdminAPI
-import Administration
+import AdminCore
 import ArgumentParser
-import NodeSettings
+import CommandSupport
 import S3Gateway
 
 struct IssuerCommand: IdentityCommand {
@@ -41,7 +41,7 @@ struct IssuerCommand: IdentityCommand {
             issuer.tokenFile = self.bearerFile
             issuer.scopes = self.scope
             issuer.clientSecret = try self.clientSecretFile.map(ArgumentFile.secret)
-            try await self.port.send(IdentityDocument(issuers: [issuer]), to: Endpoints.setIdentities)
+            try await self.port.send(IdentityDocument(issuers: [issuer]), to: IdentityFeature.setIdentities)
             try self.port.report("stored (test it with: triolet issuer check \(self.name))", .issuers, named: self.name)
         }
     }
@@ -56,7 +56,7 @@ struct IssuerCommand: IdentityCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let report = try await self.port.call(Endpoints.checkIssuer, of: self.name)
+            let report = try await self.port.call(IdentityFeature.checkIssuer, of: self.name)
             try self.port.print(report, ["issuer \(self.name): answers; public keys: \(report.keys)"])
         }
     }
@@ -117,7 +117,7 @@ struct RoleCommand: IdentityCommand {
             role.policyClaim = self.policyClaim
             role.sessionSeconds = Int(duration.components.seconds)
             role.console = self.console
-            try await self.port.send(IdentityDocument(roles: [role]), to: Endpoints.setIdentities)
+            try await self.port.send(IdentityDocument(roles: [role]), to: IdentityFeature.setIdentities)
             try self.port.report("stored as \(AssumedRole.arn(of: self.name))", .roles, named: self.name)
         }
     }

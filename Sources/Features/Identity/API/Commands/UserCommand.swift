@@ -1,6 +1,7 @@
 import AdminAPI
-import Administration
+import AdminCore
 import ArgumentParser
+import CommandSupport
 
 struct UserCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
@@ -38,11 +39,11 @@ struct UserCommand: IdentityCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let users = try await self.port.call(Endpoints.identities).users ?? []
+            let users = try await self.port.call(IdentityFeature.identities).users ?? []
             let isKnown = users.contains { $0.name == self.name }
             var user = IdentityDocument.User(name: self.name)
             user.createsBuckets = self.createsBuckets
-            try await self.port.send(IdentityDocument(users: [user]), to: Endpoints.setIdentities)
+            try await self.port.send(IdentityDocument(users: [user]), to: IdentityFeature.setIdentities)
             try self.port.report(isKnown ? "changed" : "created, without a key", .users, named: self.name)
         }
     }

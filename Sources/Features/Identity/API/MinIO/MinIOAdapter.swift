@@ -1,12 +1,14 @@
+import AccessPolicy
 import AdminAPI
+import AdminCore
 import Coordinator
-package import HTTPServer
+import HTTPServer
 import MetadataClient
 import NIOCore
 import NIOHTTP1
 import ObjectStore
 import Runtime
-package import S3Gateway
+import S3Gateway
 import S3Protocol
 
 /// Answers the commands of `mc admin` that init scripts use, for the root key only.
@@ -14,7 +16,7 @@ import S3Protocol
 /// Each command is translated into a change of users, groups, policies or keys. None returns an existing secret, and
 /// none reaches issuers, roles or the cluster's layout.
 /// Source: docs/reference/mc-admin.md.
-package struct MinIOAdapter: MinIOAdminHandler {
+struct MinIOAdapter: Sendable {
     /// An error in the form that MinIO's clients read.
     struct Refusal: Error {
         let code: String
@@ -52,16 +54,16 @@ package struct MinIOAdapter: MinIOAdminHandler {
         },
     ]
 
-    private let access: NodeAccess
+    private let feature: IdentityFeature
     /// One key is derived at a time; the request slots of the gateway bound the queue.
     private let derivation = AsyncMutex()
 
-    package init(_ access: NodeAccess) { self.access = access }
+    init(_ feature: IdentityFeature) { self.feature = feature }
 
-    package func supports(_ command: String) -> Bool { Self.commands[command] != nil }
+    func supports(_ command: String) -> Bool { Self.commands[command] != nil }
 
-    package func answer(_ request: MinIOAdminRequest) async -> HTTPResponse {
-        var call = MinIOCall(request, access: self.access)
+    func answer(_ request: MinIOAdminRequest) async -> HTTPResponse {
+        var call = MinIOCall(request, of: self.feature)
         let body: [UInt8]
         let note = AuditNote(call.event)
         do {
@@ -73,7 +75,7 @@ package struct MinIOAdapter: MinIOAdminHandler {
             body = JSONValue.object(["Code": .text(refusal.code), "Message": .text(refusal.message)]).encoded ?? []
         }
         call.event.changes = note.event.changes
-        if !request.command.hasPrefix("GET") { self.access.tokens.audit.record(call.event) }
+        if !request.command.hasPrefix("GET") { self.feature.access.auditLog.record(call.event) }
         return HTTPResponse(
             .init(statusCode: call.event.status),
             headers: ["Content-Type": "application/json"],
@@ -97,7 +99,7 @@ package struct MinIOAdapter: MinIOAdminHandler {
     }
 
     private func derive(_ work: @escaping @Sendable () -> [UInt8]?) async throws -> [UInt8] {
-        let threads = self.access.store.metadata.environment.threads
+        let threads = self.feature.store.metadata.environment.threads
         guard let bytes = await self.derivation.run({ await threads.run(work) }) else {
             throw AdminError(.invalid, "the body is not encrypted with the secret key")
         }

@@ -1,14 +1,16 @@
-import AdminAPI
+import AccessPolicy
+package import AdminAPI
+import AdminCore
+import CommandSupport
 import Coordinator
 import FoundationEssentials
 import HTTPServer
-import NodeSettings
 import S3Gateway
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 /// One command of `mc admin`; each method returns the body of its response, or nil for none.
-struct MinIOCall {
+package struct MinIOCall {
     /// MinIO's built-in policy for administrators, of which only the rights of S3 exist here.
     private static let adminPolicy = "consoleAdmin"
 
@@ -16,12 +18,14 @@ struct MinIOCall {
     /// The decrypted body.
     var body: [UInt8]
     var event: AuditEvent
-    private let access: NodeAccess
+    private let feature: IdentityFeature
 
-    init(_ request: MinIOAdminRequest, access: NodeAccess) {
+    private var access: NodeAccess { self.feature.access }
+
+    init(_ request: MinIOAdminRequest, of feature: IdentityFeature) {
         self.request = request
         self.body = request.body
-        self.access = access
+        self.feature = feature
         self.event = AuditEvent("mc" + request.command.drop { $0 != " " }, from: request.client)
         self.event.actor = request.user
         self.event.target = ["accessKey", "name", "userOrGroup"].compactMap { request.target[$0] }.first ?? ""
@@ -127,7 +131,7 @@ struct MinIOCall {
     mutating func addPolicy() async throws -> JSONValue? {
         var policy = IdentityDocument.Policy(name: self["name"], document: String(decoding: self.body, as: UTF8.self))
         policy.minio = true
-        try await self.access.set(IdentityDocument(policies: [policy]))
+        try await self.feature.set(IdentityDocument(policies: [policy]))
         self.event.detail = policy.document
         return nil
     }
@@ -207,7 +211,7 @@ struct MinIOCall {
         var request = KeyRequest(
             user: user == rootKey ? KeyUser.root.name : user,
             name: text("name"),
-            accessKey: text("accessKey") ?? RootKeyFile.newAccessKey(),
+            accessKey: text("accessKey") ?? AccessKey.randomID(),
             secretKey: text("secretKey") ?? SecretFile.random(40).text
         )
         request.expires = try Self.expiry(fields["expiration"] ?? .null)
@@ -249,7 +253,7 @@ struct MinIOCall {
     }
 
     /// Seconds since 1970; MinIO's clients send that instant, or an earlier one, for no expiry.
-    static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
+    package static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
         guard value != .null else { return nil }
         guard let text = value.text, let date = try? Date(text.replacing(/\.\d+/, with: ""), strategy: .iso8601) else {
             throw AdminError(.invalid, "invalid expiration (expected 2027-01-05T00:00:00Z)")

@@ -1,5 +1,9 @@
+package import AdminAPI
+package import Console
 import Cryptography
 package import HTTPServer
+import OutgoingHTTP
+package import S3Gateway
 import S3Protocol
 import StoreModel
 
@@ -7,34 +11,24 @@ import StoreModel
 ///
 /// The browser keeps the verifier, from which challenge and nonce follow. So no node stores anything, and another node
 /// may finish the sign-in. Source: OpenID Connect Core 1.0, section 3.1; RFC 7636.
-package struct CodeFlow: Sendable, CustomReflectable {
+struct CodeFlow: Sendable, CustomReflectable {
     private let role: String
     private let redirectURI: String
     private let verifier: String
     private let service: SecurityTokenService
 
-    /// `verifier` is a random secret; the issuer checks `redirectURI` against its registration.
-    package init(role: String, redirectURI: String, verifier: String, service: SecurityTokenService) {
-        self.role = role
-        self.redirectURI = redirectURI
-        self.verifier = verifier
+    init(_ attempt: SignInAttempt, service: SecurityTokenService) {
+        self.role = attempt.role
+        self.redirectURI = attempt.redirectURI
+        self.verifier = attempt.verifier
         self.service = service
     }
 
-    /// The roles that may sign in, by name.
-    package static func roles(
-        of service: SecurityTokenService
-    ) async throws(STSError) -> [(role: String, issuer: String)] {
-        try await service.index().record.identities.roles.sortedByName.filter(\.value.signsIn).map {
-            ($0.key, $0.value.trust.issuer)
-        }
-    }
-
     /// The value that the issuer returns to the browser, which refuses a code without it.
-    package var state: String { self.digest(for: "state ") }
+    var state: String { self.digest(for: "state ") }
 
     /// The page of the issuer to which the browser goes.
-    package func authorizationURL() async throws(STSError) -> String {
+    func authorizationURL() async throws(STSError) -> String {
         let (role, issuer, metadata) = try await self.parties()
         guard let page = metadata.authorization?.text else {
             throw .issuer("it has no authorization_endpoint with HTTPS")
@@ -53,7 +47,7 @@ package struct CodeFlow: Sendable, CustomReflectable {
     }
 
     /// Exchanges the code for a token, and that for a key which lasts at most `seconds`.
-    package func finish(code: String, seconds: Int64, event: inout AuditEvent) async throws(STSError) -> TemporaryKey {
+    func finish(code: String, seconds: Int64, event: inout AuditEvent) async throws(STSError) -> TemporaryKey {
         let (role, issuer, metadata) = try await self.parties()
         guard let url = metadata.token else { throw .issuer("it has no token_endpoint with HTTPS") }
         var request = IssuerRequest(url: url, caFile: issuer.caFile)
@@ -93,9 +87,41 @@ package struct CodeFlow: Sendable, CustomReflectable {
         fields.sortedByName.map { "\($0.key)=\(PercentEncoding.encode($0.value.utf8))" }.joined(separator: "&")
     }
 
-    package var customMirror: Mirror { Mirror(self, children: []) }
+    var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 extension RoleRecord {
     fileprivate var signsIn: Bool { self.console != .off && !self.isDisabled }
+}
+
+extension SecurityTokenService: SignInProviders {
+    package func roles() async throws(AdminError) -> [(role: String, issuer: String)] {
+        do throws(STSError) {
+            return try await self.index().record.identities.roles.sortedByName.filter(\.value.signsIn).map {
+                ($0.key, $0.value.trust.issuer)
+            }
+        } catch { throw AdminError(error) }
+    }
+
+    package func begin(_ attempt: SignInAttempt) async throws(AdminError) -> (url: String, state: String) {
+        let flow = CodeFlow(attempt, service: self)
+        do throws(STSError) { return (try await flow.authorizationURL(), flow.state) } catch { throw AdminError(error) }
+    }
+
+    package func finish(
+        _ attempt: SignInAttempt,
+        code: String,
+        seconds: Int64,
+        event: inout AuditEvent
+    ) async throws(AdminError) -> TemporaryKey {
+        do throws(STSError) {
+            return try await CodeFlow(attempt, service: self).finish(code: code, seconds: seconds, event: &event)
+        } catch { throw AdminError(error) }
+    }
+}
+
+extension AdminError {
+    fileprivate init(_ error: STSError) {
+        self.init(error.status < 500 ? .unauthorized : .unavailable, error.message)
+    }
 }

@@ -1,4 +1,6 @@
+import OutgoingHTTP
 import Runtime
+import S3Protocol
 import StoreModel
 import Synchronization
 

@@ -1,19 +1,21 @@
+import CommandSupport
 import Glibc
 import NIOHTTP1
-import NodeSettings
 import OutgoingHTTP
 import Platform
 import Runtime
 import S3Gateway
 
 /// Sends the requests to issuers of OpenID Connect.
-struct IssuerClient: IssuerTransport {
+package struct IssuerClient: IssuerTransport {
     /// The longest time for one request, also if its answer keeps arriving.
     private static let timeout = Duration.seconds(5)
     /// The longest answer and the longest file, in bytes.
     private static let bytesMax = 512 << 10
 
-    func send(_ request: IssuerRequest) async throws -> (status: Int, text: String) {
+    package init() {}
+
+    package func send(_ request: IssuerRequest) async throws -> (status: Int, text: String) {
         let url = request.url
         var endpoint = HTTPEndpoint(HTTPOrigin(host: url.host, port: url.port))
         do {
@@ -49,7 +51,7 @@ struct IssuerClient: IssuerTransport {
         }
     }
 
-    func read(file path: String) async throws -> [UInt8] {
+    package func read(file path: String) async throws -> [UInt8] {
         try await WorkerThreads.shared.run {
             Result { try PlainFile(path, O_RDONLY | O_NONBLOCK).read(upTo: Self.bytesMax) }
         }.get()

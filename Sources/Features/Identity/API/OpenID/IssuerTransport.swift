@@ -1,3 +1,5 @@
+package import OutgoingHTTP
+
 /// A request to an issuer: a GET, or a POST if it has a form.
 package struct IssuerRequest: Sendable, CustomReflectable {
     package let url: ServerURL

@@ -1,6 +1,8 @@
+import AccessPolicy
 import HTTPServer
 import ObjectStore
 import Runtime
+import S3Gateway
 import S3Protocol
 package import StoreModel
 

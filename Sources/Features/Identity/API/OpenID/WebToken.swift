@@ -1,4 +1,6 @@
+import AccessPolicy
 import Cryptography
+import S3Gateway
 import S3Protocol
 import StoreModel
 

@@ -1,4 +1,5 @@
 import ObjectStore
+import S3Gateway
 import S3Protocol
 
 /// An error of the Security Token Service, whose codes and document differ from those of S3.

@@ -1,4 +1,6 @@
+import AccessPolicy
 import NIOHTTP1
+import S3Gateway
 import S3Protocol
 import StoreModel
 

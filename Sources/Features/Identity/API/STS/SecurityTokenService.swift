@@ -1,20 +1,21 @@
+import AccessPolicy
 package import HTTPServer
 import NIOCore
 import NIOHTTP1
 import ObjectStore
 package import Runtime
+package import S3Gateway
 import S3Protocol
 import StoreModel
 
 // swift-format-ignore
-extension S3Operation {
-    /// Every action of STS; the handler authenticates it, since the signature covers its form.
-    static let securityToken = S3Operation(
-        "STS", route: Route(resource: .service, method: .POST),
-        action: "sts:AssumeRole", authority: .allUsers, effect: .none
-    ) { gateway, request, identity throws(S3Error) in
-        guard let tokens = gateway.tokens else { throw .notImplemented("STS") }
-        return await tokens.answer(request, id: identity.requestID, in: gateway)
+extension SecurityTokenService {
+    /// The operation of every action of STS; its handler authenticates the request, whose signature covers the form.
+    var operation: S3Operation {
+        S3Operation(
+            "STS", route: .service(.POST), selector: .otherAPI { STSRequest.isMeant(by: $0, target: $1, headers: $2) },
+            action: "sts:AssumeRole", authority: .allUsers, effect: .none
+        ) { gateway, request, identity in await self.answer(request, id: identity.requestID, in: gateway) }
     }
 }
 
@@ -181,43 +182,5 @@ extension S3User {
     fileprivate var callerARN: String {
         guard let role = self.role else { return self.arn }
         return "arn:aws:sts::\(KeyUser.root.account):assumed-role/\(role.name)/\(self.displayName)"
-    }
-}
-
-/// For the operations whose handlers authenticate their requests.
-extension S3Service {
-    /// Reads a short body of an unknown sender, which loses its connection if it stalls.
-    ///
-    /// It needs no declared length: `mc admin` sends an empty body in chunks.
-    func unauthenticatedBody(of request: GatewayRequest, bytesMax: Int) async throws(S3Error) -> [UInt8] {
-        try await self.forms.pending(request.exchange) { () throws(S3Error) in
-            var bytes: [UInt8] = []
-            do {
-                while let part = try await request.exchange.body.next() {
-                    bytes += part.readableBytesView
-                    guard bytes.count <= bytesMax else { throw S3Error.tooLong(bytesMax: bytesMax) }
-                }
-            } catch { throw S3Error(bodyFailure: error) }
-            return bytes
-        }
-    }
-
-    /// Verifies the signature over the request and its body, and records the key for the log.
-    func authenticate(
-        _ request: GatewayRequest,
-        body: [UInt8],
-        for service: CredentialScope.Service
-    ) async throws(S3Error) -> (accessKey: String, credential: Credential) {
-        let signable = SignableRequest(
-            method: request.method.rawValue,
-            target: request.target,
-            headers: request.headers,
-            sentTarget: request.exchange.head?.uri
-        )
-        let signer = try await self.authenticator.authenticate(signable, body: body, for: service, at: request.received)
-        request.record.update { $0.accessKey = signer.accessKey }
-        // The key may have expired during the body.
-        if let refusal = signer.credential.revocation(at: request.now) { throw refusal }
-        return signer
     }
 }

@@ -1,6 +1,5 @@
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
 
 struct ImportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -70,14 +69,14 @@ struct ImportCommand: AsyncParsableCommand {
         func run() async throws {
             guard let name = self.bucket else {
                 guard !self.watch else { throw Failure("--watch needs a bucket", .usage) }
-                let moves = try await self.port.call(Endpoints.imports).imports
+                let moves = try await self.port.call(ImportFeature.imports).imports
                 let rows = moves.map {
                     [$0.bucket, $0.source, $0.stateText, $0.run?.summary ?? "-"]
                 }
                 try self.port.print(moves, [["bucket", "source", "move", "last run"]] + rows, empty: "no moves")
                 return try ExitCode.degraded(if: moves.contains { $0.failure != nil })
             }
-            let move = try await self.port.call(Endpoints.importStatus, of: self.port.bucket(movingAs: name))
+            let move = try await self.port.call(ImportFeature.importStatus, of: self.port.bucket(movingAs: name))
             if self.watch {
                 try await self.port.watch(move, failingAs: .degraded)
             } else {
@@ -98,7 +97,10 @@ struct ImportCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let asked = try await self.port.call(Endpoints.cancelImport, of: self.port.bucket(movingAs: self.bucket))
+            let asked = try await self.port.call(
+                ImportFeature.cancelImport,
+                of: self.port.bucket(movingAs: self.bucket)
+            )
             let move = try await self.port.awaitEnd(of: asked)
             try self.port.print(move, move.lines)
         }
@@ -121,9 +123,9 @@ struct ImportCommand: AsyncParsableCommand {
                 throw Failure("the rest can then never be read or imported (add --yes to confirm)", .usage)
             }
             let bucket = try await self.port.bucket(movingAs: self.bucket)
-            _ = try await self.port.awaitEnd(of: self.port.call(Endpoints.cancelImport, of: bucket))
+            _ = try await self.port.awaitEnd(of: self.port.call(ImportFeature.cancelImport, of: bucket))
             try await self.port.watch(
-                self.port.send(RunRequest(mode: .abandon), to: Endpoints.runImport, of: bucket).response
+                self.port.send(RunRequest(mode: .abandon), to: ImportFeature.runImport, of: bucket).response
             )
         }
     }

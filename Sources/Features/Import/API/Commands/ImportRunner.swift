@@ -1,8 +1,8 @@
-import Administration
 import ArgumentParser
+import CommandSupport
 import Glibc
-import NodeSettings
 import Platform
+import RemotesAPI
 import S3Protocol
 import StoreModel
 
@@ -38,7 +38,7 @@ struct ImportRunner: ParsableArguments {
         for (bucket, request) in runs {
             do {
                 if let path = self.keys { try await self.sendKeys(in: path, of: bucket) }
-                let move = try await self.port.send(request, to: Endpoints.runImport, of: bucket).response
+                let move = try await self.port.send(request, to: ImportFeature.runImport, of: bucket).response
                 for text in move.warnings ?? [] { Terminal.warn("\(bucket): \(text)") }
                 if self.noWait {
                     try self.port.print(move, move.lines)
@@ -63,7 +63,7 @@ struct ImportRunner: ParsableArguments {
         while case let keys = try file.next(upTo: NamedKeys.countMax), !keys.isEmpty {
             let body = NamedKeys(keys: keys.map { PercentEncoding.encode($0.bytes) })
             _ = try await self.port.outlasting {
-                try await self.port.send(body, to: Endpoints.nameKeys, of: bucket)
+                try await self.port.send(body, to: ImportFeature.nameKeys, of: bucket)
             }
             line.show("naming keys: \(file.count)")
         }
@@ -113,13 +113,13 @@ private struct KeyListFile {
 
 extension AdminOption {
     func moves(from remote: String) async throws -> [ImportReport] {
-        try await self.call(Endpoints.imports).imports.filter { $0.source.hasPrefix(remote + "/") }
+        try await self.call(ImportFeature.imports).imports.filter { $0.source.hasPrefix(remote + "/") }
     }
 
     /// The bucket here that `BUCKET` or `REMOTE/BUCKET` stands for.
     func bucket(movingAs name: String) async throws -> String {
         guard name.contains("/") else { return name }
-        let moves = try await self.call(Endpoints.imports).imports.filter { $0.source == name }
+        let moves = try await self.call(ImportFeature.imports).imports.filter { $0.source == name }
         guard moves.count == 1 else {
             throw Failure("\(name) has \(moves.count) moves (see: triolet import status)", .notFound)
         }
@@ -130,7 +130,7 @@ extension AdminOption {
     func buckets(movingAs name: String, isRemote: Bool) async throws -> [String] {
         guard isRemote else { return [try await self.bucket(movingAs: name)] }
         let moves = try await self.moves(from: name)
-        for source in try await self.call(Endpoints.remoteBuckets, of: name).buckets
+        for source in try await self.call(RemotesFeature.remoteBuckets, of: name).buckets
         where !moves.contains(where: { $0.source == "\(name)/\(source)" }) {
             Terminal.warn("\(name)/\(source) has never been imported")
         }
@@ -148,7 +148,7 @@ extension AdminOption {
             try await Task.sleep(for: pause)
             pause = min(pause * 1.1, .milliseconds(250))
             move = try await self.outlasting(hint: "the job goes on: triolet import status \(move.bucket) --watch") {
-                try await self.call(Endpoints.importStatus, of: started.bucket)
+                try await self.call(ImportFeature.importStatus, of: started.bucket)
             }
             guard move.run?.id == run.id else {
                 throw Failure("the run has ended, and another one has begun: triolet import status")

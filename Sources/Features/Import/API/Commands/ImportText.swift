@@ -1,6 +1,5 @@
-import Administration
-import NodeProcess
-import NodeSettings
+import CommandSupport
+import IdentityAPI
 
 // The text of plans and reports.
 
@@ -9,7 +8,7 @@ extension ImportPlan {
         guard self.obstacles.isEmpty else { return [] }
         let room = self.roomBytes ?? 0
         var found = "\(self.inspected) keys: \(self.encrypted) encrypted," + " \(self.lockedForGood) locked for good"
-        if let end = self.lockedUntil { found += " (the last until \(KeyText.time(Double(end))))" }
+        if let end = self.lockedUntil { found += " (the last until \(Terminal.time(Double(end))))" }
         found += ", \(self.refused) refused" + (self.inspected < self.keys ? " (all keys: --inspect)" : "")
         let versions = self.versions > self.keys ? " with \(self.versions) versions and delete markers" : ""
         return ["Plan for \(self.source), into the bucket \(self.bucket)"]
@@ -105,7 +104,7 @@ private func counted(_ counts: KeyValuePairs<String, UInt64>) -> [String] {
 private func labelled(_ texts: KeyValuePairs<String, [String]>) -> [String] {
     texts.flatMap { label, lines in
         lines.map {
-            "  " + label + String(repeating: " ", count: 11 - label.count) + LogRecord.printable($0)
+            "  " + label + String(repeating: " ", count: 11 - label.count) + Terminal.printable($0)
         }
     }
 }

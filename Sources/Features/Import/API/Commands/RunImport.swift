@@ -1,6 +1,6 @@
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
+import RemotesAPI
 
 struct RunImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -76,7 +76,7 @@ struct RunImport: AsyncParsableCommand {
         }
         // All buckets begin at once, so that `import status` shows those that have yet to move.
         for (target, move) in requests.sorted(by: { $0.key < $1.key }) {
-            try await self.port.send(move, to: Endpoints.beginImport, of: target)
+            try await self.port.send(move, to: ImportFeature.beginImport, of: target)
             if self.live, !self.port.json {
                 Terminal.printError("\(target): clients can use the bucket now")
             }
@@ -87,10 +87,10 @@ struct RunImport: AsyncParsableCommand {
     /// The buckets of the command; each goes to the bucket into which it moves already, if any.
     private func moves(of bucket: String) async throws -> [(source: String, target: String)] {
         if let target = self.target { return [(bucket, target)] }
-        let begun = try await self.port.call(Endpoints.imports).imports
+        let begun = try await self.port.call(ImportFeature.imports).imports
         let sources =
             self.all
-            ? try await self.port.call(Endpoints.remoteBuckets, of: self.remote).buckets
+            ? try await self.port.call(RemotesFeature.remoteBuckets, of: self.remote).buckets
             : bucket.isEmpty ? [] : [bucket]
         return sources.flatMap { source in
             let moves = begun.filter { $0.source == "\(self.remote)/\(source)" }
@@ -106,13 +106,13 @@ struct RunImport: AsyncParsableCommand {
         defer { line.clear() }
         var request = request
         request.inspect = self.inspect
-        var plan = try await self.port.send(request, to: Endpoints.planImport, of: bucket).response
+        var plan = try await self.port.send(request, to: ImportFeature.planImport, of: bucket).response
         while let next = plan.next {
             line.show("planning \(bucket): \(plan.keys) keys")
             request.after = next
             plan.add(
                 try await self.port.outlasting {
-                    try await self.port.send(request, to: Endpoints.planImport, of: bucket).response
+                    try await self.port.send(request, to: ImportFeature.planImport, of: bucket).response
                 }
             )
         }
@@ -125,7 +125,7 @@ struct RunImport: AsyncParsableCommand {
     private func importUsers(isDryRun: Bool) async throws {
         let report = try await self.port.send(
             UserImportRequest(dryRun: isDryRun),
-            to: Endpoints.importUsers,
+            to: ImportFeature.importUsers,
             of: self.remote
         ).response
         try self.port.print(

@@ -1,24 +1,26 @@
 import AdminAPI
+package import CommandSupport
 import Cryptography
 import NIOCore
-import NodeSettings
 import S3Client
 import S3Protocol
 
 /// Sends the requests on jobs to the S3 port.
-struct JobClient {
+package struct JobClient {
     /// How long a watched job may be out of reach.
     private static let outageMax = Duration.seconds(60)
     private static let subresource = "triolet-job"
 
     let session: S3Session
 
+    package init(session: S3Session) { self.session = session }
+
     private var s3: S3Client { self.session.client }
 
     /// Starts a job on a bucket; `elements` are those of the document `Job`.
     ///
     /// An error names the `subject`.
-    func start(
+    package func start(
         in bucket: String,
         elements: [(name: String, text: String)],
         about subject: String
@@ -35,7 +37,7 @@ struct JobClient {
     }
 
     /// Waits a few seconds at most until a job has counted its first keys, or knows it has none.
-    func counted(_ started: JobStatus) async throws -> JobStatus {
+    package func counted(_ started: JobStatus) async throws -> JobStatus {
         var job = started
         for _ in 0..<100 where job.total.keys == 0 && !job.hasEnded {
             try await Task.sleep(for: .milliseconds(20))
@@ -70,7 +72,7 @@ struct JobClient {
 
     /// Shows the progress of a job until it ends, and then its result.
     @discardableResult
-    func watch(_ id: String, asJSON: Bool) async throws -> JobStatus {
+    package func watch(_ id: String, asJSON: Bool) async throws -> JobStatus {
         let job = try await self.follow(id)
         for text in job.report where !asJSON { Terminal.printError("triolet: \(text)") }
         Terminal.print(asJSON ? try AdminOption.encode(job) : job.result)
@@ -78,7 +80,7 @@ struct JobClient {
     }
 
     /// Shows the progress and the warnings of a job, and returns its last status.
-    func follow(_ id: String) async throws -> JobStatus {
+    package func follow(_ id: String) async throws -> JobStatus {
         let line = ProgressLine()
         defer { line.clear() }
         var pause = Duration.milliseconds(20)

@@ -1,14 +1,16 @@
-import ArgumentParser
-import NodeSettings
+package import ArgumentParser
+package import CommandSupport
 
 /// Shows and cancels the jobs that `cp`, `mv` and `rm` start.
-struct JobCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "job",
-        abstract: "Show and cancel jobs, and show single copies in progress.",
-        discussion: "Jobs are read from the S3 port: a user sees its own, and root all.",
-        subcommands: [List.self, Watch.self, Cancel.self]
-    )
+struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "job",
+            abstract: "Show and cancel jobs, and show single copies in progress.",
+            discussion: "Jobs are read from the S3 port: a user sees its own, and root all.",
+            subcommands: [List.self, Watch.self, Cancel.self]
+        )
+    }
 
     /// Where `list` and `watch` get their subject.
     struct Subject: ParsableArguments {
@@ -16,14 +18,16 @@ struct JobCommand: AsyncParsableCommand {
 
         @Flag(help: "Instead of jobs: single copies that move content, from the admin port.") var copies = false
 
-        @OptionGroup var port: NodeSelection
+        @OptionGroup var port: Copies
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "list",
-            abstract: "List active jobs, and the last ended ones."
-        )
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "list",
+                abstract: "List active jobs, and the last ended ones."
+            )
+        }
 
         @OptionGroup var subject: Subject
 
@@ -35,10 +39,12 @@ struct JobCommand: AsyncParsableCommand {
     }
 
     struct Watch: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "watch",
-            abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown."
-        )
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "watch",
+                abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown."
+            )
+        }
 
         @Argument(help: "The job or the copy: a prefix of its id.") var id: String
 
@@ -58,10 +64,12 @@ struct JobCommand: AsyncParsableCommand {
     }
 
     struct Cancel: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "cancel",
-            abstract: "Stop a job, and wait until it has ended. What it has done stays."
-        )
+        static var configuration: CommandConfiguration {
+            CommandConfiguration(
+                commandName: "cancel",
+                abstract: "Stop a job, and wait until it has ended. What it has done stays."
+            )
+        }
 
         @Argument(help: "The job: a prefix of its id.") var id: String
 
@@ -76,4 +84,11 @@ struct JobCommand: AsyncParsableCommand {
             try await client.watch(id, asJSON: self.json)
         }
     }
+}
+
+/// The options with which `triolet job --copies` reaches single copies, which belong to the store and are no jobs.
+package protocol SingleCopyOptions: ParsableArguments, AdminOptions {
+    func listCopies() async throws
+    /// `id` is a prefix of the copy's id.
+    func watchCopy(_ id: String) async throws
 }

@@ -1,20 +1,24 @@
-import NodeProcess
-import NodeSettings
+import CommandSupport
 import S3Protocol
 
 /// A job as the S3 port reports it; its JSON is the output of `--json`.
-struct JobStatus: Encodable {
-    struct Count: Encodable, CustomStringConvertible {
-        var keys: UInt64 = 0
-        var bytes: UInt64 = 0
+package struct JobStatus: Encodable {
+    package struct Count: Encodable, CustomStringConvertible {
+        package var keys: UInt64 = 0
+        package var bytes: UInt64 = 0
+
+        package init(keys: UInt64 = 0, bytes: UInt64 = 0) {
+            self.keys = keys
+            self.bytes = bytes
+        }
 
         /// "1000 keys (4 MiB)".
-        var description: String {
+        package var description: String {
             "\(self.keys) \(self.keys == 1 ? "key" : "keys") (\(ByteSize.text(bytes: self.bytes)))"
         }
 
         /// Counts one key; a server may claim any size, so the sum wraps instead of trapping.
-        mutating func add(bytes: UInt64) {
+        package mutating func add(bytes: UInt64) {
             self.keys += 1
             self.bytes &+= bytes
         }
@@ -33,17 +37,17 @@ struct JobStatus: Encodable {
         }
     }
 
-    let id: String
+    package let id: String
     /// counting, running, cancelling, done, cancelled or failed.
     let state: String
     /// copy, move, delete, rollback, fork or import.
     let operation: String
     let user: String
-    let source: String
+    package let source: String
     let target: String?
     let isDryRun: Bool
-    let total: Count
-    let done: Count
+    package let total: Count
+    package let done: Count
     let skipped: Count
     let failed: Count
     let elapsedSeconds: Double
@@ -51,7 +55,7 @@ struct JobStatus: Encodable {
     let secondsLeft: UInt64?
     let failure: Problem?
     let problems: [Problem]
-    let warnings: [String]
+    package let warnings: [String]
 
     /// Reads the element `Job`; nil if it is another one.
     init?(_ node: XMLNode) {
@@ -94,7 +98,7 @@ struct JobStatus: Encodable {
     }
 
     /// Whether the job has done all that it was asked for.
-    var isSuccess: Bool { self.state == "done" && self.leftKeys == 0 }
+    package var isSuccess: Bool { self.state == "done" && self.leftKeys == 0 }
 
     /// "[#####---------------] 25 %, 250 of 1000 keys, 1 MiB of 4 MiB, 500 keys/s, 2 s left".
     var progress: String {
@@ -121,9 +125,9 @@ struct JobStatus: Encodable {
     }
 
     /// The lines that say what the job has left undone, and why.
-    var report: [String] {
+    package var report: [String] {
         var lines = self.problems.map {
-            "\(LogRecord.printable($0.key ?? "")): \($0.code): \($0.message)"
+            "\(Terminal.printable($0.key ?? "")): \($0.code): \($0.message)"
         }
         if self.leftKeys > lines.count {
             lines.append("and \(self.leftKeys - UInt64(lines.count)) more keys")
@@ -142,6 +146,6 @@ struct JobStatus: Encodable {
             self.id, self.user, self.state, self.operation + (self.isDryRun ? " (dry run)" : ""),
             self.source, self.target ?? "",
             self.hasEnded ? self.result : self.progress,
-        ].map(LogRecord.printable)
+        ].map(Terminal.printable)
     }
 }

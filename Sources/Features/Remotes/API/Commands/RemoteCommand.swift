@@ -1,7 +1,6 @@
 import AdminAPI
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
 
 struct RemoteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -35,7 +34,7 @@ struct RemoteCommand: AsyncParsableCommand {
             remote.secretKey = try ArgumentFile.secret(self.secretFile)
             remote.region = self.region
             remote.authorities = try self.caFile.map(ArgumentFile.text)
-            let added = try await self.port.send(remote, to: Endpoints.addRemote).response
+            let added = try await self.port.send(remote, to: RemotesFeature.addRemote).response
             try self.port.print(added, ["remote \(added.name): \(added.url) accepts the key"])
         }
     }
@@ -46,7 +45,7 @@ struct RemoteCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let remotes = try await self.port.call(Endpoints.remotes).remotes
+            let remotes = try await self.port.call(RemotesFeature.remotes).remotes
             let rows = remotes.map { [$0.name, $0.url, $0.region ?? "", $0.accessKey] }
             try self.port.print(remotes, [["remote", "url", "region", "access key"]] + rows, empty: "no remotes")
         }
@@ -66,7 +65,7 @@ struct RemoteCommand: AsyncParsableCommand {
 
         func run() async throws {
             _ = try await self.port.call(
-                Endpoints.deleteRemote,
+                RemotesFeature.deleteRemote,
                 of: self.name,
                 query: self.port.query(confirming: self.yes)
             )

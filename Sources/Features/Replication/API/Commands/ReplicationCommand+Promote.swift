@@ -1,7 +1,7 @@
 import AdminAPI
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
+import SnapshotsAPI
 
 extension ReplicationCommand {
     struct Promote: AsyncParsableCommand {
@@ -31,7 +31,7 @@ extension ReplicationCommand {
             request.point = self.point
             request.current = self.current
             request.undo = !self.noUndo
-            let plan = try await port.send(request, to: Endpoints.planPromotion, of: bucket).response
+            let plan = try await port.send(request, to: ReplicationFeature.planPromotion, of: bucket).response
             // The JSON of a command is one object.
             if !self.yes || !port.json {
                 try port.print(plan, plan.lines + (port.json ? [] : try await self.changes(to: plan.point)))
@@ -45,7 +45,7 @@ extension ReplicationCommand {
             request.point = plan.point
             let started = try await port.send(
                 request,
-                to: Endpoints.promote,
+                to: ReplicationFeature.promote,
                 of: bucket,
                 query: port.query(confirming: true)
             ).response

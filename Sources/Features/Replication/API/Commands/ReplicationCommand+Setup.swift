@@ -1,7 +1,6 @@
 import AdminAPI
-import Administration
 import ArgumentParser
-import NodeSettings
+import CommandSupport
 
 /// The commands that set a replication up, at its source and at its target.
 extension ReplicationCommand {
@@ -64,7 +63,7 @@ extension ReplicationCommand {
             request.pointSeconds = try self.pointsEvery.map(seconds)
             let started = try await self.port.send(
                 request,
-                to: Endpoints.startReplication,
+                to: ReplicationFeature.startReplication,
                 of: self.bucket,
                 query: self.port.query(confirming: self.yes)
             ).response
@@ -124,8 +123,12 @@ extension ReplicationCommand {
             request.keepDaily = self.keepDaily
             request.again = self.again
             let port = self.selection.port
-            let accepted = try await port.send(request, to: Endpoints.acceptReplication, of: self.selection.bucket)
-                .response
+            let accepted = try await port.send(
+                request,
+                to: ReplicationFeature.acceptReplication,
+                of: self.selection.bucket
+            )
+            .response
             let target = accepted.target
             let key = accepted.key.map {
                 [
@@ -155,7 +158,7 @@ extension ReplicationCommand {
 
         func run() async throws {
             let bucket = self.selection.bucket
-            _ = try await self.selection.port.call(Endpoints.revokeReplication, of: bucket)
+            _ = try await self.selection.port.call(ReplicationFeature.revokeReplication, of: bucket)
             try self.selection.port.print(
                 ["revoked": bucket],
                 ["\(bucket) takes no replicas; all nodes refuse them within 5 s"]

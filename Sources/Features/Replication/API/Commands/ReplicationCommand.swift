@@ -1,8 +1,7 @@
 import AdminAPI
-import Administration
 import ArgumentParser
+import CommandSupport
 import FoundationEssentials
-import NodeSettings
 
 struct ReplicationCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -20,7 +19,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var port: AdminOption
 
-        func call(_ endpoint: Endpoint<EmptyBody, ReplicationReport>) async throws {
+        func call(_ endpoint: ReplicationFeature.Endpoint<EmptyBody, ReplicationReport>) async throws {
             try self.port.print([try await self.port.call(endpoint, of: self.bucket)])
         }
     }
@@ -40,7 +39,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         func run() async throws {
             guard let bucket = self.bucket else {
                 guard !self.wait else { throw Failure("--wait needs a bucket", .usage) }
-                let list = try await self.port.call(Endpoints.replications)
+                let list = try await self.port.call(ReplicationFeature.replications)
                 if !list.replications.isEmpty || list.targets.isEmpty || self.port.json {
                     try self.port.print(list.replications)
                 }
@@ -52,7 +51,8 @@ struct ReplicationCommand: AsyncParsableCommand {
             }
             let report =
                 self.wait
-                ? try await self.lastReport(of: bucket) : try await self.port.call(Endpoints.replication, of: bucket)
+                ? try await self.lastReport(of: bucket)
+                : try await self.port.call(ReplicationFeature.replication, of: bucket)
             try self.port.print([report])
             guard self.wait else { return try ExitCode.degraded(if: report.hasFailed) }
             guard ![.paused, .unused, .promoted].contains(report.state) else {
@@ -68,7 +68,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         /// Nil unless the bucket is a target, and has no target of its own.
         private func onlyTarget(_ bucket: String) async throws -> TargetReport? {
-            let list = try await self.port.call(Endpoints.replications)
+            let list = try await self.port.call(ReplicationFeature.replications)
             guard !list.replications.contains(where: { $0.bucket == bucket }) else { return nil }
             return list.targets.first { $0.bucket == bucket }
         }
@@ -78,7 +78,7 @@ struct ReplicationCommand: AsyncParsableCommand {
             let progress = ProgressLine()
             defer { progress.clear() }
             var shown: String?
-            var report = try await self.port.call(Endpoints.verifyReplication, of: bucket)
+            var report = try await self.port.call(ReplicationFeature.verifyReplication, of: bucket)
             while !report.isFinal {
                 let reason =
                     report.error ?? report.obstacle ?? (report.state == .starting ? nil : report.points?.obstacle)
@@ -92,7 +92,7 @@ struct ReplicationCommand: AsyncParsableCommand {
                 try await Task.sleep(for: .milliseconds(isNear ? 300 : 2_000))
                 let query = report.points?.request.map { "?request=\($0)" } ?? ""
                 report = try await self.port.outlasting {
-                    try await self.port.call(Endpoints.verifyReplication, of: bucket, query: query)
+                    try await self.port.call(ReplicationFeature.verifyReplication, of: bucket, query: query)
                 }
             }
             return report
@@ -112,7 +112,7 @@ struct ReplicationCommand: AsyncParsableCommand {
             var after: String?
             repeat {
                 let page = try await port.call(
-                    Endpoints.failedKeys,
+                    ReplicationFeature.failedKeys,
                     of: self.selection.bucket,
                     query: after.map { "?after=" + $0 } ?? ""
                 )
@@ -140,7 +140,7 @@ struct ReplicationCommand: AsyncParsableCommand {
             let port = self.selection.port
             let report = try await port.send(
                 SkipRequest(key: self.key),
-                to: Endpoints.skipFailure,
+                to: ReplicationFeature.skipFailure,
                 of: self.selection.bucket,
                 query: port.query(confirming: self.yes)
             ).response
@@ -161,7 +161,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         func run() async throws {
             let port = self.selection.port
             let report = try await port.call(
-                Endpoints.releaseDeletions,
+                ReplicationFeature.releaseDeletions,
                 of: self.selection.bucket,
                 query: port.query(confirming: self.yes)
             )
@@ -177,7 +177,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        func run() async throws { try await self.selection.call(Endpoints.compareReplication) }
+        func run() async throws { try await self.selection.call(ReplicationFeature.compareReplication) }
     }
 
     struct Pause: AsyncParsableCommand {
@@ -185,7 +185,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        func run() async throws { try await self.selection.call(Endpoints.pauseReplication) }
+        func run() async throws { try await self.selection.call(ReplicationFeature.pauseReplication) }
     }
 
     struct Resume: AsyncParsableCommand {
@@ -196,7 +196,7 @@ struct ReplicationCommand: AsyncParsableCommand {
 
         @OptionGroup var selection: Selection
 
-        func run() async throws { try await self.selection.call(Endpoints.resumeReplication) }
+        func run() async throws { try await self.selection.call(ReplicationFeature.resumeReplication) }
     }
 
     struct Stop: AsyncParsableCommand {
@@ -212,7 +212,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         func run() async throws {
             let bucket = self.selection.bucket
             _ = try await self.selection.port.call(
-                Endpoints.stopReplication,
+                ReplicationFeature.stopReplication,
                 of: bucket,
                 query: self.selection.port.query(confirming: self.yes)
             )

@@ -1,4 +1,5 @@
 import Content
+import Coordinator
 import MetadataClient
 import ObjectStore
 import Placement
@@ -35,27 +36,5 @@ extension BucketRegistry {
     func checkAllNodesAnswer(for bucket: BucketRecord, name: BucketName) async throws(ClusterError) {
         let barrier = try SnapshotBarrier(of: bucket, name: name, registry: self)
         _ = try await barrier.digests(of: nil, on: barrier.layout.members)
-    }
-}
-
-extension BucketRecord {
-    /// - Throws: `replicaOnly` if only its replication changes the bucket.
-    func checkTakesClients(as name: BucketName) throws(ClusterError) {
-        if self.settings.isReplicaOnly { throw ClusterError(replicaOnly: name) }
-    }
-
-    /// Refuses a round or a point that does not belong to the generation which the snapshot closes.
-    func checkAdmitsRole(of request: SnapshotRequest) throws(ClusterError) {
-        if request.isRound, self.round != nil || self.settings.replication?.hasPoints != true {
-            throw ClusterError(.snapshotConflict, "another round has begun")
-        }
-        guard let ticket = request.point?.ticket else { return }
-        let target = self.settings.pointTarget
-        guard target?.state == .following, target?.epoch.ticket == ticket else {
-            throw ClusterError(.snapshotConflict, "the epoch has ended")
-        }
-        guard !self.snapshots.contains(where: { $0.point?.ticket == ticket }) else {
-            throw ClusterError(.snapshotUnavailable, "another request takes the point")
-        }
     }
 }

@@ -1,8 +1,10 @@
 import Content
+import Coordinator
 import MetadataClient
 import ObjectStore
 import PeerProtocol
 import Runtime
+import Snapshots
 import StoreModel
 import Synchronization
 

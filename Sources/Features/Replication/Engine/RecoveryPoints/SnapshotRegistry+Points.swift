@@ -1,13 +1,19 @@
 import Content
+import Coordinator
+import Jobs
 import MetadataClient
 package import ObjectStore
 import Runtime
+import Snapshots
 package import StoreModel
 
 /// The target's side of recovery points: it begins epochs, takes points, and lets them expire.
 ///
 /// Source: docs/protocol/recovery-points.md, rules POINT-1 to POINT-3.
 extension SnapshotRegistry {
+    /// Executes a step of a round at a target.
+    ///
+    /// - Throws: `snapshotConflict` with the reason if the target refuses it; as ``create(_:)``.
     package func perform(_ request: RoundRequest, in bucket: BucketReference) async throws(ClusterError) {
         try await self.buckets.checkFormat()
         let record = try await self.metadata.writableBucket(bucket)

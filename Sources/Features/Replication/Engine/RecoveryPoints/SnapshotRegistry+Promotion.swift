@@ -1,7 +1,10 @@
 import Content
+import Coordinator
+import Jobs
 import MetadataClient
 package import ObjectStore
 import Runtime
+import Snapshots
 package import StoreModel
 
 /// Turns a target with recovery points into an ordinary bucket.
@@ -79,14 +82,6 @@ extension SnapshotRegistry {
             try await self.buckets.checkAllNodesAnswer(for: bucket, name: name)
         } catch {
             throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
-        }
-    }
-
-    /// - Throws: `snapshotConflict` unless the bucket is closed, and waits for this point.
-    func checkIsPromoting(_ name: BucketName, to point: Snapshot) async throws(ClusterError) {
-        let target = try await self.metadata.bucketRecord(name).settings.pointTarget
-        guard target?.state == .promoting, target?.promotion?.point == point.generation else {
-            throw ClusterError(.snapshotConflict, "another command has promoted the bucket")
         }
     }
 

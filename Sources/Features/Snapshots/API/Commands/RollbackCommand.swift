@@ -1,7 +1,5 @@
-import Administration
 import ArgumentParser
-import NodeProcess
-import NodeSettings
+import CommandSupport
 import StoreModel
 
 struct RollbackCommand: AsyncParsableCommand {
@@ -42,7 +40,7 @@ struct RollbackCommand: AsyncParsableCommand {
             if self.dryRun { return }
             throw Failure("nothing was changed in \(self.bucket) (add --yes to confirm)", .usage)
         }
-        let job = try await self.port.send(request, to: Endpoints.rollBack, of: self.bucket).response
+        let job = try await self.port.send(request, to: SnapshotsFeature.rollBack, of: self.bucket).response
         if let undo = job.undo, !self.port.json {
             Terminal.print("the state before is the snapshot \(undo)")
         }
@@ -52,7 +50,7 @@ struct RollbackCommand: AsyncParsableCommand {
     private static func lines(_ plan: RollbackPlan) -> [String] {
         guard !plan.folders.isEmpty else { return plan.table }
         return plan.table + [
-            "The newest write to these keys is from \(KeyText.time(plan.newestWrite)).",
+            "The newest write to these keys is from \(Terminal.time(plan.newestWrite)).",
             "Stop the clients of these keys first, and start them anew afterwards.",
         ]
     }
@@ -60,14 +58,14 @@ struct RollbackCommand: AsyncParsableCommand {
 
 extension AdminOption {
     /// Requests all pages of the plan of a rollback, and adds them up.
-    func plan(_ request: RollbackRequest, of bucket: String) async throws -> RollbackPlan {
+    package func plan(_ request: RollbackRequest, of bucket: String) async throws -> RollbackPlan {
         let line = ProgressLine()
         defer { line.clear() }
         var request = request
         var plan = RollbackPlan()
         var places: [ExactText: Int] = [:]
         repeat {
-            let page = try await self.send(request, to: Endpoints.planRollback, of: bucket).response
+            let page = try await self.send(request, to: SnapshotsFeature.planRollback, of: bucket).response
             for folder in page.folders {
                 guard let place = places[ExactText(folder.name)] else {
                     places[ExactText(folder.name)] = plan.folders.count
@@ -91,12 +89,12 @@ extension RollbackPlan {
     private static let shownFolders = 40
 
     /// The numbers of keys in each folder.
-    var table: [String] {
+    package var table: [String] {
         guard !self.folders.isEmpty else { return ["no key differs from the snapshot"] }
         func row(_ title: String, of folders: some Sequence<RollbackPlan.Folder>) -> [String] {
             let restored = folders.reduce(0) { $0 + $1.restoredKeys }
             let deleted = folders.reduce(0) { $0 + $1.deletedKeys }
-            return [LogRecord.printable(title), "\(restored)", "\(deleted)"]
+            return [Terminal.printable(title), "\(restored)", "\(deleted)"]
         }
         var rows = [["folder", "keys to restore", "keys to delete"]]
         rows += self.folders.prefix(Self.shownFolders).map {

@@ -1,7 +1,5 @@
-import Administration
 import ArgumentParser
-import NodeProcess
-import NodeSettings
+import CommandSupport
 
 struct SnapshotCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -24,7 +22,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         func run() async throws {
             let report = try await self.port.send(
                 NewSnapshot(name: self.name),
-                to: Endpoints.createSnapshot,
+                to: SnapshotsFeature.createSnapshot,
                 of: self.bucket
             ).response
             let pause = DurationText.text(.seconds(report.pauseSeconds ?? 0))
@@ -44,9 +42,9 @@ struct SnapshotCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let list = try await self.port.call(Endpoints.snapshots, of: self.bucket)
+            let list = try await self.port.call(SnapshotsFeature.snapshots, of: self.bucket)
             let rows = list.snapshots.map {
-                [$0.name ?? "-", $0.version, KeyText.time($0.created), $0.isProtected ? "yes" : "no"]
+                [$0.name ?? "-", $0.version, Terminal.time($0.created), $0.isProtected ? "yes" : "no"]
             }
             try self.port.print(
                 list.snapshots,
@@ -72,7 +70,7 @@ struct SnapshotCommand: AsyncParsableCommand {
             guard self.yes else {
                 throw Failure("this deletes \(self.snapshot) for good (add --yes to confirm)", .usage)
             }
-            _ = try await self.port.call(Endpoints.deleteSnapshot, of: self.bucket, self.snapshot)
+            _ = try await self.port.call(SnapshotsFeature.deleteSnapshot, of: self.bucket, self.snapshot)
             try self.port.print(["deleted": self.snapshot], ["deleted \(self.snapshot)"])
         }
     }
@@ -97,7 +95,7 @@ struct SnapshotCommand: AsyncParsableCommand {
                 throw Failure("expected either --every or --off", .usage)
             }
             guard let every = self.every else {
-                _ = try await self.port.call(Endpoints.deleteSchedule, of: self.bucket)
+                _ = try await self.port.call(SnapshotsFeature.deleteSchedule, of: self.bucket)
                 return try self.port.print(["schedule": "off"], ["no schedule; its snapshots stay"])
             }
             guard let interval = DurationText.duration(every) else {
@@ -111,7 +109,7 @@ struct SnapshotCommand: AsyncParsableCommand {
             schedule.keepHourly = self.keepHourly
             schedule.keepDaily = self.keepDaily
             schedule.keepWeekly = self.keepWeekly
-            try await self.port.send(schedule, to: Endpoints.setSchedule, of: self.bucket)
+            try await self.port.send(schedule, to: SnapshotsFeature.setSchedule, of: self.bucket)
             try self.port.print(schedule, [schedule.text])
         }
     }
@@ -126,7 +124,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let job = try await self.port.call(Endpoints.cancelRestore, of: self.bucket)
+            let job = try await self.port.call(SnapshotsFeature.cancelRestore, of: self.bucket)
             try self.port.print(job, ["job \(job.id) \(job.isActive ? "stops" : "has ended already")"])
         }
     }
@@ -152,7 +150,7 @@ struct ForkCommand: AsyncParsableCommand {
 
         func run() async throws {
             let request = ForkRequest(name: self.target, snapshot: self.snapshot)
-            let job = try await self.port.send(request, to: Endpoints.fork, of: self.source).response
+            let job = try await self.port.send(request, to: SnapshotsFeature.fork, of: self.source).response
             try await self.port.watch(job, writingTo: self.target)
         }
     }
@@ -171,7 +169,7 @@ extension ScheduleReport {
 
 extension AdminOption {
     /// Shows the progress of a job, and returns its last report.
-    func follow(_ started: RestoreReport, writingTo bucket: String) async throws -> RestoreReport {
+    package func follow(_ started: RestoreReport, writingTo bucket: String) async throws -> RestoreReport {
         let line = ProgressLine()
         defer { line.clear() }
         var job = started
@@ -185,7 +183,7 @@ extension AdminOption {
             try await Task.sleep(for: pause)
             pause = min(pause * 1.5, .milliseconds(250))
             job = try await self.outlasting(hint: "the job goes on: triolet job watch \(job.id)") {
-                try await self.call(Endpoints.restoreJob, of: bucket)
+                try await self.call(SnapshotsFeature.restoreJob, of: bucket)
             }
             guard job.id == started.id else {
                 throw Failure("the job has ended, and another one has begun: triolet job list")
@@ -197,7 +195,7 @@ extension AdminOption {
     /// Shows the progress of a job until it ends, and then its result.
     ///
     /// - Throws: ``Failure`` unless it has done all its keys.
-    func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
+    package func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
         var job = try await self.follow(started, writingTo: bucket)
         job.undo = started.undo
         // The plan of a rollback has shown its warnings.
@@ -205,7 +203,7 @@ extension AdminOption {
         var result = "\(job.operation == "fork" ? "copied" : "restored or deleted") \(job.doneKeys) keys"
         result += " in \(DurationText.text(.seconds(job.seconds)))"
         if job.skippedKeys > 0 { result += ", \(job.skippedKeys) skipped" }
-        try self.print(job, job.problems.map { "\(LogRecord.printable($0.key)): \($0.message)" } + [result])
+        try self.print(job, job.problems.map { "\(Terminal.printable($0.key)): \($0.message)" } + [result])
         guard job.state == "done", job.failedKeys == 0, job.skippedKeys == 0 else {
             let cause =
                 job.failure ?? (job.failedKeys > 0 ? "\(job.failedKeys) keys have failed" : "the job was cancelled")

@@ -1,0 +1,65 @@
+import Events
+import HTTPServer
+import NIOHTTP1
+import ObjectStore
+import Runtime
+package import S3Gateway
+import S3Protocol
+import StoreModel
+
+/// The subscriptions of a bucket.
+extension EventsFeature {
+    package var operations: [S3Operation] {
+        [
+            self.putBucketNotification,
+            .reading("notification", as: "BucketNotification") { _, bucket in
+                try? .xml((bucket.settings.notificationRules() ?? NotificationRules([])).document)
+            },
+        ]
+    }
+
+    private var putBucketNotification: S3Operation {
+        S3Operation(
+            "PutBucketConfiguration",
+            route: .bucket(.PUT, "notification"),
+            action: "s3:PutBucketNotification",
+            authority: .bucketOwner,
+            effect: .none
+        ) { gateway, request, _ throws(S3Error) in
+            let rules = try NotificationRules(
+                document: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
+            )
+            try await gateway.buckets.checkWebhooks(of: rules, among: self.feed.webhooks, for: request)
+            try await gateway.buckets.setDocument(
+                .notification,
+                to: rules.rules.isEmpty ? nil : rules.encoded,
+                for: request
+            )
+            return .empty(.ok)
+        }
+    }
+}
+
+extension BucketOperations {
+    /// Refuses a new subscription unless it is allowed; an old one may stay, and keep its events.
+    fileprivate func checkWebhooks(
+        of rules: NotificationRules,
+        among webhooks: WebhookDirectory,
+        for request: GatewayRequest
+    ) async throws(S3Error) {
+        let settings = try await self.bucket(request).settings
+        let present = (try? settings.notificationRules())?.webhooks ?? []
+        let added = rules.rules.filter { !present.contains($0.webhook) }
+        guard !added.isEmpty else { return }
+        let allowed = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await webhooks.read().sortedByName.filter { $0.value.allows(request.bucket) }.map(\.key)
+        }
+        guard let refused = added.first(where: { !allowed.contains($0.webhook) }) else { return }
+        let valid = allowed.isEmpty ? "none" : allowed.map(NotificationRule.arn).joined(separator: ", ")
+        throw .invalidArgument(
+            "An administrator has allowed no such webhook for this bucket (allowed: \(valid)).",
+            "ARN",
+            refused.arn
+        )
+    }
+}

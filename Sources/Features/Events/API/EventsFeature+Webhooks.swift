@@ -1,0 +1,170 @@
+package import AdminAPI
+import AdminCore
+import CommandSupport
+import Coordinator
+import Encryption
+import Events
+import MetadataClient
+import ObjectStore
+import OutgoingHTTP
+import S3Gateway
+package import StoreModel
+
+/// Webhooks, and the buckets that subscribe to them.
+extension EventsFeature {
+    func webhooks() async throws -> WebhookList {
+        let all = try await self.feed.webhooks.read().sortedByName
+        return WebhookList(webhooks: all.map { WebhookDocument(name: $0.key, $0.value).listed })
+    }
+
+    /// Creates or changes a webhook; neither of its secrets follows it to another URL.
+    ///
+    /// - Returns: the webhook, with its signing secret only if this call has generated that.
+    package func set(_ document: WebhookDocument, onlyIfNew: Bool = false) async throws -> WebhookDocument {
+        let name = document.name
+        try self.checkIsNotFixed(webhook: name)
+        let old = try await self.feed.webhooks.read()[name]
+        guard old != nil || document.url != nil else {
+            throw AdminError(.invalid, "no such webhook: \(name) (a new one needs a URL)")
+        }
+        guard old == nil || !onlyIfNew else {
+            throw AdminError(.conflict, "the webhook \(name) exists already")
+        }
+        var document = document
+        let isNewReceiver = old == nil || document.url ?? old?.url != old?.url
+        guard !isNewReceiver || document.token != nil || old?.token.isEmpty != false else {
+            throw AdminError(
+                .conflict,
+                "the webhook \(name) has another URL, and its bearer token is only for that one:"
+                    + " give a token with the new URL, or an empty one (--no-bearer)"
+            )
+        }
+        let isGenerated = isNewReceiver && document.signingSecret == nil
+        if isGenerated {
+            document.signingSecret = WebhookFormat.signingSecret(ofKey: Array(SecretFile.random(33).text.utf8))
+        }
+        let webhook = try WebhookRecord(checking: document, changing: old)
+        try AdminError.require(
+            (try? self.feed.webhooks.connector?(webhook)) != nil,
+            "authorities (valid: certificates as PEM)"
+        )
+        let stored = try await self.store.protected(webhook)
+        let keys = self.store.metadata.keyring.keys
+        try await self.access.change { editor in
+            guard editor.webhooks.updateValue(stored, forKey: name)?.decrypted(with: keys) == old else {
+                throw AdminError(.conflict, "\(name) has changed meanwhile: repeat the command")
+            }
+            guard editor.webhooks.count <= Limit.webhooks else {
+                throw AdminError(.conflict, "too many webhooks (at most \(Limit.webhooks)): delete some")
+            }
+        }
+        var response = WebhookDocument(name: name, webhook).listed
+        if isGenerated { response.signingSecret = document.signingSecret }
+        return response
+    }
+
+    /// What the deletion of a webhook would do to its subscribers; nil if it has none.
+    func use(ofWebhook name: String) async throws -> String? {
+        guard try await self.store.accessKeys().webhooks[name] != nil else { return nil }
+        return try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all).map(
+            SubscriptionReport.init
+        ).first { $0.webhook == name }.map {
+            "\($0.bucket) subscribes to it, and its events would wait for the next webhook"
+                + " of this name: remove its rules first"
+        }
+    }
+
+    func deleteWebhook(_ name: String) async throws {
+        try self.checkIsNotFixed(webhook: name)
+        try await self.access.change {
+            guard $0.webhooks.removeValue(forKey: name) != nil else {
+                throw AdminError(.unknown, "no such webhook: \(name) (list all with: triolet webhook list)")
+            }
+        }
+    }
+
+    private func checkIsNotFixed(webhook name: String) throws(AdminError) {
+        guard self.feed.webhooks.settings.fixedWebhooks[name] != nil else { return }
+        throw AdminError(.conflict, "\(name) comes from MINIO_NOTIFY_WEBHOOK_*: change it there")
+    }
+
+    /// All subscriptions with their dead letters, and the waiting events that nodes have reported.
+    func subscriptions(adding reported: [SubscriptionReport]) async throws -> SubscriptionList {
+        let all = try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all)
+        let webhooks = try await self.feed.webhooks.read()
+        let counts = try await self.feed.deadLetters.counts(of: all.map(\.id))
+        let byName = Dictionary(grouping: reported) { [$0.bucket, $0.webhook] }
+        return SubscriptionList(
+            subscriptions: zip(all, counts).map { subscription, count in
+                var report = SubscriptionReport(subscription)
+                for other in byName[[report.bucket, report.webhook]] ?? [] { report.add(other) }
+                report.deadLetters = count
+                report.deadLettersMax = webhooks[report.webhook].map { Int($0.deadLettersMax) }
+                if webhooks[report.webhook]?.allows(subscription.bucket) != true {
+                    report.error = DeliveryFailure.notAllowed.description
+                }
+                return report
+            }
+        )
+    }
+}
+
+extension WebhookDocument {
+    package init(name: String, _ webhook: WebhookRecord) {
+        self.init(name: name, url: webhook.url)
+        self.buckets = webhook.buckets
+        self.token = webhook.token
+        self.signingSecret = webhook.signingSecret
+        self.authorities = webhook.authorities
+        self.retrySeconds = Int(webhook.retrySeconds)
+        self.deadLettersMax = Int(webhook.deadLettersMax)
+        self.arn = NotificationRule.arn(of: name)
+    }
+}
+
+extension WebhookRecord {
+    /// The webhook of a document, with the values of `old` for its absent fields.
+    ///
+    /// Without a signing secret in either, the token is the key of the signatures.
+    package init(checking document: WebhookDocument, changing old: WebhookRecord? = nil) throws(AdminError) {
+        let token = document.token ?? old?.token ?? ""
+        try AdminError.require(
+            token.utf8.count <= 4_096 && token.utf8.allSatisfy { (0x20...0x7E).contains($0) },
+            "token (valid: at most 4,096 printable characters)"
+        )
+        try AdminError.require(
+            document.signingSecret.map { (24...64).contains(WebhookFormat.key(in: $0)?.count ?? 0) } ?? true,
+            "signing secret (valid: whsec_ and 24 to 64 bytes in Base64)"
+        )
+        let ofToken = token.isEmpty ? "" : WebhookFormat.signingSecret(ofKey: Array(token.utf8))
+        self.init(
+            url: document.url ?? old?.url ?? "",
+            buckets: document.buckets ?? old?.buckets ?? [],
+            token: token,
+            signingSecret: document.signingSecret ?? old?.signingSecret ?? ofToken
+        )
+        self.authorities = document.authorities ?? old?.authorities ?? ""
+        self.retrySeconds = document.retrySeconds.map(UInt32.init(clamping:)) ?? (old ?? self).retrySeconds
+        self.deadLettersMax = document.deadLettersMax.map(UInt32.init(clamping:)) ?? (old ?? self).deadLettersMax
+        try AdminError.checkServer(named: document.name, authorities: self.authorities)
+        try AdminError.require(
+            ServerURL(self.url, allowsPlain: true) != nil,
+            "URL (valid: https://HOST/PATH or http://HOST/PATH, without a password)"
+        )
+        try AdminError.require(
+            (1...1_000).contains(self.buckets.count)
+                && self.buckets.allSatisfy {
+                    BucketName($0.hasSuffix("*") ? $0.dropLast() + "any" : $0) != nil
+                },
+            "buckets (valid: 1 to 1,000 names, or beginnings of names followed by *)"
+        )
+        try AdminError.require(
+            (1...30 * 86_400).contains(self.retrySeconds),
+            "time for retries (valid: 1 second to 30 days)"
+        )
+        try AdminError.require(
+            (1...100_000_000).contains(self.deadLettersMax),
+            "bound of dead letters (valid: 1 to 100,000,000)"
+        )
+    }
+}

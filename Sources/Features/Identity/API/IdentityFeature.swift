@@ -1,0 +1,33 @@
+package import AdminCore
+package import ArgumentParser
+import Coordinator
+package import S3Gateway
+
+/// Users, groups, policies, issuers and roles: their admin endpoints, and STS and `mc admin` on the S3 port.
+///
+/// The gateway itself verifies session tokens and evaluates policies. Source: docs/protocol/identities.md.
+package struct IdentityFeature: FeatureAPI {
+    package static var commands: [any ParsableCommand.Type] {
+        [UserCommand.self, GroupCommand.self, PolicyCommand.self, IssuerCommand.self, RoleCommand.self]
+    }
+
+    let tokens: SecurityTokenService
+    let access: NodeAccess
+    /// The operations about whose actions an administrator may ask for an explanation.
+    let explained: OperationTable
+    /// The setting `s3.minio_admin`.
+    let answersMinIOAdmin: Bool
+
+    package init(tokens: SecurityTokenService, access: NodeAccess, explained: OperationTable, answersMinIOAdmin: Bool) {
+        self.tokens = tokens
+        self.access = access
+        self.explained = explained
+        self.answersMinIOAdmin = answersMinIOAdmin
+    }
+
+    var store: Coordinator { self.access.store }
+
+    package var operations: [S3Operation] {
+        [self.tokens.operation, .minIOAdmin(answeredBy: self.answersMinIOAdmin ? MinIOAdapter(self) : nil)]
+    }
+}

@@ -1,0 +1,133 @@
+package import AdminAPI
+import AdminCore
+import Coordinator
+import MetadataClient
+package import ObjectStore
+import OutgoingHTTP
+package import S3Client
+package import StoreModel
+
+extension RemotesFeature {
+    func remotes() async throws -> RemoteList {
+        RemoteList(
+            remotes: try await self.store.accessKeys().remotes.sortedByName.map {
+                RemoteDocument(name: $0.key, $0.value).withoutSecrets
+            }
+        )
+    }
+
+    /// Stores a remote if it accepts the key.
+    func add(_ document: RemoteDocument) async throws -> RemoteDocument {
+        var document = document
+        var remote = try RemoteRecord(checking: document)
+        try await self.store.accessKeys().remotes[document.name]?.checkAddress(of: remote, named: document.name)
+        if let region = try await self.connector.client(of: remote).check() {
+            document.region = document.region ?? region
+            remote = try RemoteRecord(checking: document)
+            guard try await self.connector.client(of: remote).check() == nil else {
+                throw RemoteError(.sourceDenied, "it demands the region \(region)")
+            }
+        }
+        try await self.set(remote, named: document.name)
+        return RemoteDocument(name: document.name, remote).withoutSecrets
+    }
+
+    package func set(_ remote: RemoteRecord, named name: String) async throws {
+        let stored = try await self.store.protected(remote)
+        try await self.access.change { editor in
+            try editor.remotes[name]?.checkAddress(of: remote, named: name)
+            let imported = editor.remotes.updateValue(stored, forKey: name)?.importedNames
+            editor.remotes[name]?.importedNames = imported ?? []
+        }
+    }
+
+    /// What the deletion of a remote would do to a bucket that uses it; nil if none does.
+    func use(ofRemote name: String) async throws -> String? {
+        guard try await self.store.accessKeys().remotes[name] != nil else { return nil }
+        let listing = self.store.metadata.listing()
+        for (bucket, record) in try await listing.buckets(keeping: [.upstream, .replication]) {
+            if let upstream = record.settings.upstream, upstream.remote == name, upstream.state == .open {
+                return "the move of \(bucket) is open, and would go on with any store that gets"
+                    + " this name: finish it first"
+            }
+            if record.settings.replication?.target.remote == name {
+                return "\(bucket) would replicate to any store that gets this name: stop that first"
+            }
+        }
+        return nil
+    }
+
+    func deleteRemote(_ name: String) async throws {
+        try await self.access.change {
+            guard $0.remotes.removeValue(forKey: name) != nil else {
+                throw Self.absent(remote: name)
+            }
+        }
+    }
+
+    func buckets(ofRemote name: String) async throws -> RemoteBucketList {
+        let client = try await self.client(of: name)
+        return RemoteBucketList(buckets: try await client.buckets())
+    }
+
+    /// Swift 6.3 crashes in a release build without the attribute.
+    @inline(never)
+    package func client(of name: String, importingInto target: ImportTarget? = nil) async throws -> RemoteClient {
+        try self.connector.client(of: try await self.remote(name), importingInto: target)
+    }
+
+    package func remote(_ name: String) async throws -> RemoteRecord {
+        guard let remote = try await self.store.accessKeys().remotes[name] else {
+            throw Self.absent(remote: name)
+        }
+        return remote
+    }
+
+    private static func absent(remote name: String) -> AdminError {
+        AdminError(.unknown, "no such remote: \(name) (list all with: triolet remote list)")
+    }
+}
+
+extension RemoteDocument {
+    package init(name: String, _ remote: RemoteRecord) {
+        self.init(name: name, url: remote.url, accessKey: remote.accessKey)
+        self.secretKey = remote.secret.revealed
+        self.region = remote.region
+        self.authorities = remote.authorities.unlessEmpty
+    }
+}
+
+extension RemoteRecord {
+    /// Refuses a replacement with another URL: the next run of an open move would replace its objects by those of the
+    /// other store, and a replication would send it all objects.
+    package func checkAddress(of new: RemoteRecord, named name: String) throws(AdminError) {
+        guard new.url != self.url else { return }
+        throw AdminError(.conflict, "\(name) is \(self.url): delete it first if that store has a new address")
+    }
+
+    package init(checking document: RemoteDocument) throws(AdminError) {
+        func fitsHeader(_ text: String) -> Bool {
+            (1...Limit.accessKeyBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+        }
+        self.init(
+            url: document.url,
+            region: document.region ?? "us-east-1",
+            accessKey: document.accessKey,
+            secret: SecretText(document.secretKey ?? "")
+        )
+        self.authorities = document.authorities ?? ""
+        try AdminError.checkServer(named: document.name, authorities: self.authorities)
+        try AdminError.require(
+            ServerURL(self.url, allowsPlain: true)?.target == "/",
+            "URL (valid: https://HOST:PORT or http://HOST:PORT, without a bucket)"
+        )
+        try AdminError.require(
+            fitsHeader(self.accessKey) && fitsHeader(self.region),
+            "access key or region (valid: 1 to 128 printable characters)"
+        )
+        try AdminError.require(
+            AccessKey.isSecret(self.secret.revealed),
+            "secret key (valid: 8 to 128 printable characters)"
+        )
+    }
+}

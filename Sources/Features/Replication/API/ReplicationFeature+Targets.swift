@@ -1,0 +1,169 @@
+import AdminAPI
+import AdminCore
+import Coordinator
+import MetadataClient
+import ObjectStore
+import Replication
+import S3Gateway
+import StoreModel
+
+/// The buckets of this cluster that take replicas.
+extension ReplicationFeature {
+    /// Makes a bucket a target; it may be repeated, and takes no setting away.
+    ///
+    /// The key comes last, so that no error follows the only display of its secret.
+    func accept(_ request: AcceptRequest, in bucket: String) async throws -> AcceptedTarget {
+        let name = try NodeAccess.bucketName(bucket, kind: .invalid)
+        let roster = try await self.access.roster()
+        let existing = try await self.access.existingBucket(name)?.settings
+        let present = existing?.acceptedSource
+        guard existing?.pointTarget?.promotion == nil else {
+            throw AdminError(.conflict, "\(name) was promoted for good: accept into a new bucket")
+        }
+        guard existing?.replication?.hasPoints != true else {
+            throw AdminError(
+                .conflict,
+                "\(name) sends recovery points, and so takes no replicas: accept into a new bucket"
+            )
+        }
+        guard request.again != true || existing?.pointTarget != nil else {
+            throw AdminError(.conflict, "\(name) has had no source with recovery points")
+        }
+        let user = try Self.sourceUser(request.user, of: name, present: present, roster)
+        var wanted = BucketSettings(versioning: request.versions == true ? .enabled : .never)
+        if request.objectLock == true { wanted.enableObjectLock() }
+        // A broken link leaves incomplete uploads behind.
+        let cleanup = LifecycleRule(id: "abort-incomplete-uploads", abortDays: 7)
+        wanted[.lifecycle] = LifecycleRules([cleanup]).encoded
+        var source = present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())
+        let retention = present?.retention ?? existing?.pointTarget?.formerRetention
+        source.retention = try request.retention(changing: retention ?? PointRetention())
+        wanted[.acceptedSource] = source.encoded
+        let bucket = try await self.prepare(name, as: wanted, replacing: present)
+        let settings = bucket.settings
+        guard settings.acceptedSource?.user == user.id else {
+            throw AdminError(.conflict, "\(name) has accepted another user meanwhile")
+        }
+        let kept = request.again == true ? try await self.replicator.snapshots.acceptAgain(name) : nil
+        var key: NewKey?
+        if !roster.keys.contains(where: { $0.user.id == user.id }) {
+            var made = KeyRequest(user: user.name, name: "replication", accessKey: nil)
+            made.policy = AcceptedSource.keyPolicy
+            key = try await self.access.createKey(made)
+        }
+        let isBare = settings.versioning != .enabled && settings.snapshotSchedule == nil && settings.pointTarget == nil
+        return AcceptedTarget(
+            target: TargetReport(bucket, user: user.name, at: self.store.metadata.ballots.now()),
+            key: key,
+            kept: kept?.label,
+            warnings: isBare
+                ? [
+                    "unless its source sends recovery points, \(name) does not survive overwrites "
+                        + "or deletions (add --versions)"
+                ] : []
+        )
+    }
+
+    /// - Throws: if the bucket takes replicas from another user, or the default name is taken.
+    private static func sourceUser(
+        _ requested: String?,
+        of bucket: BucketName,
+        present: AcceptedSource?,
+        _ roster: KeyRoster
+    ) throws(AdminError) -> KeyUser {
+        guard requested != "root" else {
+            throw AdminError(.invalid, "root writes no replicas: name another user, or none")
+        }
+        let known = present.map { roster.user($0.user).name }.flatMap { $0.isEmpty ? nil : $0 }
+        let name = requested ?? known ?? String("source-of-\(bucket)".prefix(Limit.userNameBytes))
+        let user = try roster.user(named: name)
+        guard present?.user ?? user.id == user.id else {
+            throw AdminError(
+                .conflict,
+                "\(bucket) takes replicas from \(known ?? "a user without keys") "
+                    + "(end that with: triolet replication revoke \(bucket))"
+            )
+        }
+        // Its keys may be those of a site that was shut out, or of a bucket that was deleted.
+        guard requested != nil || present != nil || !roster.hasUser(named: name) else {
+            throw AdminError(
+                .conflict,
+                "the user \(name) exists: accept its keys with --user \(name), or name a new user"
+            )
+        }
+        return user
+    }
+
+    /// Creates a bucket, or gives an existing one the settings that it lacks.
+    ///
+    /// That one gets no lifecycle rule, which could abort the uploads of its clients.
+    ///
+    /// - Returns: the bucket afterwards.
+    private func prepare(
+        _ name: BucketName,
+        as wanted: BucketSettings,
+        replacing source: AcceptedSource?
+    ) async throws -> BucketSummary {
+        do throws(ClusterError) {
+            try await self.store.createBucket(name, settings: wanted)
+            return try await self.store.bucket(name)
+        } catch {
+            guard error.code == .bucketAlreadyOwned else { throw error }
+        }
+        let existing = try await self.store.bucket(name)
+        let bucket = BucketReference(name, id: existing.id)
+        if wanted.versioning == .enabled, existing.settings.versioning != .enabled {
+            try await self.store.set(.versioning(.enabled), of: bucket)
+        }
+        if wanted.hasObjectLock, !existing.settings.hasObjectLock {
+            try await self.store.set(.replacement(.objectLock, of: nil, by: wanted[.objectLock]), of: bucket)
+        }
+        // Two buckets that are each other's target would send every replica back (rule REPL-4).
+        if let old = existing.settings.replication, old.scope == .objects {
+            var rules = old
+            rules.scope = .originals
+            rules.succeed(old, at: self.store.metadata.ballots.now())
+            try await self.store.set(.replacement(.replication, of: old.encoded, by: rules.encoded), of: bucket)
+        }
+        try await self.store.set(
+            .replacement(.acceptedSource, of: source?.encoded, by: wanted[.acceptedSource]),
+            of: bucket
+        )
+        return BucketSummary(name, try await self.store.metadata.bucketRecord(bucket))
+    }
+
+    func revokeSource(of bucket: String) async throws {
+        try await self.replicator.snapshots.revokeSource(of: try NodeAccess.bucketName(bucket, kind: .unknown))
+    }
+}
+
+extension TargetReport {
+    init(_ bucket: BucketSummary, user: String, at now: HybridTime) {
+        self.init(
+            bucket: bucket.name.text,
+            user: user,
+            versions: bucket.settings.versioning == .enabled,
+            objectLock: bucket.settings.hasObjectLock,
+            points: PointTargetReport(bucket, at: now)
+        )
+    }
+}
+
+extension AcceptRequest {
+    fileprivate func retention(changing old: PointRetention) throws(AdminError) -> PointRetention {
+        guard
+            let retention = PointRetention(
+                last: self.keepLast ?? Int(old.last),
+                hourly: self.keepHourly ?? Int(old.hourly),
+                daily: self.keepDaily ?? Int(old.daily)
+            )
+        else {
+            throw AdminError(
+                .invalid,
+                "invalid numbers of points (valid: at least the last one, and at most "
+                    + "\(SnapshotSchedule.keptMax) in all)"
+            )
+        }
+        return retention
+    }
+}

@@ -1,0 +1,140 @@
+import AdminAPI
+import CommandSupport
+import Coordinator
+import MetadataClient
+import ObjectStore
+import Replication
+import Runtime
+import StoreModel
+
+extension PointReport {
+    /// The view of a source; `rounds` is nil if it has not been read.
+    init(of rules: ReplicationSettings, rounds: RoundState?, at now: HybridTime) {
+        self.init(
+            everySeconds: rules.pointSeconds,
+            time: rounds?.pointTime?.seconds,
+            since: rules.started.seconds,
+            now: now.seconds
+        )
+    }
+
+    var isLate: Bool { self.exposedSeconds > RecoveryPoint.ageMax(interval: self.everySeconds) }
+
+    /// Such as "the newest recovery point is 40 s old".
+    package var summary: String {
+        self.ageSeconds.map {
+            "the newest recovery point is \(DurationText.rough(seconds: $0)) old"
+        } ?? "there is no recovery point"
+    }
+}
+
+extension PointTargetReport {
+    /// Nil unless a source has bound the bucket.
+    init?(_ bucket: BucketSummary, at now: HybridTime) {
+        guard let target = bucket.settings.pointTarget else { return nil }
+        let points = bucket.snapshots.points
+        let state: State =
+            switch target.state {
+            case .binding, .rebinding, .following: .following
+            case .promoting: .promoting
+            case .promoted: target.heldPoint == nil ? .promoted : .settling
+            }
+        self.init(
+            bucket: bucket.name.text,
+            state: state,
+            count: points.count,
+            newest: points.last?.label,
+            points: PointReport(
+                everySeconds: target.seconds,
+                time: points.last?.point?.time.seconds,
+                since: target.since.seconds,
+                now: now.seconds
+            )
+        )
+    }
+}
+
+extension ReplicationFeature {
+    /// See ``ReplicationStatus/pointTargets``.
+    var pointTargetReports: [PointTargetReport]? {
+        let now = self.store.metadata.ballots.now()
+        let all = self.replicator.pointTargets.compactMap { PointTargetReport($0, at: now) }.sorted {
+            $0.points.exposedSeconds > $1.points.exposedSeconds
+        }
+        return all.isEmpty ? nil : Array(all.prefix(ReplicationStatus.replicationsMax))
+    }
+}
+
+extension ClusterReplication {
+    /// The buckets that get recovery points, in order, as the best informed node reports them.
+    ///
+    /// A single node may still have the row of a bucket that has been promoted.
+    package var pointTargets: [PointTargetReport] {
+        let statuses = self.statuses
+        return Dictionary(grouping: statuses.flatMap { $0.pointTargets ?? [] }, by: \.bucket).values.filter {
+            $0.count >= min(2, statuses.count)
+        }.compactMap { $0.min { $0.points.exposedSeconds < $1.points.exposedSeconds } }.sorted { $0.bucket < $1.bucket }
+    }
+
+    func pointWarnings() -> [StatusWarning] {
+        var warnings: [StatusWarning] = []
+        for report in self.replications where report.state != .promoted {
+            guard let points = report.points else { continue }
+            if points.isLate {
+                let reason = report.error ?? points.obstacle ?? "the round is slow"
+                warnings.append(
+                    StatusWarning(
+                        "\(report.bucket) at \(report.target): \(points.summary): \(reason)",
+                        cure: "triolet replication status \(report.bucket)"
+                    )
+                )
+            }
+            guard points.differed != nil else { continue }
+            warnings.append(
+                StatusWarning(
+                    "\(report.target) has differed from \(report.bucket), " + "so older points may be wrong",
+                    cure: "check who has the target's key, then: " + "triolet replication compare \(report.bucket)"
+                )
+            )
+        }
+        for target in self.pointTargets {
+            if target.state == .promoting {
+                warnings.append(
+                    StatusWarning(
+                        "\(target.bucket) refuses writes until its promotion is complete",
+                        cure: "if no job restores it, repeat: " + "triolet replication promote \(target.bucket)"
+                    )
+                )
+            } else if target.points.isLate {
+                warnings.append(
+                    StatusWarning(
+                        "the replica \(target.bucket): \(target.points.summary)",
+                        cure: "at the source: triolet replication status; or, if this one is full, "
+                            + "delete old points: triolet snapshot list \(target.bucket)"
+                    )
+                )
+            }
+        }
+        return warnings
+    }
+}
+
+extension ReplicationStatus {
+    /// Renews the gauges of the buckets that send recovery points from this node, or get some.
+    func recordPoints(in registry: MetricsRegistry) {
+        let sources = (self.replications ?? []).compactMap { report in
+            report.points.map { (report.bucket, $0) }
+        }
+        let targets = (self.pointTargets ?? []).map { ($0.bucket, $0.points) }
+        func setGauge(_ name: String, of all: [(String, PointReport)], value: (PointReport) -> Double) {
+            registry.replaceGauge(name, by: all.map { ([("bucket", $0)], value($1)) })
+        }
+        setGauge("replication_point_age_seconds", of: sources + targets) {
+            Double($0.exposedSeconds)
+        }
+        setGauge("replication_point_interval_seconds", of: sources + targets) {
+            Double($0.everySeconds)
+        }
+        setGauge("replication_points_differed", of: sources) { $0.differed == nil ? 0 : 1 }
+    }
+}

@@ -1,0 +1,255 @@
+package import AdminAPI
+import CommandSupport
+import Coordinator
+import MetadataClient
+import PeerProtocol
+import Replication
+import Runtime
+import StoreModel
+
+extension ReplicationReport {
+    /// `counts` is the report of the bucket's sender.
+    init(
+        of name: BucketName,
+        by rules: ReplicationSettings,
+        comparison: ComparisonProgress?,
+        rounds: RoundState?,
+        counts: ReplicationReport? = nil,
+        at now: HybridTime
+    ) {
+        self = counts ?? Self(bucket: name.text, target: "", state: .active)
+        self.target = rules.target.description
+        self.state = comparison?.finished == nil ? .starting : comparison?.position == nil ? .active : .comparing
+        if !rules.rules.contains(where: \.isEnabled) { self.state = .unused }
+        if rules.isPaused { self.state = .paused }
+        self.markIfPromoted()
+        self.omitsReplicas = rules.scope == .originals
+        self.points = rules.hasPoints ? PointReport(of: rules, rounds: rounds, at: now) : nil
+        self.points?.obstacle = counts?.points?.obstacle
+        self.points?.differed = comparison?.differed?.seconds
+        self.deletions = rules.allowsDeletions
+        self.delegated = rules.isDelegated
+        self.bytesPerSecond = rules.bytesPerSecond == 0 ? nil : rules.bytesPerSecond
+        self.compared = comparison?.finished?.seconds
+        self.doubted = comparison?.doubted?.seconds
+        let released = rules.released.microseconds == 0 ? nil : rules.released.seconds
+        // The sender may have counted before a release.
+        if self.released != released { self.held = 0 }
+        self.released = released
+    }
+
+    /// Only the answer to a probe says that the target has been promoted.
+    mutating func markIfPromoted() {
+        if self.error?.contains(PointTarget.promotedMessage) == true { self.state = .promoted }
+    }
+
+    /// A target that may have lost objects is behind from the moment of that doubt.
+    mutating func set(_ count: ReplicationBacklog.Count, in store: Coordinator) {
+        let now = store.metadata.environment.time.wallMicroseconds
+        let times = [count.oldest?.microseconds, self.doubted.map { $0 * 1_000_000 }]
+        self.counted = true
+        self.waiting = count.waiting
+        // Only the sender counts what waits for other buckets, and it may have done so before.
+        self.held = max(count.held, min(self.held, self.awaitingCopies, count.waiting))
+        self.awaitingCopies = max(count.awaitingCopies, min(self.awaitingCopies, count.waiting))
+        self.awaitingGaps = max(count.awaitingGaps, min(self.awaitingGaps, count.waiting))
+        self.failed = count.failed
+        self.skipped = count.skipped
+        self.lagBytes = count.bytes
+        self.lagSeconds = Int(now.elapsed(since: times.compactMap(\.self).min() ?? now) / 1_000_000)
+    }
+
+    /// Such as "20 s, 1.5 MiB"; "none" only if the target is known to have every change.
+    package var lag: String {
+        guard self.counted, self.doubted == nil || self.waiting > 0 else { return "unknown" }
+        guard self.waiting + self.lagSeconds == 0, self.lagBytes == 0 else {
+            return "\(self.lagSeconds) s, \(ByteSize.text(bytes: self.lagBytes))"
+                + (self.doubted == nil ? "" : " or more")
+        }
+        if self.failed > 0 { return "only failed keys" }
+        let isKnown = self.compared != nil && self.contact != nil && self.error == nil
+        return isKnown ? "none" : "unknown"
+    }
+
+    /// Why the deletions that wait are not simply next; nil if they are.
+    package var obstacle: String? {
+        if self.held > 0 {
+            return "deletions that wait for writes which have failed: \(self.held)"
+        }
+        if self.awaitingCopies > 0 {
+            return "deletions that wait for copies in other buckets: \(self.awaitingCopies)"
+        }
+        guard self.awaitingGaps > 0 else { return nil }
+        return "deletions that wait since keys keep changing before they are sent: " + "\(self.awaitingGaps)"
+    }
+}
+
+/// What one node reports of replication, as a part of its status.
+package struct ReplicationStatus: Hashable, Sendable, Codable {
+    /// The bound of each of the three lists.
+    static let replicationsMax = 1_000
+
+    /// The 1,000 buckets furthest behind among those that it replicates; null if there is none.
+    package var replications: [ReplicationReport]?
+    /// The first 1,000 buckets that some node has to send; null if it knows of none.
+    package var replicatedBuckets: [String]?
+    /// The 1,000 buckets with the oldest points among those that get some; null without any.
+    package var pointTargets: [PointTargetReport]?
+
+    package init() {}
+}
+
+/// The replication of the whole cluster, by the statuses of the nodes that respond.
+package struct ClusterReplication {
+    let statuses: [ReplicationStatus]
+
+    package init(_ statuses: [ReplicationStatus]) { self.statuses = statuses }
+
+    /// The lines of `triolet status` about buckets that have a target, and buckets that get recovery points.
+    package var lines: [String] {
+        self.replications.map { report in
+            "target:    \(report.bucket) to \(report.target), lag: \(report.lag)"
+                + ", contact: \(ReplicationReport.age(report.contact)),"
+                + " compared: \(ReplicationReport.age(report.compared))"
+                + (report.points.map { "; " + $0.summary } ?? "")
+        } + self.pointTargets.map { "replica:   " + $0.line }
+    }
+}
+
+extension ReplicationFeature {
+    /// The status of this node.
+    package var status: ReplicationStatus {
+        var status = ReplicationStatus()
+        status.replications = self.replicationReports
+        status.replicatedBuckets = self.bucketsNeedingSender
+        status.pointTargets = self.pointTargetReports
+        return status
+    }
+
+    /// See ``ReplicationStatus/replications``.
+    var replicationReports: [ReplicationReport]? {
+        let name = self.store.layout?.nodes.first { $0.id == self.store.metadata.caller.own }?.name
+        let all = self.replicator.backlogs.map { backlog in
+            var report = ReplicationReport(
+                of: backlog.bucket,
+                by: backlog.rules,
+                comparison: backlog.comparison,
+                rounds: backlog.rounds,
+                at: self.store.metadata.ballots.now()
+            )
+            if let count = backlog.count { report.set(count, in: self.store) }
+            report.contact = backlog.contact?.seconds
+            report.error = backlog.error
+            report.markIfPromoted()
+            report.points?.obstacle = backlog.pointObstacle
+            // A sender that has only just started does not know the newest point.
+            if backlog.rounds == nil { report.points = nil }
+            report.sender = name
+            return report
+        }
+        let sorted = all.sorted { ($0.lagSeconds, $0.failed) > ($1.lagSeconds, $1.failed) }
+        return all.isEmpty ? nil : Array(sorted.prefix(ReplicationStatus.replicationsMax))
+    }
+
+    /// See ``ReplicationStatus/replicatedBuckets``.
+    var bucketsNeedingSender: [String]? {
+        let names = self.replicator.bucketsNeedingSender.prefix(ReplicationStatus.replicationsMax)
+        return names.isEmpty ? nil : names.map(\.text)
+    }
+}
+
+extension ClusterReplication {
+    /// A change of this age is a warning, in seconds.
+    private static let replicationLagMax = 900
+
+    /// What the senders report, in the order of the buckets.
+    package var replications: [ReplicationReport] {
+        self.statuses.flatMap { $0.replications ?? [] }.sorted { $0.bucket < $1.bucket }
+    }
+
+    package var warnings: [StatusWarning] {
+        self.senderWarnings() + self.lagWarnings() + self.pointWarnings()
+    }
+
+    /// Warns of the buckets that most of the nodes which store buckets know, and that none sends.
+    ///
+    /// A single node may still have the row of a replication that has ended.
+    private func senderWarnings() -> [StatusWarning] {
+        let statuses = self.statuses
+        guard statuses.allSatisfy({ $0.replications?.count != ReplicationStatus.replicationsMax }) else { return [] }
+        let names = statuses.flatMap { $0.replicatedBuckets ?? [] }
+        let sent = Set(self.replications.map(\.bucket))
+        let unsent = Dictionary(grouping: names, by: \.self).filter { name, nodes in
+            !sent.contains(name) && nodes.count >= min(2, statuses.count)
+        }
+        guard let first = unsent.keys.min() else { return [] }
+        return [
+            StatusWarning(
+                "replicated buckets that no node sends: \(unsent.count), such as \(first)",
+                cure: "triolet replication status, and triolet workers"
+            )
+        ]
+    }
+
+    private func lagWarnings() -> [StatusWarning] {
+        self.replications.flatMap { report in
+            var warnings: [StatusWarning] = []
+            let subject = "the replication of \(report.bucket) to \(report.target)"
+            let isLate = report.lagSeconds >= Self.replicationLagMax
+            guard report.state != .promoted else {
+                return [
+                    StatusWarning(
+                        "\(report.target) was promoted, and gets no change of \(report.bucket)",
+                        cure: "move the clients there, then: " + "triolet replication stop \(report.bucket)"
+                    )
+                ]
+            }
+            if report.state == .paused {
+                warnings.append(
+                    StatusWarning(
+                        "\(subject) is paused (lag: \(report.lag))",
+                        cure: "unless clients use the target: triolet replication resume " + report.bucket
+                    )
+                )
+            } else if isLate && report.failed == 0 || report.error != nil || report.doubted != nil {
+                let doubt = report.doubted.map { _ in "the target may have lost objects" }
+                let reason = report.error ?? doubt ?? report.obstacle ?? "it is slow"
+                warnings.append(
+                    StatusWarning(
+                        "\(subject) waits (lag: \(report.lag)): \(reason)",
+                        cure: "check the target, then: triolet replication status"
+                    )
+                )
+            }
+            if report.failed > 0 {
+                warnings.append(
+                    StatusWarning(
+                        "\(subject) has keys that it cannot send: \(report.failed)"
+                            + (report.obstacle.map { "; " + $0 } ?? ""),
+                        cure: "triolet replication failed \(report.bucket)"
+                    )
+                )
+            }
+            // Neither a short outage nor a key that no target could take makes a cluster degraded.
+            for index in warnings.indices where !isLate { warnings[index].isAdvice = true }
+            return warnings
+        }
+    }
+}
+
+extension ReplicationStatus {
+    /// Renews the gauges of the buckets that this node sends.
+    package func record(in registry: MetricsRegistry) {
+        let reports = self.replications ?? []
+        self.recordPoints(in: registry)
+        func setGauge(_ name: String, value: (ReplicationReport) -> Double) {
+            registry.replaceGauge(name, by: reports.map { ([("bucket", $0.bucket)], value($0)) })
+        }
+        setGauge("replication_lag_seconds") { Double($0.lagSeconds) }
+        setGauge("replication_lag_bytes") { Double($0.lagBytes) }
+        setGauge("replication_failed_keys") { Double($0.failed) }
+        setGauge("replication_held_deletions") { Double($0.held) }
+        setGauge("replication_last_contact_timestamp_seconds") { Double($0.contact ?? 0) }
+        setGauge("replication_stalled") { $0.state == .paused || $0.error != nil ? 1 : 0 }
+    }
+}

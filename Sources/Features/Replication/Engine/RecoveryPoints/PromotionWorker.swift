@@ -1,0 +1,64 @@
+import Jobs
+import MetadataClient
+import ObjectStore
+import PeerProtocol
+package import Runtime
+import Snapshots
+import StoreModel
+
+/// Completes the promotions that a crash or an absent node has interrupted.
+///
+/// The worker opens a bucket whose rollback has ended, and settles a promoted bucket once all nodes answer (rule
+/// POINT-11). It reads the node's own rows, and sends messages only for a bucket that has such work. Every step may run
+/// on several nodes at once. Source: docs/protocol/recovery-points.md.
+struct PromotionWorker: Worker {
+    let name = "finish-promotions"
+    let snapshots: SnapshotRegistry
+    let interval: Duration
+
+    var firstPause: Duration { self.interval }
+    var retryPauseMax: Duration { self.interval }
+
+    private var metadata: MetadataClient { self.snapshots.metadata }
+
+    /// - Throws: the last error, after all other buckets have had their turn.
+    func step() async throws -> NextStep {
+        var failure: WorkFailure?
+        var unsettled: [BucketName] = []
+        for try await (name, bucket) in self.metadata.local.buckets() {
+            // Settling needs all nodes, so the first replica of the record can do it alone.
+            if bucket.needsSettling, self.metadata.turn(of: .bucket(name)) == 0 { unsettled.append(name) }
+            guard bucket.settings.pointTarget?.state == .promoting else { continue }
+            do throws(ClusterError) {
+                try await self.snapshots.thawIfOver(name)
+                try await self.snapshots.finishPromotion(of: name)
+            } catch {
+                if error.code != .bucketNotFound { failure = self.metadata.records.failure(at: .bucket(name), error) }
+            }
+        }
+        try await self.settle(oneOf: unsettled)
+        if let failure { throw failure }
+        return .after(self.interval)
+    }
+
+    /// Settles one bucket in a step, since each may take seconds; a random choice lets no bucket block the others.
+    private func settle(oneOf names: [BucketName]) async throws(ClusterError) {
+        guard !names.isEmpty else { return }
+        let name = names[Int(self.metadata.environment.random.next() % UInt64(names.count))]
+        do throws(ClusterError) {
+            try await self.snapshots.buckets.decideWrites(in: name)
+            try await self.snapshots.settlePromotion(of: name)
+        } catch {
+            guard error.code == .snapshotUnavailable else { throw error }
+        }
+    }
+}
+
+extension Replicator {
+    /// The worker that completes promotions; `interval` is the pause between two scans of the buckets.
+    ///
+    /// A target needs it although it sends nothing, so it is not among ``workers``.
+    package func promotionWorker(every interval: Duration) -> any Worker {
+        PromotionWorker(snapshots: self.snapshots, interval: interval)
+    }
+}

@@ -1,0 +1,72 @@
+import Content
+import Coordinator
+import Jobs
+import MetadataClient
+import ObjectStore
+import StoreModel
+
+/// What rollbacks and forks change in the records of their buckets.
+extension BucketRegistry {
+    /// The buckets of a rollback or a fork; the call is idempotent.
+    ///
+    /// Before the job's first write it keeps the snapshot from being deleted, and creates the fork. The job's record
+    /// comes first, so a fork without an active job is never filled again.
+    func buckets(
+        of job: JobRecord,
+        _ snapshot: JobSnapshot
+    ) async throws(ClusterError) -> Result<(source: BucketRecord, target: BucketRecord), JobProblem> {
+        let name = job.definition.source.bucket
+        let source = try await self.metadata.writableBucket(name)
+        guard source.id == job.sourceBucket else { return .failure(.noSuchBucket) }
+        guard source.snapshot(closing: snapshot.generation) != nil else {
+            return .failure(.noSuchSnapshot)
+        }
+        if job.state == .counting, try await self.change(.startJob(snapshot.generation), of: name, id: source.id) == nil
+        {
+            return .failure(.noSuchSnapshot)
+        }
+        guard let fork = job.definition.target?.bucket else {
+            return source.freeze?.job == job.id ? .success((source, source)) : .failure(.interrupted)
+        }
+        if job.state == .counting {
+            var settings = BucketSettings(access: AccessList(owner: source.settings.access.owner))
+            for kind in [BucketDocument.Kind.encryption, .ownershipControls, .publicAccessBlock] {
+                settings[kind] = source.settings[kind]
+            }
+            var record = BucketRecord(
+                state: .filling,
+                id: job.targetBucket,
+                generation: 1,
+                created: job.created,
+                settings: settings
+            )
+            record.origin = ForkOrigin(bucket: name, created: snapshot.created)
+            _ = try await self.metadata.writer.change(.bucket(fork), BucketChange.create(record)) {
+                // A late runner must not create a fork again that its owner has deleted (JOB-6).
+                guard try await self.metadata.jobs().restoring(job.targetBucket) != nil else {
+                    throw ClusterError(.cancelled, "the fork has ended")
+                }
+            }
+        }
+        let target = try await self.metadata.storedBucket(fork)
+        guard target.id == job.targetBucket, target.state == .filling else {
+            return .failure(.targetExists)
+        }
+        return .success((source, target))
+    }
+
+    /// Opens the bucket of a fork whose job has ended, and deletes the job's own snapshot.
+    ///
+    /// A fork that a quota has refused has no object, and its bucket is deleted.
+    func finish(_ job: JobRecord) async throws(ClusterError) {
+        guard let snapshot = job.definition.snapshot, let fork = job.definition.target?.bucket else { return }
+        let source = job.definition.source.bucket
+        if snapshot.isTemporary, let own = try await self.existingBucket(source)?.snapshot(closing: snapshot.generation)
+        {
+            try await self.change(.delete(own), of: source, id: job.sourceBucket)
+        }
+        try await self.advance(fork, id: job.targetBucket, by: .open)
+        guard job.failure == .quotaExceeded, try await self.existingBucket(fork)?.id == job.targetBucket else { return }
+        try await self.deleteBucket(job.target)
+    }
+}

@@ -1,0 +1,158 @@
+import AdminAPI
+import AdminCore
+import Content
+import Coordinator
+import EventsAPI
+import FoundationEssentials
+import HTTPServer
+import IdentityAPI
+import MetadataClient
+import ObjectStore
+import RemotesAPI
+package import StoreModel
+
+/// Export and import of keys, identities, buckets and quotas.
+extension Administrator {
+    private var store: Coordinator { self.access.store }
+
+    func exportSettings() async throws -> SettingsDocument {
+        SettingsDocument(
+            try await self.store.accessKeys(),
+            try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
+            try await self.store.metadata.quotas()
+        )
+    }
+
+    /// Validates keys and buckets before it changes anything.
+    func importSettings(_ document: SettingsDocument) async throws {
+        guard [1, 2].contains(document.format) else {
+            throw AdminError(.invalid, "unknown format \(document.format) of settings (valid: 1, 2)")
+        }
+        let keys = try document.keys.map(AccessKey.init)
+        let remotes = try (document.remotes ?? []).map { ($0.name, try RemoteRecord(checking: $0)) }
+        let buckets = try document.buckets.map { bucket throws(AdminError) in
+            guard let bytes = Data(base64Encoded: bucket.settings),
+                var settings = try? BucketSettings(decoding: Array(bytes)),
+                (try? settings.checkDocuments(changedFrom: nil)) != nil, settings.keepsObjectLock(of: BucketSettings())
+            else {
+                throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
+            }
+            settings[.upstream] = nil
+            settings[.pointTarget] = nil
+            settings.pauseReplication(at: self.store.metadata.ballots.now())
+            return (try NodeAccess.bucketName(bucket.name, kind: .invalid), settings)
+        }
+        let present = try await self.store.accessKeys().remotes
+        for (name, remote) in remotes { try present[name]?.checkAddress(of: remote, named: name) }
+        for webhook in document.webhooks ?? [] { _ = try await self.features.events.set(webhook) }
+        if !keys.isEmpty || document.identities != nil {
+            try await self.features.identity.set(
+                document.identities ?? IdentityDocument(),
+                adding: try await self.missing(of: keys)
+            )
+        }
+        for (name, settings) in buckets {
+            try await self.restore(name, settings: settings)
+        }
+        for (name, remote) in remotes { try await self.features.remotes.set(remote, named: name) }
+        for quota in document.quotas {
+            try await self.access.set(quota, isUserKnown: true)
+            let subject = quota.bucket.map { "buckets/\($0)" } ?? "users/\(quota.user ?? "")"
+            self.audit(quota, of: "quotas/" + subject, .changed)
+        }
+    }
+
+    /// Gives an entry a line in the audit log, since that of the request cuts a long document.
+    private func audit(_ values: some Encodable, of entry: String, _ kind: AuditEvent.Change.Kind) {
+        AuditNote.current?.record([.init(of: entry, kind, values: AuditNote.text(of: values))])
+    }
+
+    /// The keys that the cluster lacks.
+    private func missing(of keys: [AccessKey]) async throws -> [AccessKey] {
+        let present = try await self.store.accessKeys().keys
+        return try keys.filter { key in
+            guard let other = present.first(where: { $0.id == key.id }) else { return true }
+            guard
+                (other.secret, other.user, other.expiry, other.policy) == (key.secret, key.user, key.expiry, key.policy)
+            else { throw AdminError(.conflict, "the key \(key.id) exists with other values: delete it first") }
+            return false
+        }
+    }
+
+    private func restore(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+        let values = SettingsDocument.Bucket(name: name.text, settings: Data(settings.encoded).base64EncodedString())
+        do throws(ClusterError) {
+            try await self.store.restoreBucket(name, settings: settings)
+            return self.audit(values, of: "buckets/\(name)", .created)
+        } catch {
+            guard error.code == .bucketAlreadyOwned else { throw error }
+        }
+        let existing = try await self.store.bucket(name)
+        let bucket = BucketReference(name, id: existing.id)
+        let present = existing.settings
+        var settings = settings
+        if present.hasObjectLock, !settings.hasObjectLock {
+            // A bucket never loses its object lock.
+            settings.versioning = .enabled
+            settings[.objectLock] = present[.objectLock]
+        }
+        // No document undoes a promotion, or shortens the life of recovery points.
+        if present.pointTarget != nil { settings[.acceptedSource] = present[.acceptedSource] }
+        var changes: [BucketSetting] = present.access == settings.access ? [] : [.access(settings.access)]
+        // A bucket never returns to the time before versioning.
+        if settings.versioning != present.versioning, settings.versioning != .never {
+            changes.append(.versioning(settings.versioning))
+        }
+        for kind in BucketDocument.Kind.restored where settings[kind] != present[kind] {
+            changes.append(.document(kind, settings[kind]))
+        }
+        // The line precedes the changes, since only some of them may succeed.
+        if !changes.isEmpty { self.audit(values, of: "buckets/\(name)", .changed) }
+        for change in changes { try await self.store.set(change, of: bucket) }
+    }
+}
+
+extension SettingsDocument {
+    package init(_ record: AccessKeysRecord, _ buckets: [(BucketName, BucketSettings)], _ quotas: [Quota]) {
+        self.init()
+        self.keys = record.keys.map {
+            var key = Key(id: $0.id, secret: $0.secret.revealed, name: $0.label, user: .init($0.user))
+            key.expires = $0.expiry
+            key.policy = $0.policy.map { .init(name: "", $0) }
+            return key
+        }
+        if record.format > .first {
+            self.format = 2
+            self.identities = IdentityDocument(record.identities)
+        }
+        if !record.remotes.isEmpty {
+            self.remotes = record.remotes.sortedByName.map {
+                RemoteDocument(name: $0.key, $0.value)
+            }
+        }
+        if !record.webhooks.isEmpty {
+            self.webhooks = record.webhooks.sortedByName.map {
+                WebhookDocument(name: $0.key, $0.value)
+            }
+        }
+        self.buckets = buckets.map {
+            Bucket(name: $0.text, settings: Data($1.encoded).base64EncodedString())
+        }
+        self.quotas = quotas.map(QuotaReport.init)
+    }
+}
+
+extension AccessKey {
+    fileprivate init(_ key: SettingsDocument.Key) throws(AdminError) {
+        guard Self.isID(key.id), Self.isSecret(key.secret), Self.isLabel(key.name),
+            let user = KeyUser(checking: key.user)
+        else {
+            throw AdminError(.invalid, "invalid key \(key.id)")
+        }
+        self.init(id: key.id, secret: SecretText(key.secret), user: user, label: key.name)
+        self.expiry = key.expires
+        if let policy = key.policy {
+            self.policy = try StoredPolicy(checking: policy.document, isWidened: policy.minio == true)
+        }
+    }
+}
