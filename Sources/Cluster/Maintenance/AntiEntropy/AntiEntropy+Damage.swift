@@ -67,18 +67,16 @@ extension AntiEntropy {
     }
 
     private func scrubOnce(into summary: inout AntiEntropySummary) async {
-        var after: [UInt8]?
-        repeat {
-            let scan = ScanRequest(.damaged(all: true), after: after, limit: Self.damagedPage)
-            guard let page = await self.ownRows(scan) else {
-                summary.postponed += 1
-                return
+        do {
+            for try await page in self.local.pages(of: .damaged(all: true), pageRows: Self.damagedPage) {
+                let repaired = await self.repairAll(page)
+                summary.repaired += repaired
+                summary.postponed += page.rows.count - repaired
             }
-            let repaired = await self.repairAll(page)
-            summary.repaired += repaired
-            summary.postponed += page.rows.count - repaired
-            after = page.next
-        } while after != nil && !Task.isCancelled
+        } catch {
+            self.logger.debug("the scrub of rows is postponed", metadata: ["error": "\(error)"])
+            summary.postponed += 1
+        }
     }
 
     /// - Returns: the number of rows that are intact now.

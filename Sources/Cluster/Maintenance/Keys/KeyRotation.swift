@@ -145,22 +145,15 @@ struct KeyRotation: MaintenancePart {
                 .revised(bucket.id),
             ]
             for subject in subjects {
-                var after: [UInt8]?
-                repeat {
-                    try Task.checkCancellation()
-                    let scan = ScanRequest(subject, after: after, limit: self.settings.lifecycleRows)
-                    let page = try await self.local.scan(scan)
+                for try await page in self.local.pages(of: subject, pageRows: self.settings.lifecycleRows) {
                     let due = page.rows.filter {
                         Self.mayNeedOldKey($0, of: subject, current: current)
                     }
                     do {
                         try await self.rewrap(due.map(\.key), in: name, id: bucket.id)
                     } catch { failure = error }
-                    after = page.next
-                    if after != nil {
-                        await self.environment.time.sleep(for: self.settings.lifecyclePause)
-                    }
-                } while after != nil
+                    if page.next != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
+                }
             }
         }
         if let failure { throw failure }

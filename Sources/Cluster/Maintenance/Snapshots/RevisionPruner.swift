@@ -34,15 +34,12 @@ struct RevisionPruner: MaintenancePart, Worker {
 
     /// - Throws: the last error, after all other buckets have had their turn.
     mutating func step() async throws -> NextStep {
-        var after: [UInt8]? = nil
-        var seen: Set<BucketID> = []
+        let buckets = try await self.local.bucketIDs(withRowsOf: .revised(nil))
         var failure: (any Error)?
-        while let id = try await self.local.scan(ScanRequest(.revised(nil), after: after, limit: 1)).rows.first?.key
-            .bucket, seen.insert(id).inserted
-        {
+        for id in buckets {
             do { try await self.visit(id) } catch { failure = error }
-            after = RegisterKey.endOfObjects(in: id)
         }
+        let seen = Set(buckets)
         self.passes = self.passes.filter { seen.contains($0.key) }
         if let failure = failure as? WorkFailure {
             return .failed(failure, retryAfter: self.firstPause)
@@ -67,14 +64,9 @@ struct RevisionPruner: MaintenancePart, Worker {
     /// - Throws: the last failure, after all other rows have had their turn.
     private func prune(_ id: BucketID, by bucket: BucketRecord?, ownOnly: Bool) async throws -> Int {
         let change = self.change(by: bucket)
-        var after: [UInt8]? = nil
-        var found: Int = 0
+        var found = 0
         var failure: WorkFailure?
-        repeat {
-            try Task.checkCancellation()
-            let page = try await self.local.scan(
-                ScanRequest(.revised(id), after: after, limit: self.settings.lifecycleRows)
-            )
+        for try await page in self.local.pages(of: .revised(id), pageRows: self.settings.lifecycleRows) {
             let due = page.rows.filter { row in
                 guard case .live(let bytes) = row.content, !ownOnly || self.metadata.turn(of: row.key) == 0 else {
                     return false
@@ -93,9 +85,8 @@ struct RevisionPruner: MaintenancePart, Worker {
                 case .failure(let error): failure = self.metadata.records.failure(at: key, error)
                 }
             }
-            after = page.next
-            if after != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
-        } while after != nil
+            if page.next != nil { await self.environment.time.sleep(for: self.settings.lifecyclePause) }
+        }
         if let failure { throw failure }
         return found
     }

@@ -42,30 +42,23 @@ struct DeadLetterSurvey: Worker {
     /// The subscriptions of which this node has a row.
     private func localSubscriptions() async throws -> [SubscriptionID] {
         var found: [SubscriptionID] = []
-        var after: [UInt8]?
-        repeat {
-            let page = try await self.metadata.local.scan(ScanRequest(.deadLetters(nil), after: after, limit: 1))
-            after = page.next
+        var pages = self.metadata.local.pages(of: .deadLetters(nil), pageRows: 1)
+        while let page = try await pages.next() {
             guard case .deadLetter(let event)? = page.rows.first?.key else { continue }
             found.append(event.subscription)
             // No ballot begins with this byte.
-            after = event.subscription.encoded + [0xFF]
-        } while after != nil
+            pages.skip(to: event.subscription.encoded + [0xFF])
+        }
         return found
     }
 
     /// Removes the dead letters of which this node is the first replica.
     private func removeLetters(of id: SubscriptionID) async throws {
-        var after: [UInt8]?
-        repeat {
-            let page = try await self.metadata.local.scan(
-                ScanRequest(.deadLetters(id), after: after, limit: Limit.listEntries)
-            )
+        for try await page in self.metadata.local.pages(of: .deadLetters(id), pageRows: Limit.listEntries) {
             let own = page.rows.filter {
                 $0.content != .deleted && self.metadata.turn(of: $0.key) == 0
             }
             try await self.deadLetters.remove(own.map(\.key))
-            after = page.next
-        } while after != nil && !Task.isCancelled
+        }
     }
 }

@@ -38,14 +38,7 @@ final class OutboxSurvey: Worker {
     private var time: any TimeSource { self.dispatcher.time }
 
     func step() async throws -> NextStep {
-        var buckets: [BucketID] = []
-        var after: [UInt8]?
-        repeat {
-            let page = try await self.metadata.local.scan(ScanRequest(.outboxes(nil), after: after, limit: 1))
-            let bucket = page.rows.first?.key.bucket
-            if let bucket { buckets.append(bucket) }
-            after = bucket.map(RegisterKey.endOfObjects) ?? page.next
-        } while after != nil
+        let buckets = try await self.metadata.local.bucketIDs(withRowsOf: .outboxes(nil))
         self.dispatcher.monitor.keep(Set(buckets))
         let up = buckets.isEmpty ? [] : await self.metadata.nodesUp()
         for bucket in buckets {
@@ -178,19 +171,18 @@ final class OutboxSurvey: Worker {
 
     /// Visits the backlogs in the local rows of a bucket, until `visit` returns false.
     private func forEachPage(of bucket: BucketID, visit: ([KeyBacklog]) async throws -> Bool) async throws {
-        var after: [UInt8]?
+        var pages = self.metadata.local.pages(of: .outboxes(bucket), pageRows: Self.pageRows)
         while !self.dispatcher.isStopped {
-            let scan = ScanRequest(.outboxes(bucket), after: after, limit: Self.pageRows)
-            let page = try await self.scanner.run {
+            let next = try await self.scanner.run {
                 await self.time.sleep(for: Self.pagePause)
-                return try await self.metadata.local.scan(scan)
+                return try await pages.next()
             }
+            guard let page = next else { return }
             let backlogs = try page.rows.flatMap { row -> [KeyBacklog] in
                 guard case .live(let bytes) = row.content else { return [] }
                 return KeyBacklog.all(in: try KeyOutbox(decoding: bytes), of: row.key)
             }
-            guard try await visit(backlogs), let next = page.next else { return }
-            after = next
+            guard try await visit(backlogs), page.next != nil else { return }
         }
     }
 }

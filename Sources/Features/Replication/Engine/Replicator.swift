@@ -206,19 +206,11 @@ package final class Replicator: Sendable {
             var buckets: [(name: BucketName, id: BucketID)] = []
             var targets: [BucketSummary] = []
             var rows = 0
-            var after: [UInt8]?
-            repeat {
-                let page = try await metadata.local.scan(ScanRequest(.buckets, after: after, limit: Limit.scanRows))
-                for row in page.rows {
-                    guard case .bucket(let name) = row.key, case .live(let body) = row.content,
-                        let record = try? BucketRecord(decoding: body)
-                    else { continue }
-                    if record.settings.isReplicating { buckets.append((name, record.id)) }
-                    if record.settings.isReplicaOnly { targets.append(BucketSummary(name, record)) }
-                }
-                rows += page.rows.count
-                after = page.next
-            } while after != nil
+            for try await (name, record) in metadata.local.buckets() {
+                if record.settings.isReplicating { buckets.append((name, record.id)) }
+                if record.settings.isReplicaOnly { targets.append(BucketSummary(name, record)) }
+                rows += 1
+            }
             self.replicator.remember(buckets)
             self.replicator.targets.withLock { [targets] in $0 = targets }
             let up = buckets.isEmpty ? [] : await metadata.nodesUp()
@@ -276,28 +268,20 @@ package final class Replicator: Sendable {
 
     /// Removes the local notes of buckets that are deleted, or replicate no more.
     private func discardNotes(failed: Bool) async throws {
-        var after: [UInt8]?
-        var limit = 1
-        repeat {
-            let page = try await self.metadata.local.scan(
-                ScanRequest(.replicating(failed: failed), after: after, limit: limit)
-            )
-            after = page.next
-            guard let id = page.rows.first?.key.bucket else { continue }
+        let local = self.metadata.local
+        for id in try await local.bucketIDs(withRowsOf: .replicating(failed: failed)) {
             let bucket = try await self.metadata.bucket(withID: id)
-            guard bucket?.settings.isReplicating != true else {
-                after = RegisterKey.endOfObjects(in: id)
-                limit = 1
-                continue
+            guard bucket?.settings.isReplicating != true else { continue }
+            let pages = local.pages(of: .unreplicated(id, failed: failed), pageRows: RequestBatcher.requestsMax)
+            for try await page in pages {
+                // A key that fails is found again by the next step.
+                _ = await self.metadata.inBatches(page.rows.map(\.key)) {
+                    try? await self.discardNote(at: $0, in: bucket)
+                }
+                // The bucket may have got new rules, whose keys are then left alone.
+                guard try await self.metadata.bucket(withID: id)?.settings.isReplicating != true else { break }
             }
-            let keys = page.rows.map(\.key).filter { $0.bucket == id }
-            // A key that fails is found again by the next step.
-            _ = await self.metadata.inBatches(keys) {
-                try? await self.discardNote(at: $0, in: bucket)
-            }
-            after = keys.last?.row
-            limit = RequestBatcher.requestsMax
-        } while after != nil && !Task.isCancelled
+        }
     }
 
     private func discardNote(at key: RegisterKey, in bucket: BucketRecord?) async throws {

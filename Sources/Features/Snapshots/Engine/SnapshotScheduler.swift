@@ -40,30 +40,18 @@ struct SnapshotScheduler: Worker {
 
     /// - Throws: the last error, after all other buckets have had their turn.
     func step() async throws -> NextStep {
-        var after: [UInt8]? = nil
         var overdue: UInt64 = 0
         var failure: (any Error)?
         var marked: [BucketName] = []
-        repeat {
-            let page = try await self.local.scan(ScanRequest(.buckets, after: after, limit: Limit.scanRows))
-            for row in page.rows {
-                guard case .bucket(let name) = row.key, case .live(let body) = row.content,
-                    let own = self.local.suspects.decoding(row.key, { try BucketRecord(decoding: body) })
-                else { continue }
-                // This work needs all nodes, so the first replica alone can do it.
-                if own.undecidedBelow != nil, self.metadata.turn(of: row.key) == 0 {
-                    marked.append(name)
-                }
-                guard self.hasWork(own, name) else { continue }
-                do throws(ClusterError) { try await self.maintain(name) } catch {
-                    overdue = max(overdue, self.overdueSeconds(of: own))
-                    if error.code != .bucketNotFound {
-                        failure = self.metadata.records.failure(at: row.key, error)
-                    }
-                }
+        for try await (name, own) in self.local.buckets() {
+            // This work needs all nodes, so the first replica alone can do it.
+            if own.undecidedBelow != nil, self.metadata.turn(of: .bucket(name)) == 0 { marked.append(name) }
+            guard self.hasWork(own, name) else { continue }
+            do throws(ClusterError) { try await self.maintain(name) } catch {
+                overdue = max(overdue, self.overdueSeconds(of: own))
+                if error.code != .bucketNotFound { failure = self.metadata.records.failure(at: .bucket(name), error) }
             }
-            after = page.next
-        } while after != nil
+        }
         self.overdue.record(overdue)
         try await self.decideWrites(inOneOf: marked)
         if let failure { throw failure }
