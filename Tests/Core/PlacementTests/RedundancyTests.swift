@@ -95,6 +95,13 @@ struct RedundancyTests {
         #expect(cluster.redundancy.deficit.lostChunks == 0 && !cluster.redundancy.knowsAllLosses)
     }
 
+    @Test("While a row is damaged no survey shows that nothing is lost")
+    func damagedRow() throws {
+        var cluster = try Cluster("ABC")
+        cluster[0]?.damagedPartitions = [PartitionID.all[0]]
+        #expect(!cluster.redundancy.knowsAllLosses)
+    }
+
     @Test("Damage that is replaced needs no new survey")
     func replacedDamage() throws {
         var cluster = try Cluster("ABC")

@@ -73,6 +73,17 @@ extension TestCluster {
         try await engine.commit(batch, durable: true)
     }
 
+    /// Damages a node's entry of a row in the index of ballots; the row stays intact.
+    func damageIndexEntry(of key: RegisterKey, at index: Int) async throws {
+        let engine = self.nodes[index].machine.engine
+        let entry = try #require(
+            engine.keys(of: .partitions).first { $0.first == 3 && $0.suffix(key.row.count) == key.row[...] }
+        )
+        var batch = RowBatch()
+        batch.put(.partitions, entry, [0])
+        try await engine.commit(batch, durable: true)
+    }
+
     /// Has all replicas accept a body, as from a proposer that does not check its records.
     ///
     /// - Returns: the body before.

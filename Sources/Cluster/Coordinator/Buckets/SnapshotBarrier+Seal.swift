@@ -108,7 +108,7 @@ extension SnapshotBarrier {
 
     /// The ballots that a node has accepted for the bucket's objects in some ranges.
     ///
-    /// With `skipsDamage` a damaged row has the ballot zero; otherwise it is an error.
+    /// Without `skipsDamage` a damaged entry of the node's index is an error. With it the row itself is read.
     private func ballots(
         in ranges: [UInt16],
         of partition: PartitionID,
@@ -127,12 +127,31 @@ extension SnapshotBarrier {
         while let row = try await stream.peek() {
             stream.advance()
             guard let key = try? RegisterKey(row: row.row), case .object(self.bucket.id, _) = key else { continue }
-            guard row.accepted != nil || skipsDamage else {
+            if let accepted = row.accepted {
+                ballots[key] = accepted
+            } else if skipsDamage {
+                ballots[key] = try await self.ballot(ofRow: key, on: node)
+            } else {
                 throw .invalid(.invalid("a damaged row"))
             }
-            ballots[key] = row.accepted ?? .zero
         }
         return ballots
+    }
+
+    /// The ballot that a node has accepted for a key; zero if the row is damaged, so that no read can return its value.
+    private func ballot(ofRow key: RegisterKey, on node: NodeID) async throws(PeerCallError) -> Ballot {
+        let reply = try await self.metadata.caller.register(
+            key,
+            .read,
+            on: node,
+            under: self.layout.epoch,
+            within: self.metadata.settings.registerTimeout
+        )
+        switch reply {
+        case .row(let accepted, _): return accepted
+        case .corrupt: return .zero
+        default: throw .invalid(.invalid("the reply to the read of a row"))
+        }
     }
 
     /// Returns once a value is chosen at or above a ballot: none below can be chosen then (B3).

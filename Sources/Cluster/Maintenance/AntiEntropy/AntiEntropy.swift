@@ -254,7 +254,7 @@ extension AntiEntropy {
             let own = our?.accepted ?? .zero
             let other = their?.accepted ?? .zero
             if let our, our.accepted == nil {
-                if their != nil { self.damaged.append(key) }
+                self.damaged.append(key)
             } else if our == nil || own < other {
                 self.behind[key] = other
             } else if let our, own > other {
@@ -282,8 +282,13 @@ extension AntiEntropy {
             case .notNeeded?: break
             case nil: pass.summary.postpone(key)
             }
-            guard let chosen = result?.ballot, let ballot = differences.behind[key], chosen < ballot else { continue }
-            pass.note(UndecidedRow(ballot: ballot, holder: peer), of: key)
+            guard let chosen = result?.ballot else { continue }
+            if let ballot = differences.behind[key] {
+                if chosen < ballot { pass.note(UndecidedRow(ballot: ballot, holder: peer), of: key) }
+            } else if case .row(let ballot, _)? = try? await self.local.register(key, .read), chosen < ballot {
+                // The damaged entry of the index has hidden a write that only this node has accepted.
+                pass.note(UndecidedRow(ballot: ballot, holder: self.local.id), of: key)
+            }
         }
         if let layout = self.metadata.layouts.layout {
             await self.findUndecided(among: differences.ahead, by: layout, into: &pass)

@@ -236,7 +236,7 @@ extension ChunkRepair {
         repeat {
             guard let page = await self.page(.partRows, after: after, of: pass) else { return false }
             for row in page.rows where pass.round.share.contains(row.key.partition) {
-                await self.add(await self.replacingDamaged(row), to: &pass)
+                await self.add(row, to: &pass)
             }
             after = page.next
         } while after != nil
@@ -261,7 +261,7 @@ extension ChunkRepair {
                 defer { current = partition }
                 guard pass.scope.partitions.contains(partition) else { continue }
                 if partition != current { await self.enter(partition, in: &pass) }
-                await self.add(await self.replacingDamaged(row), to: &pass)
+                await self.add(row, to: &pass)
             }
             guard let marker = page.next else { break }
             after = marker
@@ -303,15 +303,35 @@ extension ChunkRepair {
     }
 
     /// The chosen value in place of a damaged row, if a quorum has one.
-    private func replacingDamaged(_ row: ScannedRow) async -> ScannedRow {
-        guard row.content == .corrupt, let state = try? await self.metadata.read(row.key), let body = state.body else {
+    ///
+    /// A pass that cannot reach the quorum is not whole. If a majority is damaged, no later pass could read the row
+    /// either; the reports of those nodes name the partition, and so keep `Redundancy.knowsAllLosses` false.
+    private func replacingDamaged(_ row: ScannedRow, in pass: inout Pass) async -> ScannedRow {
+        guard row.content == .corrupt else { return row }
+        do throws(ClusterError) {
+            let state = try await self.metadata.read(row.key)
+            return state.body.map { ScannedRow(key: row.key, accepted: state.ballot, content: .live($0)) } ?? row
+        } catch {
+            if await !self.isDamagedOnMajority(row.key, by: pass.redundancy.layout) { pass.isWhole = false }
             return row
         }
-        return ScannedRow(key: row.key, accepted: state.ballot, content: .live(body))
+    }
+
+    private func isDamagedOnMajority(_ key: RegisterKey, by layout: Layout) async -> Bool {
+        let replicas = layout.replicaSet(of: key.partition)
+        let timeout = self.metadata.settings.registerTimeout
+        var damaged = 0
+        for node in replicas {
+            if case .corrupt? = try? await self.metadata.caller.register(key, .read, on: node, within: timeout) {
+                damaged += 1
+            }
+        }
+        return damaged > replicas.count / 2
     }
 
     /// Adds the own chunks of a sealed manifest, or of a part of an open upload.
-    private func add(_ row: ScannedRow, to pass: inout Pass) async {
+    private func add(_ scanned: ScannedRow, to pass: inout Pass) async {
+        let row = await self.replacingDamaged(scanned, in: &pass)
         if let (manifest, record) = self.manifest(in: row), record.state == .sealed {
             pass.summary.manifests += 1
             await self.add(

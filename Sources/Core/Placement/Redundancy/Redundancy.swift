@@ -138,9 +138,10 @@ package struct Redundancy: Sendable {
         return self.isCurrent && self.reports.allSatisfy { $1.events.droppedWrite <= self.surveyedWrites(of: $0) }
     }
 
-    /// Whether ``deficit`` has all lost content: no survey covers a partition without a quorum.
+    /// Whether ``deficit`` has all lost content: no survey covers a partition without a quorum, or a damaged row.
     package var knowsAllLosses: Bool {
         self.isKnown && PartitionID.all.allSatisfy { self.hasQuorum($0, on: self.up) }
+            && self.reports.values.allSatisfy(\.damagedPartitions.isEmpty)
     }
 
     /// The deficit in the share of one node; nil unless ``isCounted``.

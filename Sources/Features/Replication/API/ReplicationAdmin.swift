@@ -85,6 +85,7 @@ final class ReplicationAdmin {
         report.waiting = max(report.waiting, count.waiting)
         report.failed = max(report.failed, count.failed)
         report.counted = report.waiting + report.failed > 0
+        report.error = report.error ?? count.error
         return report
     }
 

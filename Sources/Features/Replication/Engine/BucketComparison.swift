@@ -19,6 +19,8 @@ final class BucketComparison: Sendable {
 
     private let link: TargetLink
     private let hasWalkedUnsealed = Atomic(false)
+    /// The progress that cannot pass an unreadable record, once all keys behind that record have been compared.
+    private let stalled = Mutex<(position: [UInt8]?, doubts: UInt32, key: ObjectKey)?>(nil)
 
     init(_ link: TargetLink) { self.link = link }
 
@@ -26,7 +28,25 @@ final class BucketComparison: Sendable {
     private var operations: ClientOperations { self.link.replicator.operations }
 
     /// Whether the first copy has been at all keys, although a node is down and it cannot end.
-    var hasWalked: Bool { self.hasWalkedUnsealed.load(ordering: .relaxed) }
+    private var hasWalked: Bool { self.hasWalkedUnsealed.load(ordering: .relaxed) }
+
+    /// The key whose unreadable record holds a comparison at this progress, if all other keys have been compared.
+    func unreadableKey(holding progress: ComparisonProgress) -> ObjectKey? {
+        self.stalled.withLock { $0?.position == progress.position && $0?.doubts == progress.doubts ? $0?.key : nil }
+    }
+
+    /// The order of deletions before any note is added to it.
+    func deletionOrder(at progress: ComparisonProgress) -> DeletionOrder {
+        guard self.unreadableKey(holding: progress) != nil else {
+            return DeletionOrder(by: self.link.rules, hasWalked: self.hasWalked, progress: progress)
+        }
+        // All other keys have their notes, so an operator can release deletions although the comparison never ends.
+        var walked = progress
+        walked.doubted = nil
+        var order = DeletionOrder(by: self.link.rules, hasWalked: true, progress: walked)
+        order.addUnreadableKey()
+        return order
+    }
 
     /// Probes the target, and starts a comparison if that may have lost objects (rule REPL-10).
     ///
@@ -69,6 +89,7 @@ final class BucketComparison: Sendable {
         #endif
         progress.doubt(at: self.link.wallTime)
         self.hasWalkedUnsealed.store(false, ordering: .relaxed)
+
     }
 
     /// A compare-and-swap, which does nothing if the progress is not that of `bucket` any more.
@@ -115,9 +136,20 @@ final class BucketComparison: Sendable {
         var progress = old
         if let position = old.position {
             let isFirst = old.finished == nil
-            if isFirst, position.isEmpty { try await self.seal(bucket) }
+            if isFirst, position.isEmpty { try await self.seal(bucket, at: old) }
             let isDoubted = old.doubted != nil
             let page = try await self.page(after: position, isFirst: isFirst, isDoubted: isDoubted)
+            if let key = page.unreadable, isFirst || isDoubted {
+                // The end of this comparison would say that the target has every object (rule REPL-12).
+                if self.unreadableKey(holding: old) == nil {
+                    _ = try await self.walk(after: page.next, isFirst: isFirst, isDoubted: isDoubted)
+                    self.stalled.withLock { $0 = (position, old.doubts, key) }
+                }
+                throw WorkFailure(
+                    at: "the target is not known to have all objects",
+                    reason: ReplicationBacklog.Count.error(ofUnreadable: key)
+                )
+            }
             progress.position = page.next
             if page.differs, !isDoubted { progress.differed = self.link.wallTime }
             if progress.position == nil { progress.finish(at: self.link.wallTime) }
@@ -132,8 +164,22 @@ final class BucketComparison: Sendable {
         return true
     }
 
+    /// Compares all keys after a position, without storing any progress.
+    ///
+    /// - Returns: the first key whose record cannot be read.
+    private func walk(after start: [UInt8]?, isFirst: Bool, isDoubted: Bool) async throws -> ObjectKey? {
+        var position = start
+        var unreadable: ObjectKey?
+        while let after = position {
+            let page = try await self.page(after: after, isFirst: isFirst, isDoubted: isDoubted)
+            unreadable = unreadable ?? page.unreadable
+            position = page.next
+        }
+        return unreadable
+    }
+
     /// Returns once no write without a note can still be chosen (rule REPL-3).
-    private func seal(_ bucket: BucketRecord) async throws {
+    private func seal(_ bucket: BucketRecord, at progress: ComparisonProgress) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.firstCopyWithoutBarrier) { return }
         #endif
@@ -144,22 +190,22 @@ final class BucketComparison: Sendable {
                 .sealEarlierGenerations()
         } catch {
             // A cluster that has lost a node needs its second site most, so the keys go ahead.
-            var position: [UInt8]? = self.hasWalked ? nil : []
-            while let after = position {
-                position = try await self.page(after: after, isFirst: true).next
+            if !self.hasWalked {
+                let key = try await self.walk(after: [], isFirst: true, isDoubted: false)
+                self.stalled.withLock { $0 = key.map { (progress.position, progress.doubts, $0) } }
             }
             self.hasWalkedUnsealed.store(true, ordering: .relaxed)
             throw WorkFailure(at: "the first copy ends only when all nodes are up", reason: "\(error)")
         }
     }
 
-    /// - Returns: the position of the next page, which is nil after the last one; and whether a target with recovery
-    ///   points has differed.
+    /// - Returns: the position of the next page, which is nil after the last one; whether a target with recovery
+    ///   points has differed; and a key under the rules that was skipped because its record cannot be read.
     private func page(
         after position: [UInt8],
         isFirst: Bool,
         isDoubted: Bool = false
-    ) async throws -> (next: [UInt8]?, differs: Bool) {
+    ) async throws -> (next: [UInt8]?, differs: Bool, unreadable: ObjectKey?) {
         let bucket = try await self.link.bucket()
         let listing = self.operations.lister.listing(of: bucket, name: self.link.name) {
             $0.current == nil ? nil : []
@@ -181,7 +227,7 @@ final class BucketComparison: Sendable {
             let ends = [next, other.isTruncated ? other.keys.last?.bytes : nil].compactMap(\.self)
             next = ends.min { $0.lexicographicallyPrecedes($1) }
             keys = Set(keys + other.keys).filter {
-                next?.lexicographicallyPrecedes($0.bytes) != true
+                next?.lexicographicallyPrecedes($0.bytes) != true && $0 != page.unreadable
             }.sorted()
         }
         let results = await RequestBatcher.batching {
@@ -200,7 +246,8 @@ final class BucketComparison: Sendable {
             }
         }
         let differences = try results.map { try ($0 ?? .failure(ClusterError(.cancelled))).get() }
-        return (next, differences.contains(true))
+        let unreadable = page.unreadable.flatMap { self.link.rules.rule(for: $0) == nil ? nil : $0 }
+        return (next, differences.contains(true), unreadable)
     }
 
     private var walksTarget: Bool {

@@ -92,6 +92,7 @@ final class BucketReplicator: Sendable {
             backlog.pointObstacle = self.rounds?.progress.obstacle
             backlog.error =
                 self.link.error ?? self.rounds?.progress.error ?? Loop.allCases.compactMap { state.errors[$0] }.first
+                ?? backlog.count?.error
             return backlog
         }
     }
@@ -181,20 +182,17 @@ final class BucketReplicator: Sendable {
 
     /// Counts the notes that have never failed, and starts the lanes that have work.
     private func countWaiting() async throws -> Int {
-        var list = WaitingList(
-            began: self.link.time.now,
-            order: DeletionOrder(
-                by: self.link.rules,
-                hasWalked: self.comparison.hasWalked,
-                progress: try await self.link.bucket().settings.comparison(of: self.link.rules)
-            )
-        )
+        let began = self.link.time.now
+        let progress = try await self.link.bucket().settings.comparison(of: self.link.rules)
+        var list = WaitingList(began: began, order: self.comparison.deletionOrder(at: progress))
         var notes = 0
-        try await self.forEachNote(failed: false) { key, note in
+        let unreadable = try await self.forEachNote(failed: false) { key, note in
             notes += 1
             self.add(note, of: key, to: &list.count, and: &list.order)
             if self.isDue(note, of: key) { self.open(note.lane) }
         }
+        list.count.unreadable = unreadable
+        if unreadable != nil { list.order.addUnreadableKey() }
         self.state.withLock { [list] in $0.waiting = list }
         return notes
     }
@@ -216,11 +214,13 @@ final class BucketReplicator: Sendable {
         var order = waiting.order
         var count = ReplicationBacklog.Count()
         var notes = 0
-        try await self.forEachNote(failed: true) { key, note in
+        let unreadable = try await self.forEachNote(failed: true) { key, note in
             notes += 1
             self.add(note, of: key, to: &count, and: &order)
             if note.problem == nil, self.isDue(note, of: key) { self.open(.changed) }
         }
+        count.unreadable = unreadable
+        if unreadable != nil { order.addUnreadableKey() }
         let now = self.link.time.now
         let isRetryDue = self.state.withLock { [count, notes, order] state in
             if count.oldest != state.failed?.count.oldest || count.failed == 0 {
@@ -287,7 +287,7 @@ final class BucketReplicator: Sendable {
 
     private func pass(_ lane: Lane) async throws {
         try await self.link.store()
-        try await self.forEachNote(failed: [.failed, .changed].contains(lane)) { key, note in
+        _ = try await self.forEachNote(failed: [.failed, .changed].contains(lane)) { key, note in
             guard note.lane == lane, self.isDue(note, of: key),
                 note.problem != .customerKey || self.link.rules.rule(for: key) == nil,
                 self.state.withLock({ $0.active[key] == nil })
@@ -320,7 +320,9 @@ final class BucketReplicator: Sendable {
         self.state.withLock { if $0.active[key] != nil { $0.active[key] = .some(task) } }
     }
 
-    private func forEachNote(failed: Bool, visit: (ObjectKey, PendingReplication) async throws -> Void) async throws {
+    private func forEachNote(failed: Bool, visit: (ObjectKey, PendingReplication) async throws -> Void) async throws
+        -> ObjectKey?
+    {
         try await self.link.replicator.forEachNote(
             in: self.link.name,
             failed: failed,

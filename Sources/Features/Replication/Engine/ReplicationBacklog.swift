@@ -23,6 +23,15 @@ package struct ReplicationBacklog: Sendable {
         package private(set) var comparing = 0
         package private(set) var bytes: UInt64 = 0
         package private(set) var oldest: HybridTime?
+        /// The first key whose record cannot be read; no other field counts it.
+        var unreadable: ObjectKey?
+
+        /// Why the count may be too low; nil if all records were read.
+        package var error: String? { self.unreadable.map(Self.error(ofUnreadable:)) }
+
+        static func error(ofUnreadable key: ObjectKey) -> String {
+            "the record of the key \(key.description.debugDescription) cannot be read, so deletions wait (see: triolet status)"
+        }
 
         package init() {}
 
@@ -64,6 +73,7 @@ package struct ReplicationBacklog: Sendable {
             sum.failed += other.failed
             sum.skipped += other.skipped
             sum.firstFailed = self.firstFailed ?? other.firstFailed
+            sum.unreadable = self.unreadable ?? other.unreadable
             sum.unconfirmed += other.unconfirmed
             sum.comparing += other.comparing
             sum.bytes &+= other.bytes

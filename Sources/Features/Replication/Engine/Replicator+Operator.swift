@@ -13,7 +13,7 @@ extension Replicator {
 
     /// Counts the notes of a bucket now.
     ///
-    /// - Returns: `isComplete` is false if there are further notes.
+    /// - Returns: `isComplete` is false if there are further notes, or if a record cannot be read.
     package func count(
         in name: BucketName,
         bucket: BucketRecord,
@@ -21,22 +21,26 @@ extension Replicator {
     ) async throws -> (count: ReplicationBacklog.Count, isComplete: Bool) {
         var notes: [(key: ObjectKey, note: PendingReplication)] = []
         var isComplete = true
+        var unreadable: ObjectKey?
         for failed in [false, true] {
             var position: [UInt8]?
             for _ in 0..<Self.pagesMax {
                 let page = try await self.notes(in: name, bucket: bucket, failed: failed, after: position)
                 notes += page.notes
                 position = page.next
+                unreadable = unreadable ?? page.unreadable
                 if position == nil || page.notes.contains(where: \.note.hasWork) { break }
             }
             if position != nil { isComplete = false }
         }
         var order = DeletionOrder(by: rules, hasWalked: false, progress: bucket.settings.comparison(of: rules))
         for (_, note) in notes { order.add(note) }
+        if unreadable != nil { order.addUnreadableKey() }
         let heldFrom = order.heldFrom
         var count = ReplicationBacklog.Count()
+        count.unreadable = unreadable
         for (key, note) in notes { count.add(note, of: key, heldFrom: heldFrom) }
-        return (count, isComplete)
+        return (count, isComplete && unreadable == nil)
     }
 
     /// Asks the target now whether it is the one that has got the objects (rule REPL-10).

@@ -127,21 +127,27 @@ package final class Replicator: Sendable {
             notes: try decoding {
                 try page.rows.map { ($0.key, try PendingReplication(decoding: $0.body)) }
             },
-            next: page.next
+            next: page.next,
+            unreadable: page.unreadable
         )
     }
 
     /// Lists one of the two indexes of a bucket; `bucket` returns its record before each page.
+    ///
+    /// - Returns: the first key that the list has skipped, because its record cannot be read.
     func forEachNote(
         in name: BucketName,
         failed: Bool,
         bucket: () async throws -> BucketRecord,
         visit: (ObjectKey, PendingReplication) async throws -> Void
-    ) async throws {
-        try await self.forEachPage(in: name, failed: failed, bucket: bucket) { notes in
-            for (key, note) in notes { try await visit(key, note) }
+    ) async throws -> ObjectKey? {
+        var unreadable: ObjectKey?
+        try await self.forEachPage(in: name, failed: failed, bucket: bucket) { page in
+            unreadable = unreadable ?? page.unreadable
+            for (key, note) in page.notes { try await visit(key, note) }
             return true
         }
+        return unreadable
     }
 
     /// Lists the same notes by pages, until `visit` returns false.
@@ -153,7 +159,7 @@ package final class Replicator: Sendable {
         failed: Bool,
         skipsDamage: Bool = true,
         bucket: () async throws -> BucketRecord,
-        visit: ([(key: ObjectKey, note: PendingReplication)]) async throws -> Bool
+        visit: (NotePage) async throws -> Bool
     ) async throws -> Bool {
         var position: [UInt8]?
         repeat {
@@ -164,31 +170,31 @@ package final class Replicator: Sendable {
                 after: position,
                 skipsDamage: skipsDamage
             )
-            guard try await visit(page.notes) else { return false }
+            guard try await visit(page) else { return false }
             position = page.next
         } while position != nil
         return true
     }
 
-    /// A page of a listing; by default it skips a damaged record, which `triolet status` reports.
+    /// A page of a listing; by default it skips a record that cannot be read, and returns that key as `unreadable`.
     func rows(
         of subject: ScanRequest.Subject,
         in listing: Listing,
         after position: [UInt8]?,
         limit: Int = .max,
         skipsDamage: Bool = true
-    ) async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?) {
+    ) async throws(ClusterError) -> (rows: [(key: ObjectKey, body: [UInt8])], next: [UInt8]?, unreadable: ObjectKey?) {
         do throws(ClusterError) {
             let page = try await listing.entries(subject, after: position, limit: min(limit, self.settings.pageEntries))
             var rows: [(key: ObjectKey, body: [UInt8])] = []
             for case .row(.object(_, let key), let body) in page.entries {
                 rows.append((key, body))
             }
-            return (rows, page.next)
+            return (rows, page.next, nil)
         } catch {
             guard skipsDamage, let record = error.undecodable, record.endsListing, case .object(_, let key) = record.key
             else { throw error }
-            return ([], key.bytes)
+            return ([], key.bytes, key)
         }
     }
 
@@ -312,6 +318,8 @@ package struct NotePage: Sendable {
     package let notes: [(key: ObjectKey, note: PendingReplication)]
     /// The position of the next page; nil after the last one.
     package let next: [UInt8]?
+    /// A key that the page has skipped, because its record cannot be read.
+    package let unreadable: ObjectKey?
 }
 
 extension BucketSettings {

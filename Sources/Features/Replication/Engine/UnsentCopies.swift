@@ -24,7 +24,11 @@ final class UnsentCopies: Sendable {
         /// By the hash of their key.
         private var holds: [UInt64: Hold] = [:]
 
+        /// Whether a record of another bucket cannot be read; it may be that of a copy of any key.
+        fileprivate var isUnknown = false
+
         func hold(of key: ObjectKey) -> Hold? {
+            guard !self.isUnknown else { return Hold(hasFailed: true) }
             guard !self.holds.isEmpty else { return nil }
             let own = self.holds[StableHash.value(ofWords: key.bytes)]
             return self.holds.count < Self.countMax ? own : Hold(hasFailed: own?.hasFailed == true)
@@ -80,7 +84,7 @@ final class UnsentCopies: Sendable {
                 bucket.settings.isReplicating
             else { continue }
             for failed in [false, true] {
-                try await replicator.forEachNote(in: replicated.name, failed: failed) {
+                let unreadable = try await replicator.forEachNote(in: replicated.name, failed: failed) {
                     bucket
                 } visit: { _, note in
                     // A copy that has been moved on holds only earlier deletions, so that no two notes wait for each
@@ -90,6 +94,9 @@ final class UnsentCopies: Sendable {
                     else { return }
                     let hold = Hold(end: end, hasFailed: note.problem != nil)
                     sources[origin.bucket, default: Sources()].add(hold, of: origin.key)
+                }
+                for other in buckets where unreadable != nil && other.id != replicated.id {
+                    sources[other.name, default: Sources()].isUnknown = true
                 }
             }
         }

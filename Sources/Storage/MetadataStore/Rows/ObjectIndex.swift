@@ -32,7 +32,7 @@ package enum ObjectIndex: UInt8, Sendable {
         }
     }
 
-    /// The rows of the index whose keys begin with `prefix`.
+    /// The rows of the index whose keys begin with `prefix`; a damaged row is among them, since it may have work.
     ///
     /// - Returns: as ``MetadataStore/garbage(after:limit:)``.
     package func rows(
@@ -47,7 +47,7 @@ package enum ObjectIndex: UInt8, Sendable {
             limit: limit,
             row: Self.row
         ) { content in
-            if case .row(let row) = content { self.includes(row) } else { false }
+            if case .row(let row) = content { self.includes(row) } else { true }
         }
     }
 }

@@ -36,6 +36,35 @@ struct UndecidedRowTests {
         }
     }
 
+    @Test(
+        "A damaged entry of the index hides no write of one replica from a seal, or from anti-entropy",
+        arguments: [false, true]
+    )
+    func damagedIndex(seals: Bool) throws {
+        try TestCluster.run { cluster in
+            await cluster.warmUp()
+            try await cluster[0].put(object("a"), content(10))
+            await cluster.wait()
+            let (key, _) = try await cluster.register(object("a"))
+            let value = try #require(try await cluster[0].metadata.read(key).value)
+            let ballot = cluster.ballot(later: 1_000_000)
+            _ = await cluster.ask(0, .register(key, .accept(ballot, value, generation: .max)))
+            try await cluster.damageIndexEntry(of: key, at: 0)
+            if seals {
+                let bucket = try await cluster[1].metadata.bucketRecord(photos)
+                try await SnapshotBarrier(of: bucket, name: photos, registry: cluster[1].operations.buckets)
+                    .sealEarlierGenerations()
+            } else {
+                _ = await cluster[0].maintenance.antiEntropy.compare()
+            }
+            await cluster.wait()
+            let decided = await cluster.rows(of: key).count {
+                if case .row(let accepted, _)? = $0 { accepted >= ballot } else { false }
+            }
+            #expect(decided >= 2)
+        }
+    }
+
     @Test("The next replica takes the share of a full node, which catches up once it has room")
     func fullNode() throws {
         try TestCluster.run { cluster in

@@ -5,12 +5,12 @@ import Node
 import ObjectStore
 import Replication
 import Runtime
-import Simulation
 import StoreModel
 import TestSupport
 import Testing
 
 @testable import ClusterSupport
+@testable import Simulation
 
 /// The notes of replication (docs/protocol/replication.md); the simulation tests the senders.
 struct ReplicationTests {
@@ -21,6 +21,17 @@ struct ReplicationTests {
             throttle: UploadThrottle?
         ) throws(RemoteError) -> any ReplicaStore {
             throw RemoteError(.sourceUnavailable, "down")
+        }
+    }
+
+    private final class Connector: ReplicaConnector {
+        let target = Mutex<SimulatedTarget?>(nil)
+
+        func open(_ place: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
+            async throws(RemoteError) -> any ReplicaStore
+        {
+            guard let target = self.target.withLock({ $0 }) else { throw RemoteError(.sourceUnavailable, "down") }
+            return try await target.open(place, at: remote, throttle: throttle)
         }
     }
 
@@ -104,5 +115,100 @@ struct ReplicationTests {
             pages: &pages
         )
         #expect(rules.isPaused && step.action == nil && step.rest?.problem == .newerAtTarget)
+    }
+
+    /// Runs the senders of "photos" to a target without faults.
+    private static func runWithTarget(_ body: @escaping @Sendable (TestCluster, SimulatedTarget) async throws -> Void)
+        throws
+    {
+        let connector = Connector()
+        try TestCluster.run(
+            features: { $0.replicationTargets = connector },
+            { cluster in
+                let target = SimulatedTarget(cluster.simulator, isTriolet: true, keepsVersions: false)
+                target.hasFaults.store(false, ordering: .relaxed)
+                let id = try await cluster[0].bucket(photos).id
+                target.ids.withLock { $0[photos] = id }
+                connector.target.withLock { $0 = target }
+                await cluster.warmUp()
+                try await cluster[0].changeAccessKeys { $0.remotes[SimulatedTarget.remote] = SimulatedRemote.record }
+                try await body(cluster, target)
+            }
+        )
+    }
+
+    private static func startSenders(of cluster: TestCluster) {
+        for node in cluster.nodes { node.start(node.composed.features.replicator.workers) }
+    }
+
+    @Test("A replica's list of notes has a key whose row is damaged, so that a quorum decides it")
+    func damagedRow() throws {
+        try TestCluster.run { cluster in
+            try await cluster[0].set(Self.start, of: photos)
+            try await cluster[0].put(object("a"), content(100))
+            await cluster.wait()
+            let key = try await cluster.register(object("a")).key
+            try await cluster.damage(key, at: 0)
+            let bucket = try #require(key.bucket)
+            let page = try await cluster[0].metadata.local.scan(
+                ScanRequest(.unreplicated(bucket, failed: false), after: nil, limit: 9)
+            )
+            #expect(page.rows.map(\.content) == [.corrupt])
+        }
+    }
+
+    @Test("An unreadable record keeps the count incomplete, and holds deletions until an operator releases them")
+    func unreadableNote() throws {
+        try Self.runWithTarget { cluster, target in
+            try await cluster[0].set(Self.start, of: photos)
+            try await cluster[0].put(object("old"), content(100))
+            Self.startSenders(of: cluster)
+            await cluster.wait(.seconds(20))
+            target.isDown.store(true, ordering: .relaxed)
+            _ = try await cluster[0].copy(CopyRequest(source: object("old"), target: object("new")))
+            await cluster.wait()
+            let key = try await cluster.register(object("new")).key
+            for index in 0..<3 { try await cluster.damage(key, at: index) }
+            try await cluster[0].delete(object("old"))
+            target.isDown.store(false, ordering: .relaxed)
+            await cluster.wait(.seconds(60))
+            #expect(target.log(of: object("old")).count == 1, "The target keeps the only readable copy.")
+
+            let bucket = try await cluster[0].metadata.bucketRecord(photos)
+            var rules = try #require(bucket.settings.replication)
+            let (count, isComplete) = try await cluster.features(0).replicator.count(
+                in: photos,
+                bucket: bucket,
+                by: rules
+            )
+            #expect(!isComplete && count.held == 1 && count.error?.contains("\"new\"") == true)
+
+            rules.released = cluster[0].metadata.ballots.now()
+            try await cluster[0].set(.document(.replication, rules.encoded), of: photos)
+            await cluster.wait(.seconds(60))
+            #expect(target.log(of: object("old")).count == 2)
+        }
+    }
+
+    @Test("An initial sync sends the keys behind an unreadable record, and ends only when that record can be read")
+    func unreadableDuringSync() throws {
+        try Self.runWithTarget { cluster, target in
+            for key in ["a", "b", "c"] { try await cluster[0].put(object(key), content(100)) }
+            await cluster.wait()
+            let key = try await cluster.register(object("b")).key
+            let body = try await cluster.overwrite(key)
+            try await cluster[0].set(Self.start, of: photos)
+            Self.startSenders(of: cluster)
+            func isComplete() async throws -> Bool {
+                await cluster.wait(.seconds(30))
+                let settings = try await cluster[0].metadata.bucketRecord(photos).settings
+                return settings.comparison(of: try #require(settings.replication)).isComplete
+            }
+            #expect(try await !isComplete())
+            #expect(["a", "b", "c"].map { target.log(of: object($0)).count } == [1, 0, 1])
+            try await cluster.overwrite(key, with: body)
+            #expect(try await isComplete())
+            #expect(target.log(of: object("b")).count == 1)
+        }
     }
 }

@@ -374,7 +374,7 @@ final class RecoveryRounds: Sendable {
                 failed: failed,
                 skipsDamage: false,
                 bucket: { try await self.link.bucket() },
-                visit: visit
+                visit: { try await visit($0.notes) }
             )
             guard goesOn else { return }
         }
