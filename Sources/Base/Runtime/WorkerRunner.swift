@@ -49,12 +49,27 @@ package final class WorkerRunner: Sendable {
         }
     }
 
+    /// Runs the workers of one subject, such as a bucket, until all have finished or the caller is cancelled.
+    ///
+    /// Their statuses have the subject in their names, and end with the group. Their metrics add up over all subjects.
+    package func run(_ workers: [any Worker], for subject: String) async {
+        let names = workers.map { "\($0.name) (\(subject))" }
+        await withDiscardingTaskGroup { group in
+            for (worker, name) in zip(workers, names) { group.addTask { await self.run(worker, named: name) } }
+        }
+        self.statusByName.withLock { statuses in
+            for name in names { statuses[name] = nil }
+        }
+    }
+
     /// Runs a worker until it has finished or the caller is cancelled.
-    package func run(_ worker: some Worker) async {
+    package func run(_ worker: some Worker) async { await self.run(worker, named: worker.name) }
+
+    private func run(_ worker: some Worker, named name: String) async {
         var worker = worker
-        var status = Status(name: worker.name)
-        let steps = Counter(label: "worker_steps_total", dimensions: [("worker", status.name)])
-        let failures = Counter(label: "worker_failures_total", dimensions: [("worker", status.name)])
+        var status = Status(name: name)
+        let steps = Counter(label: "worker_steps_total", dimensions: [("worker", worker.name)])
+        let failures = Counter(label: "worker_failures_total", dimensions: [("worker", worker.name)])
         var next = NextStep.after(worker.firstPause)
         var retryPause = Self.firstRetryPause
         var failingSince: MonotonicInstant?

@@ -72,12 +72,17 @@ package struct ClusterNode: Sendable {
             },
             makeLogger: makeLogger
         )
-        self.features = NodeFeatures(store: self.coordinator, configuration: features, makeLogger: makeLogger)
         storage.serve(changes: self.coordinator.receiver)
         self.logger = makeLogger("triolet.node")
         self.runner = WorkerRunner(time: environment.time, logger: self.logger) {
             storage.heartbeats.isAnyMemberDownOrFull || storage.layouts.layout?.isJoint != false
         }
+        self.features = NodeFeatures(
+            store: self.coordinator,
+            configuration: features,
+            runner: self.runner,
+            makeLogger: makeLogger
+        )
     }
 
     /// The background jobs that run while the node is a member.

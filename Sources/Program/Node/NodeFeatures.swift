@@ -37,7 +37,8 @@ package struct NodeFeatures: Sendable {
     /// The pause between two scans for unfinished work on buckets.
     private let scanInterval: Duration
 
-    init(store: Coordinator, configuration: FeatureConfiguration, makeLogger: (String) -> Logger) {
+    init(store: Coordinator, configuration: FeatureConfiguration, runner: WorkerRunner, makeLogger: (String) -> Logger)
+    {
         self.jobs = JobRegistry(store: store, settings: configuration.jobs, logger: makeLogger("triolet.jobs"))
         self.snapshots = SnapshotRegistry(jobs: self.jobs)
         self.imports = ImportRegistry(
@@ -55,6 +56,7 @@ package struct NodeFeatures: Sendable {
             snapshots: self.snapshots,
             connector: configuration.replicationTargets,
             settings: configuration.replication,
+            runner: runner,
             logger: makeLogger("triolet.replication")
         )
         self.scanInterval = store.settings.maintenance.collectionInterval

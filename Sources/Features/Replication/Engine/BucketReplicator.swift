@@ -32,7 +32,25 @@ final class BucketReplicator: Sendable {
         var count = ReplicationBacklog.Count()
     }
 
-    private enum Loop: CaseIterable { case waiting, failed, comparison, rounds }
+    /// The workers of a sender, by their names in `triolet workers`.
+    private enum Loop: String, CaseIterable {
+        case waiting = "replicate-changes"
+        case failed = "replicate-failed-keys"
+        case comparison = "resync-target"
+        case rounds = "take-recovery-points"
+    }
+
+    private struct LoopWorker: Worker {
+        let loop: Loop
+        let sender: BucketReplicator
+
+        var name: String { self.loop.rawValue }
+        var retryPauseMax: Duration { self.sender.link.interval * 4 }
+        /// The report of the replication has the error, and its own warning.
+        var warnsOfFailures: Bool { false }
+
+        func step() async throws -> NextStep { try await self.sender.step(of: self.loop) }
+    }
 
     private struct State {
         var backlog: ReplicationBacklog
@@ -40,7 +58,7 @@ final class BucketReplicator: Sendable {
         var lanes: Set<Lane> = []
         /// The keys in flight; the task is nil for a moment after its start.
         var active: [ObjectKey: Task<Void, Never>?] = [:]
-        var loops: [Task<Void, Never>?] = []
+        var workers: Task<Void, Never>?
         var gate: DeletionGate
         var waiting: WaitingList?
         /// The result of the last list of the other notes, and when that has ended.
@@ -98,41 +116,53 @@ final class BucketReplicator: Sendable {
     }
 
     func start() {
-        let loops = Loop.allCases.filter { $0 != .rounds || self.rounds != nil }.map { loop in
-            self.background.runLong { await self.run(loop) }
+        let workers = Loop.allCases.filter { $0 != .rounds || self.rounds != nil }.map {
+            LoopWorker(loop: $0, sender: self)
         }
-        self.state.withLock { $0.loops = loops }
+        let task = self.background.runLong { await self.link.replicator.runner.run(workers, for: self.link.name.text) }
+        self.state.withLock { state in
+            assert(state.workers == nil, "A sender starts once.")
+            state.workers = task
+        }
     }
 
     /// Also ends the transfers in flight.
     func stop() {
         self.link.stop()
         let tasks = self.state.withLock {
-            $0.loops + $0.active.sorted { $0.key < $1.key }.map(\.value)
+            [$0.workers] + $0.active.sorted { $0.key < $1.key }.map(\.value)
         }
         for task in tasks { task?.cancel() }
     }
 
-    private func run(_ loop: Loop) async {
-        let interval = self.link.interval
-        while !self.link.isStopped, !Task.isCancelled {
-            var pause = interval * 4
-            var failure: String?
-            // A long list is counted less often, so that it takes a small share of the cluster.
-            do {
-                switch loop {
-                case .waiting: pause = try await interval * (1 + self.countWaiting() / 2_000)
-                case .failed:
-                    if self.isFailedCountDue { try await self.countFailed() }
-                    pause = interval / 2
-                case .rounds: pause = try await self.advanceRound() ? .zero : interval
-                case .comparison: if try await self.compare() { pause = .zero }
-                }
-            } catch { failure = "\(error)" }
-            self.state.withLock { $0.errors[loop] = failure }
-            if !self.link.isStopped { await self.link.time.sleep(for: pause) }
+    /// Runs one step of a worker. The first step that finds other rules in the bucket stops the whole sender.
+    private func step(of loop: Loop) async throws -> NextStep {
+        let result: Result<Duration, any Error>
+        do { result = .success(try await self.work(of: loop)) } catch { result = .failure(error) }
+        guard !self.link.isStopped, !Task.isCancelled else {
+            self.stop()
+            return .never
         }
-        self.stop()
+        self.state.withLock { state in
+            state.errors[loop] = if case .failure(let error) = result { "\(error)" } else { nil }
+        }
+        return .after(try result.get())
+    }
+
+    /// - Returns: the pause before the next step.
+    private func work(of loop: Loop) async throws -> Duration {
+        let interval = self.link.interval
+        guard !self.link.isStopped else { return .zero }
+        switch loop {
+        case .waiting:
+            // A long list is counted less often, so that it takes a small share of the cluster.
+            return try await interval * (1 + self.countWaiting() / 2_000)
+        case .failed:
+            if self.isFailedCountDue { try await self.countFailed() }
+            return interval / 2
+        case .rounds: return try await self.advanceRound() ? .zero : interval
+        case .comparison: return try await self.compare() ? .zero : interval * 4
+        }
     }
 
     /// - Returns: whether the round has a further step.

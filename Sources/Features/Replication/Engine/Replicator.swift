@@ -39,23 +39,27 @@ package final class Replicator: Sendable {
     package let snapshots: SnapshotRegistry
     let connector: (any ReplicaConnector)?
     let settings: ReplicatorSettings
+    let runner: WorkerRunner
     let logger: Logger
     let unsentCopies = UnsentCopies()
     private let senders = Mutex<[BucketReplicator]>([])
     private let buckets = Mutex<[ReplicatedBucket]>([])
     private let targets = Mutex<[BucketSummary]>([])
 
-    /// `connector` reaches the targets; without a connector the node sends nothing.
+    /// `connector` reaches the targets; without a connector the node sends nothing. `runner` runs the workers of each
+    /// bucket.
     package init(
         snapshots: SnapshotRegistry,
         connector: (any ReplicaConnector)?,
         settings: ReplicatorSettings,
+        runner: WorkerRunner,
         logger: Logger
     ) {
         self.operations = snapshots.jobs.operations
         self.snapshots = snapshots
         self.connector = connector
         self.settings = settings
+        self.runner = runner
         self.logger = logger
     }
 

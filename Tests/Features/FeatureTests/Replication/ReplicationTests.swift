@@ -211,4 +211,24 @@ struct ReplicationTests {
             #expect(target.log(of: object("b")).count == 1)
         }
     }
+
+    @Test("The runner lists the workers of a bucket for as long as the node sends that bucket")
+    func workers() throws {
+        try Self.runWithTarget { cluster, _ in
+            func names() async -> [String] {
+                await cluster.wait(.seconds(10))
+                return cluster.nodes.flatMap { $0.composed.runner.statuses.map(\.name) }.filter {
+                    $0.hasSuffix("(photos)")
+                }
+            }
+            try await cluster[0].set(Self.start, of: photos)
+            Self.startSenders(of: cluster)
+            #expect(
+                await names()
+                    == ["replicate-changes", "replicate-failed-keys", "resync-target"].map { "\($0) (photos)" }
+            )
+            try await cluster[0].set(.document(.replication, nil), of: photos)
+            #expect(await names() == [])
+        }
+    }
 }
