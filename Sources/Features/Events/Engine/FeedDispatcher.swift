@@ -135,11 +135,13 @@ final class FeedDispatcher: OutboxObserver {
         of backlog: KeyBacklog,
         on route: Route
     ) async throws(ClusterError) -> Progress {
+        assert(events.startIndex == 0, "Events are given up in their order, so none overtakes another.")
         let stored = try await self.deadLetters.store(
             events,
             of: backlog.name,
             bound: route.channel.record.deadLettersMax
         )
+        assert(stored <= events.count, "Only events that are stored as dead letters are acknowledged.")
         return try await self.acknowledge(stored, of: backlog, on: route, areLetters: true)
     }
 
@@ -195,6 +197,7 @@ final class FeedDispatcher: OutboxObserver {
             await self.time.sleep(for: Self.retryPauses[attempt - 1])
             // The subscription may have ended meanwhile, or its webhook may have been corrected.
             guard let renewed = try await self.route(of: backlog) else { break }
+            assert(renewed.subscription.id == backlog.name.subscription, "Events go only to their own subscription.")
             route = renewed
             guard let current = try await self.read(backlog).backlog else { return .overtaken }
             backlog = current
@@ -258,6 +261,8 @@ final class FeedDispatcher: OutboxObserver {
         on route: Route?,
         areLetters: Bool = false
     ) async throws(ClusterError) -> Progress {
+        assert(count <= backlog.events.count, "An acknowledgement covers only events of its backlog.")
+        assert(route != nil || !areLetters, "Only a live subscription has dead letters.")
         guard count > 0 else { return .waiting }
         if backlog.events.count == 1 {
             await self.batchTimer.run(true) { await self.time.sleep(for: Self.batchDelay) }

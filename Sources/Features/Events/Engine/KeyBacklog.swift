@@ -30,6 +30,10 @@ struct KeyBacklog: Sendable {
         self.isCrowded = outbox.isHalfFull && 2 * entries.count * outbox.subscribers.count >= outbox.entries.count
         self.blocksWrites = outbox.isFull
         self.touched = first.touched
+        assert(
+            zip(self.events, self.events.dropFirst()).allSatisfy { $0.sequencer != $1.sequencer },
+            "Each event has its own sequencer."
+        )
     }
 
     /// The backlogs of all subscriptions in the outbox of a register.

@@ -54,7 +54,8 @@ final class OutboxSurvey: Worker {
             do { try await body() } catch {
                 self.failure.withLock { $0 = WorkFailure(at: "outboxes", reason: "\(error)") }
             }
-            _ = self.running.withLock { $0.remove(work) }
+            let ended = self.running.withLock { $0.remove(work) }
+            assert(ended != nil, "Each piece of work runs in one task.")
         }
     }
 

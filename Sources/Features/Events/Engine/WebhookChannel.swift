@@ -66,6 +66,7 @@ final class WebhookChannel: Sendable {
         var isAnswered = true
         defer {
             self.state.withLock { state in
+                assert(state.requests > 0, "Only a request that has begun ends.")
                 state.requests -= 1
                 if isAnswered {
                     state.silentSince = self.time.now

@@ -160,6 +160,7 @@ final class BucketComparison: Sendable {
             guard max(now, last) - min(now, last) >= max(1, self.link.rules.comparisonSeconds) else { return false }
             progress.restart()
         }
+        assert(progress.doubts == old.doubts, "A page neither raises nor forgets a doubt.")
         try await self.store(progress, in: bucket)
         return true
     }

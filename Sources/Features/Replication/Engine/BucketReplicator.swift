@@ -311,7 +311,8 @@ final class BucketReplicator: Sendable {
                 // The link reports a target that is down, and the count a list that fails.
                 await self.link.time.sleep(for: self.link.interval)
             }
-            _ = self.state.withLock { $0.lanes.remove(lane) }
+            let closed = self.state.withLock { $0.lanes.remove(lane) }
+            assert(closed != nil, "Each lane has one pass at a time.")
         }
     }
 
@@ -344,7 +345,8 @@ final class BucketReplicator: Sendable {
                     self.isDue($0, of: key)
                 }
             }
-            _ = self.state.withLock { $0.active.removeValue(forKey: key) }
+            let wasActive = self.state.withLock { $0.active.removeValue(forKey: key) != nil }
+            assert(wasActive, "One task of this sender works on a key at a time.")
             slots.release()
         }
         self.state.withLock { if $0.active[key] != nil { $0.active[key] = .some(task) } }

@@ -43,6 +43,7 @@ struct DeletionGate {
         at now: HybridTime,
         isTargetUp: Bool
     ) {
+        assert(self.known.next.map { $0.at <= listed.upperBound } ?? true, "Lists arrive in their order.")
         let sighting = (order.lastBarrier, listed.upperBound)
         let margin = Duration.microseconds(DeletionOrder.skewMicroseconds)
         if self.known.next.map({ listed.lowerBound.elapsed(since: $0.at) >= margin }) ?? true {

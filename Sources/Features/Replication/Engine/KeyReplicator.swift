@@ -77,6 +77,7 @@ final class KeyReplicator {
             return
         }
         #endif
+        assert(epoch.isOdd, "Keys are confirmed only in an epoch that has a goal.")
         self.epoch = epoch
         // Each pass of the loop sends one of the versions from before the snapshot, or fails.
         while self.failures < Self.attemptsMax {
@@ -346,6 +347,7 @@ final class KeyReplicator {
             guard self.lastSent != version.id else {
                 throw RemoteError(.sourceInvalid, "the target confirms the object, and does not keep it")
             }
+            assert(!version.isMarker, "A delete marker is sent as a deletion.")
             try self.checkKeepsLock(of: version, in: store)
             let origin = step.note.copy.flatMap { $0.version == version.id ? $0.origin : nil }
             try await self.send(version, origin: origin, replacing: found, in: store)

@@ -58,6 +58,10 @@ package struct ReplicationBacklog: Sendable {
                 }
                 if obstacle == .copy || obstacle == .failedCopy { self.awaitingCopies += 1 }
                 if obstacle == .gaps { self.awaitingGaps += 1 }
+                assert(
+                    max(self.held, self.awaitingCopies + self.awaitingGaps) <= self.waiting,
+                    "Only a waiting key is held."
+                )
             }
             guard note.problem ?? .refused == .refused else { return }
             self.bytes &+= note.bytes

@@ -174,6 +174,7 @@ package final class Replicator: Sendable {
                 after: position,
                 skipsDamage: skipsDamage
             )
+            assert(skipsDamage || page.unreadable == nil, "A list that must be complete skips no key.")
             guard try await visit(page) else { return false }
             position = page.next
         } while position != nil
@@ -270,6 +271,7 @@ package final class Replicator: Sendable {
                 let sender = BucketReplicator(link, slots: other?.slots ?? .init())
                 senders.removeAll { $0.link.name == name }
                 senders.append(sender)
+                assert(Set(senders.map(\.link.name)).count == senders.count, "A node has one sender for each bucket.")
                 return sender
             }
             sender.start()

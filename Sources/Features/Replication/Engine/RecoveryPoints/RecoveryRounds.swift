@@ -414,6 +414,7 @@ final class RecoveryRounds: Sendable {
     /// Has the target take or renew the point, if the bucket is still in the phase of `bucket`.
     private func takePoint(of bucket: BucketRecord, at time: HybridTime, answering request: UInt64) async throws {
         let epoch = bucket.settings.rounds(of: self.rules).epoch
+        assert(epoch.isOdd, "The target takes a point only in an epoch that has a goal.")
         let before = bucket.settings.comparison(of: self.rules)
         let present = try await self.link.bucket(isFresh: true)
         let progress = present.settings.comparison(of: self.rules)
