@@ -9,8 +9,7 @@ package import StoreModel
 package struct IdentityEditor {
     package var keys: [AccessKey]
     package var identities: Identities
-    package var remotes: [String: RemoteRecord]
-    package var webhooks: [String: WebhookRecord]
+    package var imports: [String: ImportedNames]
     package let settings: KeyRoster.Settings
     /// The keys and users before the edit.
     package let roster: KeyRoster
@@ -18,8 +17,7 @@ package struct IdentityEditor {
     package init(_ record: AccessKeysRecord, settings: KeyRoster.Settings) {
         self.keys = record.keys
         self.identities = record.identities
-        self.remotes = record.remotes
-        self.webhooks = record.webhooks
+        self.imports = record.imports
         self.settings = settings
         self.roster = KeyRoster(settings, record)
     }

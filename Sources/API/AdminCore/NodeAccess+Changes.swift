@@ -16,7 +16,7 @@ extension NodeAccess {
     {
         let old: AccessKeysRecord
         // The edit runs again after a conflict. This has the last one that has changed something.
-        let proposed = LastEdit()
+        let proposed = LastEdit<AccessKeysRecord>()
         do {
             old = try await self.store.changeAccessKeys { record in
                 let before = record
@@ -24,8 +24,7 @@ extension NodeAccess {
                 try edit(&editor)
                 record.keys = editor.keys
                 record.identities = editor.identities
-                record.remotes = editor.remotes
-                record.webhooks = editor.webhooks
+                record.imports = editor.imports
                 if record != before { proposed.records.withLock { $0 = (before, record) } }
             }
         } catch let refusal as AccessKeysChange.Refusal {
@@ -40,11 +39,42 @@ extension NodeAccess {
         return old
     }
 
-    private final class LastEdit: Sendable {
-        let records = Mutex<(old: AccessKeysRecord, new: AccessKeysRecord)?>(nil)
+    /// Changes the remotes or the webhooks atomically; all nodes that answer apply the change at once.
+    ///
+    /// The audit log gets a line `kind/name` for each entry that has changed, with the fields of its `document`.
+    package func changeServers<Entry: Hashable & Sendable>(
+        _ table: WritableKeyPath<ServersRecord, [String: Entry]> & Sendable,
+        kind: String,
+        shownAs document: (String, Entry) -> some Encodable,
+        edit: @escaping @Sendable (inout [String: Entry]) throws -> Void
+    ) async throws {
+        let proposed = LastEdit<[String: Entry]>()
+        func audit() {
+            guard let (old, new) = proposed.records.withLock({ $0 }) else { return }
+            AuditNote.current?.record(AuditEvent.Change.all(of: kind, from: old, to: new, shownAs: document))
+        }
+        do {
+            try await self.store.changeServers { record in
+                let before = record[keyPath: table]
+                try edit(&record[keyPath: table])
+                let after = record[keyPath: table]
+                if after != before { proposed.records.withLock { $0 = (before, after) } }
+            }
+        } catch is ServersChange.TooLarge {
+            throw AdminError(.conflict, "remotes and webhooks have at most \(Limit.serverBytes >> 20) MiB: delete some")
+        } catch let error as ClusterError where error.code == .outcomeUnknown {
+            audit()
+            throw error
+        }
+        audit()
+        await self.announceChange()
     }
 
-    private func audit(_ edit: LastEdit) {
+    private final class LastEdit<Record: Sendable>: Sendable {
+        let records = Mutex<(old: Record, new: Record)?>(nil)
+    }
+
+    private func audit(_ edit: LastEdit<AccessKeysRecord>) {
         guard let (old, new) = edit.records.withLock({ $0 }) else { return }
         AuditNote.current?.record(self.describeChanges(old, new))
     }
@@ -69,5 +99,24 @@ extension AdminError {
             case .olderRelease: "a node runs release 0.2.0: upgrade all nodes first"
             }
         self.init(.conflict, message)
+    }
+}
+
+extension AuditEvent.Change {
+    /// One change for each entry in which two tables differ, in the order of the names.
+    package static func all<Entry: Equatable>(
+        of kind: String,
+        from before: [String: Entry],
+        to after: [String: Entry],
+        shownAs document: (String, Entry) -> some Encodable
+    ) -> [AuditEvent.Change] {
+        Set(before.keys).union(after.keys).sorted().compactMap { name in
+            guard before[name] != after[name] else { return nil }
+            return AuditEvent.Change(
+                of: "\(kind)/\(name)",
+                before[name] == nil ? .created : after[name] == nil ? .deleted : .changed,
+                values: after[name].map { AuditNote.text(of: document(name, $0)) } ?? ""
+            )
+        }
     }
 }

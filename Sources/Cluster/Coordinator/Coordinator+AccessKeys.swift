@@ -25,8 +25,7 @@ extension Coordinator {
         for (name, issuer) in record.identities.issuers {
             record.identities.issuers[name] = try plain(issuer)
         }
-        for (name, remote) in record.remotes { record.remotes[name] = try plain(remote) }
-        for (name, webhook) in record.webhooks { record.webhooks[name] = try plain(webhook) }
+
         return record
     }
 
@@ -54,22 +53,5 @@ extension Coordinator {
             try await self.operations.buckets.checkFormat()
             return try await attempt()
         }
-    }
-}
-
-extension MetadataClient {
-    /// A remote with its plain secret.
-    ///
-    /// - Throws: `RemoteError`, or a `ClusterError`.
-    package func remote(_ name: String) async throws -> RemoteRecord {
-        let body = try await self.read(.accessKeys).body
-        let record = try self.records.decoding(.accessKeys) { try AccessKeysRecord(body: body) }
-        guard let stored = record.remotes[name] else {
-            throw RemoteError(.sourceDenied, "the remote \(name) is deleted")
-        }
-        guard let remote = stored.decrypted(with: self.keyring.keys) else {
-            throw ClusterError(.keyUnavailable)
-        }
-        return remote
     }
 }

@@ -74,6 +74,7 @@ package final class ClusterRecovery: SalvageTarget {
             salvage: salvage
         )
         try await self.retrying { try await self.restore(salvage.accessKeys) }
+        try await self.retrying { try await self.restore(salvage.servers) }
         for quota in salvage.quotas {
             _ = try await self.retrying { try await coordinator.metadata.set(quota) }
         }
@@ -98,17 +99,8 @@ package final class ClusterRecovery: SalvageTarget {
         for (name, issuer) in identities.issuers.sortedByName {
             identities.issuers[name] = try await self.coordinator.protected(issuer)
         }
-        var remotes = found.remotes
-        for (name, remote) in remotes.sortedByName {
-            remotes[name] = try await self.coordinator.protected(remote)
-        }
-        var webhooks = found.webhooks
-        for (name, webhook) in webhooks.sortedByName {
-            webhooks[name] = try await self.coordinator.protected(webhook)
-        }
-        try await self.coordinator.changeAccessKeys { [keys, identities, remotes, webhooks] record in
-            record.webhooks.merge(webhooks) { present, _ in present }
-            record.remotes.merge(remotes) { present, _ in present }
+        try await self.coordinator.changeAccessKeys { [keys, identities] record in
+            record.imports.merge(found.imports) { present, _ in present }
             let present = Set(record.keys.map(\.id))
             record.keys += keys.filter { !present.contains($0.id) }
             record.identities.policies.merge(identities.policies) { present, _ in present }
@@ -116,6 +108,16 @@ package final class ClusterRecovery: SalvageTarget {
             record.identities.groups.merge(identities.groups) { present, _ in present }
             record.identities.issuers.merge(identities.issuers) { present, _ in present }
             record.identities.roles.merge(identities.roles) { present, _ in present }
+        }
+    }
+
+    /// Adds the missing remotes and webhooks.
+    private func restore(_ found: ServersRecord) async throws {
+        guard found != ServersRecord() else { return }
+        let stored = try await self.coordinator.protected(found)
+        try await self.coordinator.changeServers { record in
+            record.remotes.merge(stored.remotes) { present, _ in present }
+            record.webhooks.merge(stored.webhooks) { present, _ in present }
         }
     }
 

@@ -44,6 +44,8 @@ package struct Salvage: Sendable {
     package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
     /// With plain secrets; an issuer whose client secret cannot be decrypted has none.
     package private(set) var accessKeys = AccessKeysRecord()
+    /// The remotes and webhooks whose secrets could be decrypted.
+    package private(set) var servers = ServersRecord()
     package private(set) var quotas: [Quota] = []
     /// Settings whose newest record cannot be decoded, and which are therefore missing.
     package private(set) var undecodable: [String] = []
@@ -78,8 +80,10 @@ package struct Salvage: Sendable {
             issuer.encryptedSecret = nil
             self.accessKeys.identities.issuers[name] = issuer
         }
-        self.accessKeys.webhooks = keys?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
-        self.accessKeys.remotes = keys?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
+        self.accessKeys.imports = keys?.imports ?? [:]
+        let servers: ServersRecord? = self.decode(await self.values(of: .servers), of: "the remotes and webhooks")
+        self.servers.remotes = servers?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
+        self.servers.webhooks = servers?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
         let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)
         self.missingKeys = used?.active.filter { clusterKeys.version($0.id) == nil } ?? []
     }

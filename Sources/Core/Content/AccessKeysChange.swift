@@ -138,20 +138,11 @@ extension Identities {
 package struct ReencryptAccessKeysChange: RegisterChange {
     private let keys: [AccessKey: AccessKey]
     private let issuers: [IssuerRecord: IssuerRecord]
-    private let remotes: [RemoteRecord: RemoteRecord]
-    private let webhooks: [WebhookRecord: WebhookRecord]
 
-    /// All have the new form of each record under the form that was read.
-    package init(
-        keys: [AccessKey: AccessKey],
-        issuers: [IssuerRecord: IssuerRecord],
-        remotes: [RemoteRecord: RemoteRecord],
-        webhooks: [WebhookRecord: WebhookRecord]
-    ) {
+    /// Both tables have the new form of each record under the form that was read.
+    package init(keys: [AccessKey: AccessKey], issuers: [IssuerRecord: IssuerRecord]) {
         self.keys = keys
         self.issuers = issuers
-        self.remotes = remotes
-        self.webhooks = webhooks
     }
 
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
@@ -159,8 +150,6 @@ package struct ReencryptAccessKeysChange: RegisterChange {
         var record = try AccessKeysRecord(decoding: body)
         record.keys = record.keys.map { self.keys[$0] ?? $0 }
         record.identities.issuers = record.identities.issuers.mapValues { self.issuers[$0] ?? $0 }
-        record.remotes = record.remotes.mapValues { self.remotes[$0] ?? $0 }
-        record.webhooks = record.webhooks.mapValues { self.webhooks[$0] ?? $0 }
         return .write(body: record.encoded, hasGarbage: false, ())
     }
 }

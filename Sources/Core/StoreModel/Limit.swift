@@ -121,7 +121,7 @@ package enum Limit {
     package static let grants = 100
     /// Longest bucket document, in bytes (64 KiB).
     ///
-    /// Six of them fit into one value.
+    /// A bucket with a document of each kind fits into one value.
     package static let bucketDocumentBytes = 64 << 10
     /// Largest inline content in a versioned bucket, in bytes: 1,000 versions with their metadata fit into one value.
     package static let versionedInlineBytes = 2 << 10
@@ -149,6 +149,8 @@ package enum Limit {
     package static let accessKeys = 1_000
     /// Keys, users, groups, policies, issuers and roles together, in bytes: they are one value.
     package static let identityBytes = 2 << 20
+    /// Remotes and webhooks together, with their CA certificates, in bytes: they are one value.
+    package static let serverBytes = 2 << 20
     /// Policies that are attached to one user, group or role.
     package static let attachedPolicies = 32
     /// Longest validity of a temporary key, in seconds (12 hours).

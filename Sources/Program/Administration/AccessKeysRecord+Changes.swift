@@ -1,8 +1,6 @@
 import AdminAPI
-import EventsAPI
 import HTTPServer
 import IdentityAPI
-import RemotesAPI
 import StoreModel
 
 extension AccessKeysRecord {
@@ -23,16 +21,7 @@ extension AccessKeysRecord {
             in table: (AccessKeysRecord) -> [String: Entry],
             shownAs values: (String, Entry) -> some Encodable
         ) -> [AuditEvent.Change] {
-            let before = table(old)
-            let after = table(self)
-            return Set(before.keys).union(after.keys).sorted().compactMap { name in
-                guard before[name] != after[name] else { return nil }
-                return AuditEvent.Change(
-                    of: "\(kind)/\(name)",
-                    before[name] == nil ? .created : after[name] == nil ? .deleted : .changed,
-                    values: after[name].map { AuditNote.text(of: values(name, $0)) } ?? ""
-                )
-            }
+            AuditEvent.Change.all(of: kind, from: table(old), to: table(self), shownAs: values)
         }
         typealias Document = IdentityDocument
         return [
@@ -44,8 +33,7 @@ extension AccessKeysRecord {
             changes(of: "keys", in: \.keysByID) { _, key in
                 KeyValues(user: key.user.name, name: key.label, expires: key.expiry, policy: key.policy?.text)
             },
-            changes(of: "remotes", in: \.remotes) { RemoteDocument(name: $0, $1) },
-            changes(of: "webhooks", in: \.webhooks) { WebhookDocument(name: $0, $1) },
+
         ].flatMap(\.self)
     }
 

@@ -18,8 +18,9 @@ extension Administrator {
     func exportSettings() async throws -> SettingsDocument {
         SettingsDocument(
             try await self.store.accessKeys(),
-            try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
-            try await self.store.metadata.quotas()
+            servers: try await self.store.servers(),
+            buckets: try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
+            quotas: try await self.store.metadata.quotas()
         )
     }
 
@@ -42,7 +43,7 @@ extension Administrator {
             settings.pauseReplication(at: self.store.metadata.ballots.now())
             return (try NodeAccess.bucketName(bucket.name, kind: .invalid), settings)
         }
-        let present = try await self.store.accessKeys().remotes
+        let present = try await self.store.servers().remotes
         for (name, remote) in remotes { try present[name]?.checkAddress(of: remote, named: name) }
         for webhook in document.webhooks ?? [] { _ = try await self.features.events.set(webhook) }
         if !keys.isEmpty || document.identities != nil {
@@ -113,7 +114,12 @@ extension Administrator {
 }
 
 extension SettingsDocument {
-    package init(_ record: AccessKeysRecord, _ buckets: [(BucketName, BucketSettings)], _ quotas: [Quota]) {
+    package init(
+        _ record: AccessKeysRecord,
+        servers: ServersRecord,
+        buckets: [(BucketName, BucketSettings)],
+        quotas: [Quota]
+    ) {
         self.init()
         self.keys = record.keys.map {
             var key = Key(id: $0.id, secret: $0.secret.revealed, name: $0.label, user: .init($0.user))
@@ -121,17 +127,17 @@ extension SettingsDocument {
             key.policy = $0.policy.map { .init(name: "", $0) }
             return key
         }
-        if record.format > .first {
+        if record.format > .first || servers != ServersRecord() {
             self.format = 2
             self.identities = IdentityDocument(record.identities)
         }
-        if !record.remotes.isEmpty {
-            self.remotes = record.remotes.sortedByName.map {
+        if !servers.remotes.isEmpty {
+            self.remotes = servers.remotes.sortedByName.map {
                 RemoteDocument(name: $0.key, $0.value)
             }
         }
-        if !record.webhooks.isEmpty {
-            self.webhooks = record.webhooks.sortedByName.map {
+        if !servers.webhooks.isEmpty {
+            self.webhooks = servers.webhooks.sortedByName.map {
                 WebhookDocument(name: $0.key, $0.value)
             }
         }

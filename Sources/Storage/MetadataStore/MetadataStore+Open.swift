@@ -20,6 +20,8 @@ extension MetadataStore {
         settings: RowSettings = RowSettings(),
         logger: Logger = Logger(label: "rows") { _ in SwiftLogNoOpLogHandler() }
     ) async throws(MetadataError) -> MetadataStore {
+        // A directory of another format is refused before anything is written to it.
+        let format = try await ClusterFormat(storedIn: engine, newest: settings.newestFormat)
         var identity = try await StateLoader.identity(in: engine) ?? Identity(random)
         guard try await engine.nodeRow(NodeRow.retired) == nil else {
             throw .damaged(Self.retiredText)
@@ -41,7 +43,7 @@ extension MetadataStore {
             engine: engine,
             identity: identity,
             start: start,
-            state: try await StateLoader.state(in: engine, newestFormat: settings.newestFormat),
+            state: try await StateLoader.state(in: engine, format: format),
             settings: settings,
             logger: logger
         )
@@ -74,7 +76,7 @@ private struct StateLoader {
 
     static func state(
         in engine: any KeyValueEngine,
-        newestFormat: ClusterFormat
+        format: ClusterFormat
     ) async throws(MetadataError) -> NodeState {
         var state = NodeState()
         let key = NodeRow.layout
@@ -86,7 +88,7 @@ private struct StateLoader {
         if let ceiling = try await PromiseCeiling(storedIn: engine) {
             state.raiseCeiling(to: ceiling)
         }
-        state.format = try await ClusterFormat(storedIn: engine, newest: newestFormat)
+        state.format = format
         let loader = StateLoader(engine: engine)
         try await loader.each("fence", under: NodeRow.fences) { (bucket, fence: Fence) in
             state.raiseFence(of: bucket, to: fence.generation)
@@ -163,6 +165,12 @@ extension ClusterFormat {
         let value = try await engine.nodeRow(key)
         // After damage the members are requested again.
         self = value.flatMap { try? ClusterFormat(sealed: $0, under: key) } ?? .first
+        guard self != .unreleased else {
+            throw .damaged(
+                "a development build between 0.2.0 and 0.3.0 has written them, and only that build reads them:"
+                    + " start it again, and import its buckets into a new cluster"
+            )
+        }
         guard self <= newest else {
             throw .damaged(
                 "the cluster has format \(self.number), and this release reads up to "

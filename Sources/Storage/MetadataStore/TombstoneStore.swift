@@ -106,7 +106,7 @@ extension RegisterKey {
     var canSettle: Bool {
         switch self {
         case .object, .upload, .deadLetter: true
-        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: false
+        case .part, .manifest, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers: false
         }
     }
 }

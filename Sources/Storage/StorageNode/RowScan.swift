@@ -214,7 +214,7 @@ struct RowScan: Sendable {
         switch key {
         case .bucket, .part, .deadLetter: return .live(body)
         case .upload: return Self.listedUpload(body)
-        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
+        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers:
             return .live([])
         case .object:
             if case .objects = self.request.subject { return Self.listed(body) }

@@ -26,14 +26,22 @@ struct ImportRecordTests {
         }
     }
 
-    @Test("Only a record with remotes has version 3, which release 0.2.0 never gets")
-    func remotes() throws {
+    @Test("Only a record with imported names has the new version, which release 0.2.0 never gets")
+    func importedNames() throws {
         var record = AccessKeysRecord()
         #expect(record.encoded.first == 1)
-        record.remotes["old"] = RemoteRecord(url: "u", region: "r", accessKey: "a", secret: SecretText("password"))
-        record.remotes["old"]?.importedNames = ["ann"]
-        #expect(record.encoded.first == 3 && record.format == .second)
+        record.imports["old"] = ImportedNames(["ann"])
+        #expect(record.encoded.first == 5 && record.format == .second)
         #expect(try AccessKeysRecord(decoding: record.encoded) == record)
+    }
+
+    @Test("The versions of records that only development builds wrote are refused")
+    func unreleasedVersions() {
+        for version in UInt8(2)...4 {
+            #expect(throws: RecordError.unsupportedVersion(version)) { try AccessKeysRecord(decoding: [version]) }
+            #expect(throws: RecordError.unsupportedVersion(version)) { try BucketRecord(decoding: [version]) }
+            #expect(throws: RecordError.unsupportedVersion(version + 4)) { try PartRecord(decoding: [version + 4]) }
+        }
     }
 
     @Test("The longest run of an import takes less than the sender that it does without")

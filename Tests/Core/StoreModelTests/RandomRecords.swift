@@ -100,6 +100,20 @@ extension SplitMix64 {
         return record
     }
 
+    mutating func serversRecord() -> ServersRecord {
+        var record = ServersRecord()
+        for name in ["a", "b"] where self.flip() {
+            record.remotes[name] = RemoteRecord(url: "u", region: "r", accessKey: name, secret: SecretText("password"))
+            record.webhooks[name] = WebhookRecord(
+                url: name,
+                buckets: ["*"],
+                token: self.flip() ? "a\nb" : "",
+                signingSecret: "s"
+            )
+        }
+        return record
+    }
+
     private mutating func firstAccessKeysRecord() -> AccessKeysRecord {
         AccessKeysRecord(
             (0..<Int(self.number(0...3))).map { number in

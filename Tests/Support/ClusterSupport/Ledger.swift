@@ -106,6 +106,7 @@ final class Ledger: Sendable {
                 case .jobs: "jobs"
                 case .deadLetter: "dead letter"
                 case .signOuts: "sign-outs"
+                case .servers: "servers"
                 case .clusterKeys: "cluster keys"
                 }
             switch request {

@@ -157,7 +157,7 @@ package final class GarbageCollector: MaintenancePart {
             case .manifest(let manifest):
                 try await self.collectManifest(manifest, key: key, into: &summary)
             case .part: try await self.collectPart(key, into: &summary)
-            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return
+            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers: return
             }
         } catch {
             self.logger.debug("garbage collection postponed", metadata: ["register": "\(key)", "error": "\(error)"])

@@ -102,34 +102,41 @@ struct KeyRotation: MaintenancePart {
         if let failure { throw failure }
     }
 
-    /// Encrypts the secrets of access keys and issuers that are plain or under an old version.
-    private func encryptSecrets() async throws(ClusterError) {
-        guard let body = try await self.metadata.read(.accessKeys).body,
-            let wrapper = try await self.keyring.defaultWrapper()
-        else { return }
+    /// Encrypts the secrets of access keys, issuers, remotes and webhooks that are in clear text or under an old
+    /// version.
+    private func encryptSecrets() async throws {
+        guard let wrapper = try await self.keyring.defaultWrapper() else { return }
         func replacements<Holder: SecretHolder>(of holders: [Holder]) throws(ClusterError) -> [Holder: Holder] {
             var replacements: [Holder: Holder] = [:]
-            for old in holders where old.encryptedSecret?.key.keyID != wrapper.id {
-                guard let plain = old.decrypted(with: self.keyring.keys) else {
-                    throw ClusterError(.keyUnavailable)
+            for old in holders {
+                let isDue = old.secrets.contains { secret in
+                    secret.encrypted.map { $0.key.keyID != wrapper.id } ?? !secret.text.revealed.isEmpty
                 }
-                let new = plain.encrypted(by: wrapper, self.environment.random)
-                if new != old { replacements[old] = new }
+                guard isDue else { continue }
+                guard let clear = old.decrypted(with: self.keyring.keys) else { throw ClusterError(.keyUnavailable) }
+                replacements[old] = clear.encrypted(by: wrapper, self.environment.random)
             }
             return replacements
         }
-        let record = try self.metadata.records.decoding(.accessKeys) {
-            try AccessKeysRecord(decoding: body)
-        }
+        let body = try await self.metadata.read(.accessKeys).body
+        let record = try self.metadata.records.decoding(.accessKeys) { try AccessKeysRecord(body: body) }
         let keys = try replacements(of: record.keys)
         let issuers = try replacements(of: record.identities.issuers.sortedByName.map(\.value))
-        let remotes = try replacements(of: record.remotes.sortedByName.map(\.value))
-        let webhooks = try replacements(of: record.webhooks.sortedByName.map(\.value))
-        guard !keys.isEmpty || !issuers.isEmpty || !remotes.isEmpty || !webhooks.isEmpty else { return }
-        _ = try await self.metadata.writer.change(
-            .accessKeys,
-            ReencryptAccessKeysChange(keys: keys, issuers: issuers, remotes: remotes, webhooks: webhooks)
-        )
+        if !keys.isEmpty || !issuers.isEmpty {
+            _ = try await self.metadata.writer.change(
+                .accessKeys,
+                ReencryptAccessKeysChange(keys: keys, issuers: issuers)
+            )
+        }
+        let servers = try await self.metadata.storedServers()
+        let remotes = try replacements(of: servers.remotes.sortedByName.map(\.value))
+        let webhooks = try replacements(of: servers.webhooks.sortedByName.map(\.value))
+        guard !remotes.isEmpty || !webhooks.isEmpty else { return }
+        let change = ServersChange { record in
+            record.remotes = record.remotes.mapValues { remotes[$0] ?? $0 }
+            record.webhooks = record.webhooks.mapValues { webhooks[$0] ?? $0 }
+        }
+        try await self.metadata.writer.change(.servers, change).outcome.get()
     }
 
     /// One pass over the node's uploads and objects; `current` has the ids that need no change.

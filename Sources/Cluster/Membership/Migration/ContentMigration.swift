@@ -163,7 +163,8 @@ extension Membership {
                 }
                 guard await self.migrateChunks(of: part, &pass) else { return false }
             }
-        case .object, .upload, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
+        case .object, .upload, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys,
+            .servers:
             break
         }
         return true

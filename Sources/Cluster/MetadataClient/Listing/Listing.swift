@@ -156,7 +156,7 @@ package struct Listing: Sendable {
         case .bucket(let name): Array(name.text.utf8)
         case .part(_, let key, _, let number): number.encoded + key.bytes
         case .deadLetter(let event): event.encoded
-        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys:
+        case .manifest, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers:
             preconditionFailure("A listing of \(key)")
         }
     }

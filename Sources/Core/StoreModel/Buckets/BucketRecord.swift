@@ -1,8 +1,8 @@
 /// The record of one bucket.
 ///
-///     version u8 = 1 to 4 | state u8 | id u64 | generation u64 | created u64 | settings
-///     | from version 2: origin? | deleted snapshots u64 | snapshots: u32 count, each
-///     | version 3: freeze | version 4: freeze? | undecided below u64
+///     version u8 = 1 or 5 | state u8 | id u64 | generation u64 | created u64 | settings
+///     | in version 5: fork origin? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
+///     | undecided below u64?
 ///
 /// The generation grows with each snapshot, each attempt to delete the bucket and each change of its versioning,
 /// lifecycle rules or object lock. Every accept of an object carries the generation that its coordinator has read;
@@ -52,7 +52,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
+        guard version == 1 || version == 5 else { throw .unsupportedVersion(version) }
         let tag: UInt8 = try reader.read()
         guard let state = State(rawValue: tag) else { throw .unknownTag(tag) }
         self.state = state
@@ -60,24 +60,20 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.created = try HybridTime(from: &reader)
         self.settings = try BucketSettings(from: &reader)
-        if version >= 2 {
-            self.origin = try reader.readOptional(ForkOrigin.init(from:))
+        if version == 5 {
+            self.origin = try reader.readOptional()
             self.deletedSnapshots = try reader.read()
-            self.snapshots = try reader.readList(limit: 3 * Limit.snapshots, Snapshot.init(from:))
-        }
-        if version == 3 { self.freeze = try WriteFreeze(from: &reader) }
-        if version == 4 {
-            self.freeze = try reader.readOptional(WriteFreeze.init(from:))
-            self.undecidedBelow = try reader.read() as UInt64
+            self.snapshots = try reader.readList(limit: 3 * Limit.snapshots)
+            self.freeze = try reader.readOptional()
+            self.undecidedBelow = try reader.readOptional()
         }
         guard version == self.formatVersion else { throw .invalid("version of a bucket") }
     }
 
-    /// Buckets that never had a snapshot keep the bytes of release 0.2.0.
+    /// A bucket that needs none of the later fields keeps the bytes of release 0.2.0.
     private var formatVersion: UInt8 {
-        if self.undecidedBelow != nil { return 4 }
-        if self.freeze != nil { return 3 }
-        return self.snapshots.isEmpty && self.deletedSnapshots == 0 && self.origin == nil ? 1 : 2
+        let hasHadSnapshots = !self.snapshots.isEmpty || self.deletedSnapshots > 0 || self.origin != nil
+        return hasHadSnapshots || self.freeze != nil || self.undecidedBelow != nil ? 5 : 1
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -87,15 +83,11 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         writer.write(self.generation)
         self.created.encode(into: &writer)
         self.settings.encode(into: &writer)
-        guard self.formatVersion >= 2 else { return }
+        guard self.formatVersion == 5 else { return }
         writer.writeOptional(self.origin) { $1.encode(into: &$0) }
         writer.write(self.deletedSnapshots)
         writer.writeList(self.snapshots) { $1.encode(into: &$0) }
-        if let generation = self.undecidedBelow {
-            writer.writeOptional(self.freeze) { $1.encode(into: &$0) }
-            writer.write(generation)
-        } else {
-            self.freeze?.encode(into: &writer)
-        }
+        writer.writeOptional(self.freeze)
+        writer.writeOptional(self.undecidedBelow)
     }
 }

@@ -98,7 +98,7 @@ extension Usage {
         case .part: self.uploadBytes = Int64(try PartRecord(decoding: body).countedBytes)
         case .manifest(let manifest): self.ownedBytes = try Self.ownedBytes(of: manifest, in: body)
         case .deadLetter: self.objects = 1
-        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
+        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers: break
         }
     }
 

@@ -1,14 +1,15 @@
 /// A receiver of events that an administrator has named.
 ///
-///     url | authorities | secret: a text each | encrypted secret?
+///     url text | authorities text | token | signing secret: a text and an optional encrypted secret each
 ///     | buckets: u32 count, a text each | retry seconds u32 | bound of dead letters u32
 package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     package let url: String
     /// The certificates to trust, as PEM; empty for those of the system.
     package var authorities = ""
-    /// The ``token``, a line break, and the ``signingSecret``.
-    package var secret: SecretText
-    package var encryptedSecret: EncryptedSecret?
+    /// The bearer token of each request; empty if there is none.
+    package private(set) var token: StoredSecret
+    /// `whsec_` and the key of the signatures in Base64; empty if there is none.
+    package private(set) var signingSecret: StoredSecret
     /// The buckets that may subscribe: names, or beginnings of names followed by `*`.
     package var buckets: [String]
     /// How long an event is retried before it becomes a dead letter.
@@ -16,27 +17,22 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     /// The bound of the dead letters of each subscription.
     package var deadLettersMax: UInt32 = 100_000
 
-    /// - Precondition: `token` has no line break.
     package init(url: String, buckets: [String], token: String = "", signingSecret: String = "") {
-        precondition(!token.utf8.contains(0x0A), "A line break ends the token.")
         self.url = url
         self.buckets = buckets
-        self.secret = SecretText("\(token)\n\(signingSecret)")
+        self.token = StoredSecret(SecretText(token), label: "token of \(url)")
+        self.signingSecret = StoredSecret(SecretText(signingSecret), label: "signing secret of \(url)")
     }
 
-    package var secretLabel: String { "webhook \(self.url)" }
-
-    package static func isSecret(_ text: String) -> Bool { text.utf8.contains(0x0A) }
-
-    /// The bearer token; empty if there is none.
-    package var token: String {
-        String(decoding: self.secret.revealed.utf8.prefix { $0 != 0x0A }, as: UTF8.self)
+    package var secrets: [StoredSecret] {
+        get { [self.token, self.signingSecret] }
+        set {
+            self.token = newValue[0]
+            self.signingSecret = newValue[1]
+        }
     }
 
-    /// `whsec_` and the key of the signatures in Base64; empty if there is none.
-    package var signingSecret: String {
-        String(decoding: self.secret.revealed.utf8.drop { $0 != 0x0A }.dropFirst(), as: UTF8.self)
-    }
+    package static func isSecret(_ text: String) -> Bool { !text.isEmpty }
 
     package func allows(_ bucket: BucketName) -> Bool {
         self.buckets.contains {
@@ -45,18 +41,20 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.url = try reader.readText()
+        self.init(url: try reader.readText(), buckets: [])
         self.authorities = try reader.readText()
-        self.secret = SecretText(try reader.readString(limit: Limit.secretBytes))
-        self.encryptedSecret = try reader.readOptional(EncryptedSecret.init(from:))
+        self.token = try StoredSecret(from: &reader, label: self.token.label)
+        self.signingSecret = try StoredSecret(from: &reader, label: self.signingSecret.label)
         self.buckets = try reader.readTexts()
         self.retrySeconds = try reader.read()
         self.deadLettersMax = try reader.read()
     }
 
     package func encode(into writer: inout ByteWriter) {
-        for text in [self.url, self.authorities, self.secret.revealed] { writer.writeString(text) }
-        writer.writeOptional(self.encryptedSecret) { $1.encode(into: &$0) }
+        writer.writeString(self.url)
+        writer.writeString(self.authorities)
+        self.token.encode(into: &writer)
+        self.signingSecret.encode(into: &writer)
         writer.writeTexts(self.buckets)
         writer.write(self.retrySeconds)
         writer.write(self.deadLettersMax)

@@ -60,7 +60,7 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
 ///     | encrypted secret, if the secret is empty
 ///
 /// ``AccessKeysRecord`` stores the expiry and the policy.
-package struct AccessKey: Hashable, Sendable, BinaryRecord, SecretHolder {
+package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// The access key id in requests.
     package let id: String
     /// The key that signs requests; empty while it is encrypted.
@@ -138,20 +138,4 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SecretHolder {
         self.created.encode(into: &writer)
         self.encryptedSecret?.encode(into: &writer)
     }
-}
-
-/// A record with a secret, which is stored encrypted in a cluster with keys.
-package protocol SecretHolder: Hashable, Sendable {
-    /// The name to which the ciphertext is bound; no two records have the same one.
-    var secretLabel: String { get }
-    /// Empty while it is encrypted, and if there is none.
-    var secret: SecretText { get set }
-    var encryptedSecret: EncryptedSecret? { get set }
-
-    /// Whether a decrypted text is valid as the ``secret``.
-    static func isSecret(_ text: String) -> Bool
-}
-
-extension SecretHolder {
-    package static func isSecret(_ text: String) -> Bool { AccessKey.isSecret(text) }
 }

@@ -1,8 +1,8 @@
 /// The record of the register `access keys`: all keys and identities created at runtime.
 ///
-///     version u8 | keys: u32 count, each, in the order of their ids
-///     | from version 2: for each key an optional expiry u64 and an optional policy | identities
-///     | from version 3: remotes | in version 4: webhooks
+///     version u8 = 1 or 5 | keys: u32 count, each, in the order of their ids
+///     | in version 5: for each key an optional expiry u64 and an optional policy | identities
+///     | imported names: u32 count, each: remote text | u32 count, a text each
 ///
 /// Version 1 is written as long as it can express the record, since release 0.2.0 reads only that. Source:
 /// docs/protocol/identities.md.
@@ -12,10 +12,10 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         didSet { self.keys.sort { $0.id < $1.id } }
     }
     package var identities = Identities()
-    /// Other stores, by their names.
-    package var remotes: [String: RemoteRecord] = [:]
-    /// The receivers of events, by their names.
-    package var webhooks: [String: WebhookRecord] = [:]
+    /// The users and keys that were imported from each remote, by the name of that remote.
+    ///
+    /// A later import skips these names, so a user that is deleted here does not return.
+    package var imports: [String: ImportedNames] = [:]
 
     /// - Precondition: at most ``Limit/accessKeys`` keys with distinct ids.
     package init(_ keys: [AccessKey] = []) {
@@ -31,14 +31,11 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     /// The oldest cluster format whose nodes read the record.
     package var format: ClusterFormat {
-        self.identities == Identities() && self.remotes.isEmpty && self.webhooks.isEmpty
+        self.identities == Identities() && self.imports.isEmpty
             && self.keys.allSatisfy { $0.expiry == nil && $0.policy == nil && $0.user != .root } ? .first : .second
     }
 
-    private var version: UInt8 {
-        if !self.webhooks.isEmpty { return 4 }
-        return self.format == .first ? 1 : self.remotes.isEmpty ? 2 : 3
-    }
+    private var version: UInt8 { self.format == .first ? 1 : 5 }
 
     /// A user exists as long as it has a key, or a record among the identities.
     package var users: [KeyUser] {
@@ -51,19 +48,20 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
+        guard version == 1 || version == 5 else { throw .unsupportedVersion(version) }
         var keys = try reader.readList(limit: Limit.accessKeys, AccessKey.init(from:))
         guard Self.areOrdered(keys) else { throw .invalid("order of access keys") }
-        for index in keys.indices where version >= 2 {
+        for index in keys.indices where version == 5 {
             keys[index].expiry = try reader.readOptional { reader throws(RecordError) in
                 try reader.read()
             }
             keys[index].policy = try reader.readOptional(StoredPolicy.init(from:))
         }
         self.keys = keys
-        if version >= 2 { self.identities = try Identities(from: &reader) }
-        if version >= 3 { self.remotes = try reader.readTable() }
-        if version == 4 { self.webhooks = try reader.readTable() }
+        if version == 5 {
+            self.identities = try Identities(from: &reader)
+            self.imports = try reader.readTable()
+        }
         guard version == self.version else {
             throw .invalid("version of access keys")
         }
@@ -73,13 +71,23 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         let version = self.version
         writer.write(version)
         writer.writeList(self.keys) { $1.encode(into: &$0) }
-        guard version >= 2 else { return }
+        guard version == 5 else { return }
         for key in self.keys {
             writer.writeOptional(key.expiry) { $0.write($1) }
             writer.writeOptional(key.policy) { $1.encode(into: &$0) }
         }
         self.identities.encode(into: &writer)
-        if version >= 3 { writer.writeTable(self.remotes) }
-        if version == 4 { writer.writeTable(self.webhooks) }
+        writer.writeTable(self.imports)
     }
+}
+
+/// The names of the users and keys that came from one remote.
+package struct ImportedNames: Hashable, Sendable, BinaryRecord {
+    package let names: [String]
+
+    package init(_ names: [String]) { self.names = names }
+
+    package init(from reader: inout ByteReader) throws(RecordError) { self.names = try reader.readTexts() }
+
+    package func encode(into writer: inout ByteWriter) { writer.writeTexts(self.names) }
 }

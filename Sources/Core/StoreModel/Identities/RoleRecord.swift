@@ -71,7 +71,7 @@ package struct RoleTrust: Hashable, Sendable, BinaryRecord {
 }
 
 /// An issuer of OpenID Connect tokens.
-package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
+package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// The exact value of the claim `iss`.
     package let url: String
     /// A PEM file on every node with the authorities to trust; empty for those of the system.

@@ -1,8 +1,7 @@
 /// Another S3 store that an administrator has named, with the key for it.
 ///
 ///     url | region | access key | authorities | secret: a text each | encrypted secret?
-///     | imported names: u32 count, a text each
-package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
+package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// Scheme, host and port.
     package let url: String
     package var region: String
@@ -11,8 +10,6 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     package var authorities = ""
     package var secret: SecretText
     package var encryptedSecret: EncryptedSecret?
-    /// The users and keys that came from there; one that is deleted here is not imported again.
-    package var importedNames: [String] = []
 
     package init(url: String, region: String, accessKey: String, secret: SecretText) {
         self.url = url
@@ -30,7 +27,7 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
         self.authorities = try reader.readText()
         self.secret = SecretText(try reader.readString(limit: Limit.accessKeyBytes))
         self.encryptedSecret = try reader.readOptional(EncryptedSecret.init(from:))
-        self.importedNames = try reader.readTexts()
+
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -38,6 +35,6 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
             writer.writeString(text)
         }
         writer.writeOptional(self.encryptedSecret) { $1.encode(into: &$0) }
-        writer.writeTexts(self.importedNames)
+
     }
 }

@@ -8,7 +8,11 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     /// The format of release 0.2.0; lower numbers were those of development builds.
     package static let first = ClusterFormat(6)
     /// The format of release 0.3.0, which adds zstd, jobs, locks, encryption, snapshots and codes.
-    package static let second = ClusterFormat(7)
+    package static let second = ClusterFormat(8)
+    /// The format of the development builds between the two releases, whose records have other versions.
+    ///
+    /// No node writes this format, and none starts on a directory that has it.
+    package static let unreleased = ClusterFormat(7)
     /// The newest format that this release reads.
     package static let newest = second
 

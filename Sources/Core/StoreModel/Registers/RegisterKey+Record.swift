@@ -14,6 +14,7 @@ extension RegisterKey {
         case .accessKeys: _ = try AccessKeysRecord(decoding: body)
         case .quotas: _ = try QuotasRecord(decoding: body)
         case .jobs: _ = try JobsRecord(decoding: body)
+        case .servers: _ = try ServersRecord(decoding: body)
         case .signOuts: _ = try SignOutsRecord(decoding: body)
         case .clusterKeys: _ = try ClusterKeysRecord(decoding: body)
         }

@@ -34,6 +34,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     case signOuts
     /// The versions of the keys that encrypt content, in one value.
     case clusterKeys
+    /// All remotes and webhooks, in one value.
+    case servers
 
     /// First byte of an object's binary form.
     private static let objectTag: UInt8 = 0x10
@@ -87,6 +89,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             writer.write(UInt8(0x63))
         case .clusterKeys:
             writer.write(UInt8(0x64))
+        case .servers:
+            writer.write(UInt8(0x65))
         }
         assert(writer.bytes.count <= Self.longestRow, "The key of a row is bounded.")
         return writer.bytes
@@ -133,6 +137,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
             self = .signOuts
         case 0x64:
             self = .clusterKeys
+        case 0x65:
+            self = .servers
         case let tag:
             throw .unknownTag(tag)
         }
@@ -186,7 +192,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .manifest(let manifest): return manifest.partition
         case .deadLetter(let event):
             return PartitionID(hash: StableHash.value(ofWords: event.encoded))
-        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: return .system
+        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers: return .system
         }
     }
 
@@ -203,7 +209,8 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
     package var bucket: BucketID? {
         switch self {
         case .object(let bucket, _), .upload(let bucket, _, _), .part(let bucket, _, _, _): bucket
-        case .manifest, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: nil
+        case .manifest, .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers:
+            nil
         }
     }
 
@@ -227,6 +234,7 @@ package enum RegisterKey: Hashable, Comparable, Sendable, BinaryRecord, CustomSt
         case .quotas: "quotas"
         case .jobs: "jobs"
         case .signOuts: "sign-outs"
+        case .servers: "remotes and webhooks"
         case .clusterKeys: "cluster keys"
         }
     }

@@ -1,10 +1,10 @@
 /// The record of one part of an upload, in a register of its own, so that concurrent parts do not conflict.
 ///
-///     version u8 = 5 to 8 | manifest id | etag: text | size u64 | modified u64
+///     version u8 = 5 or 9 | manifest id | etag: text | size u64 | modified u64
 ///     | checksums: u32 count, each
 ///     | segments: u32 count, each | source: manifest id? | borrowed: u32 count, each
 ///     | source range? | replaced runs: u32 count, each | retained bytes u64
-///     | versions 7 and 8: origin, offset u64 | versions 6 and 8: extents: u32 count, each
+///     | in version 9: (copy source | offset u64)? | extents: u32 count, each
 ///
 /// A part with a source range is a part by reference: its segments are all chunks that overlap the range, and the part
 /// may begin and end inside the first and the last of them.
@@ -84,8 +84,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard (5...8).contains(version) else { throw .unsupportedVersion(version) }
-        let hasExtents = version == 6 || version == 8
+        guard version == 5 || version == 9 else { throw .unsupportedVersion(version) }
         self.manifest = try ManifestID(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
@@ -95,12 +94,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.segments = try reader.readList(limit: Limit.partRuns, SegmentRun.init(from:))
         self.source = try reader.readOptional(ManifestID.init(from:))
         self.borrowed = try reader.readList(limit: Limit.partBorrows, ManifestID.init(from:))
-        if let range = try reader.readOptional(SourceRange.init(from:)) {
-            guard range.fits(self.segments, size: self.size, hasGaps: hasExtents) else {
-                throw .invalid("source range")
-            }
-            self.range = range
-        }
+        self.range = try reader.readOptional()
 
         self.replaced = try reader.readList(limit: Limit.replacedRuns + Limit.partRuns, SegmentRun.init(from:))
         self.retainedBytes = try reader.read()
@@ -109,16 +103,22 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
                 $0.manifest == self.manifest && $0.length <= Limit.partBytesMax
             })
         else { throw .invalid("replaced part") }
-        if version >= 7 {
-            self.origin = try CopyOrigin(from: &reader)
-            self.originOffset = try reader.read()
+        if version == 9 {
+            self.origin = try reader.readOptional()
+            if self.origin != nil { self.originOffset = try reader.read() }
+            self.extents = try reader.readList(limit: Limit.partRuns)
         }
-        guard hasExtents else { return }
-        self.extents = try reader.readList(limit: Limit.partRuns, Extent.init(from:))
-        guard !self.extents.isEmpty, self.extents.fit(self.segments, size: self.size) else {
+        guard version == self.formatVersion else { throw .invalid("version of a part") }
+        guard self.range?.fits(self.segments, size: self.size, hasGaps: !self.extents.isEmpty) != false else {
+            throw .invalid("source range")
+        }
+        guard self.extents.isEmpty || self.extents.fit(self.segments, size: self.size) else {
             throw .invalid("extents of a part")
         }
     }
+
+    /// A part that needs none of the later fields keeps the bytes of release 0.2.0.
+    private var formatVersion: UInt8 { self.extents.isEmpty && self.origin == nil ? 5 : 9 }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.etag.utf8.count <= Version.etagBytes, "An ETag is bounded.")
@@ -126,7 +126,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         assert(self.checksums.count <= Limit.checksums, "Checksums are bounded.")
         assert(self.segments.count <= Limit.partRuns, "The runs of a part are bounded.")
         assert(self.borrowed.count <= Limit.partBorrows, "Borrowed manifests are bounded.")
-        writer.write(UInt8(self.extents.isEmpty ? 5 : 6) + (self.origin == nil ? 0 : 2))
+        writer.write(self.formatVersion)
         self.manifest.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
@@ -138,10 +138,9 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.range) { $1.encode(into: &$0) }
         writer.writeList(self.replaced) { $1.encode(into: &$0) }
         writer.write(self.retainedBytes)
-        if let origin = self.origin {
-            origin.encode(into: &writer)
-            writer.write(self.originOffset)
-        }
-        if !self.extents.isEmpty { writer.writeList(self.extents) { $1.encode(into: &$0) } }
+        guard self.formatVersion == 9 else { return }
+        writer.writeOptional(self.origin)
+        if self.origin != nil { writer.write(self.originOffset) }
+        writer.writeList(self.extents)
     }
 }

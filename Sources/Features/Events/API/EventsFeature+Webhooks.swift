@@ -32,7 +32,7 @@ extension EventsFeature {
         }
         var document = document
         let isNewReceiver = old == nil || document.url ?? old?.url != old?.url
-        guard !isNewReceiver || document.token != nil || old?.token.isEmpty != false else {
+        guard !isNewReceiver || document.token != nil || old?.token.text.revealed.isEmpty != false else {
             throw AdminError(
                 .conflict,
                 "the webhook \(name) has another URL, and its bearer token is only for that one:"
@@ -50,11 +50,11 @@ extension EventsFeature {
         )
         let stored = try await self.store.protected(webhook)
         let keys = self.store.metadata.keyring.keys
-        try await self.access.change { editor in
-            guard editor.webhooks.updateValue(stored, forKey: name)?.decrypted(with: keys) == old else {
+        try await self.changeWebhooks { webhooks in
+            guard webhooks.updateValue(stored, forKey: name)?.decrypted(with: keys) == old else {
                 throw AdminError(.conflict, "\(name) has changed meanwhile: repeat the command")
             }
-            guard editor.webhooks.count <= Limit.webhooks else {
+            guard webhooks.count <= Limit.webhooks else {
                 throw AdminError(.conflict, "too many webhooks (at most \(Limit.webhooks)): delete some")
             }
         }
@@ -65,7 +65,7 @@ extension EventsFeature {
 
     /// What the deletion of a webhook would do to its subscribers; nil if it has none.
     func use(ofWebhook name: String) async throws -> String? {
-        guard try await self.store.accessKeys().webhooks[name] != nil else { return nil }
+        guard try await self.store.servers().webhooks[name] != nil else { return nil }
         return try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all).map(
             SubscriptionReport.init
         ).first { $0.webhook == name }.map {
@@ -76,11 +76,21 @@ extension EventsFeature {
 
     func deleteWebhook(_ name: String) async throws {
         try self.checkIsNotFixed(webhook: name)
-        try await self.access.change {
-            guard $0.webhooks.removeValue(forKey: name) != nil else {
+        try await self.changeWebhooks {
+            guard $0.removeValue(forKey: name) != nil else {
                 throw AdminError(.unknown, "no such webhook: \(name) (list all with: triolet webhook list)")
             }
         }
+    }
+
+    private func changeWebhooks(_ edit: @escaping @Sendable (inout [String: WebhookRecord]) throws -> Void) async throws
+    {
+        try await self.access.changeServers(
+            \.webhooks,
+            kind: "webhooks",
+            shownAs: WebhookDocument.init(name:_:),
+            edit: edit
+        )
     }
 
     private func checkIsNotFixed(webhook name: String) throws(AdminError) {
@@ -113,8 +123,8 @@ extension WebhookDocument {
     package init(name: String, _ webhook: WebhookRecord) {
         self.init(name: name, url: webhook.url)
         self.buckets = webhook.buckets
-        self.token = webhook.token
-        self.signingSecret = webhook.signingSecret
+        self.token = webhook.token.text.revealed
+        self.signingSecret = webhook.signingSecret.text.revealed
         self.authorities = webhook.authorities
         self.retrySeconds = Int(webhook.retrySeconds)
         self.deadLettersMax = Int(webhook.deadLettersMax)
@@ -127,7 +137,7 @@ extension WebhookRecord {
     ///
     /// Without a signing secret in either, the token is the key of the signatures.
     package init(checking document: WebhookDocument, changing old: WebhookRecord? = nil) throws(AdminError) {
-        let token = document.token ?? old?.token ?? ""
+        let token = document.token ?? old?.token.text.revealed ?? ""
         try AdminError.require(
             token.utf8.count <= 4_096 && token.utf8.allSatisfy { (0x20...0x7E).contains($0) },
             "token (valid: at most 4,096 printable characters)"
@@ -141,7 +151,7 @@ extension WebhookRecord {
             url: document.url ?? old?.url ?? "",
             buckets: document.buckets ?? old?.buckets ?? [],
             token: token,
-            signingSecret: document.signingSecret ?? old?.signingSecret ?? ofToken
+            signingSecret: document.signingSecret ?? old?.signingSecret.text.revealed ?? ofToken
         )
         self.authorities = document.authorities ?? old?.authorities ?? ""
         self.retrySeconds = document.retrySeconds.map(UInt32.init(clamping:)) ?? (old ?? self).retrySeconds

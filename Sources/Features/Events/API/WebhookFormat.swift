@@ -18,11 +18,11 @@ package struct WebhookFormat: Sendable {
     private let key: AuthenticationKey?
 
     package init(of webhook: WebhookRecord, region: String) {
-        let token = webhook.token
+        let token = webhook.token.text.revealed
         self.region = region
         // As in MinIO, a token of two words brings its own scheme.
         self.authorization = token.isEmpty ? nil : SecretText(token.contains(" ") ? token : "Bearer " + token)
-        self.key = Self.key(in: webhook.signingSecret).map(AuthenticationKey.init)
+        self.key = Self.key(in: webhook.signingSecret.text.revealed).map(AuthenticationKey.init)
     }
 
     package static func signingSecret(ofKey key: [UInt8]) -> String {

@@ -43,15 +43,13 @@ package final class WebhookDirectory: Sendable {
 
     private var now: MonotonicInstant { self.metadata.environment.time.now }
 
-    /// All webhooks with plain secrets, as they were at some instant during the call.
+    /// All webhooks with their secrets in clear text, as they were at some instant during the call.
     package func read() async throws(ClusterError) -> [String: WebhookRecord] {
-        let body = try await self.metadata.read(.accessKeys).body
-        let stored = try self.metadata.records.decoding(.accessKeys) {
-            try AccessKeysRecord(body: body)
-        }.webhooks
-        let plain = stored.compactMapValues { $0.decrypted(with: self.metadata.keyring.keys) }
-        guard plain.count == stored.count else { throw ClusterError(.keyUnavailable) }
-        return plain.merging(self.settings.fixedWebhooks) { _, fixed in fixed }
+        self.metadata.clusterFormat < .second ? self.settings.fixedWebhooks : try await self.readRegister()
+    }
+
+    private func readRegister() async throws(ClusterError) -> [String: WebhookRecord] {
+        try await self.metadata.servers().webhooks.merging(self.settings.fixedWebhooks) { _, fixed in fixed }
     }
 
     /// Makes the next delivery read the webhooks again.
@@ -77,7 +75,8 @@ package final class WebhookDirectory: Sendable {
 
     private func refresh() async {
         let began = self.now
-        guard let records = try? await self.read() else { return }
+        // A subscription exists, so all members know the register, even if this node has yet to learn that.
+        guard let records = try? await self.readRegister() else { return }
         var channels = self.cache.withLock { $0.channels }.filter {
             records[$0.key] == $0.value.record
         }

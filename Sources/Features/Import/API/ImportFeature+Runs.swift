@@ -135,8 +135,8 @@ extension ImportFeature {
                 editor.keys.map(\.id) == record.keys.map(\.id)
             else { throw AdminError(.conflict, "keys or users have changed meanwhile: repeat the command") }
             editor.keys += keys
-            editor.remotes[name]?.importedNames = Set(remote.importedNames + found.report.users + found.report.keys)
-                .sorted()
+            let earlier = editor.imports[name]?.names ?? []
+            editor.imports[name] = ImportedNames(Set(earlier + found.report.users + found.report.keys).sorted())
             editor.identities.policies = found.identities.policies
             editor.identities.users = found.identities.users
             editor.identities.groups = found.identities.groups

@@ -57,6 +57,8 @@ struct UserImport {
     private let remote: (name: String, record: RemoteRecord)
     private let roster: KeyRoster
     private let presentKeys: [AccessKey]
+    /// The users and keys of earlier imports from this remote.
+    private let importedNames: [String]
     /// The name here of each policy that could be taken over.
     private var policyNames: [String: String] = [:]
     /// The users here that stand for users of MinIO, including those of an earlier import.
@@ -73,6 +75,7 @@ struct UserImport {
         self.remote = remote
         self.roster = KeyRoster(settings, record)
         self.presentKeys = record.keys
+        self.importedNames = record.imports[remote.name]?.names ?? []
         self.identities = record.identities
         for (name, document) in export.policies.sortedByName {
             self.addPolicy(name, document: document)
@@ -115,7 +118,7 @@ struct UserImport {
 
     /// Names the keys of earlier imports that still work here, but no longer in MinIO.
     private mutating func warnAboutRevokedKeys() {
-        let imported = Set(self.remote.record.importedNames)
+        let imported = Set(self.importedNames)
         for key in self.presentKeys
         where imported.contains(key.id) && key.expiry != Self.longAgo
             && self.identities.users[key.user.name]?.isDisabled != true
@@ -264,7 +267,7 @@ struct UserImport {
     }
 
     private func checkIsNew(_ name: String) throws(AdminError) {
-        if self.remote.record.importedNames.contains(name) {
+        if self.importedNames.contains(name) {
             throw AdminError(.conflict, "it was imported before, and stays as it is here")
         }
     }

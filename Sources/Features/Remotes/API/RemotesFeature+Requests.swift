@@ -10,7 +10,7 @@ package import StoreModel
 extension RemotesFeature {
     func remotes() async throws -> RemoteList {
         RemoteList(
-            remotes: try await self.store.accessKeys().remotes.sortedByName.map {
+            remotes: try await self.store.servers().remotes.sortedByName.map {
                 RemoteDocument(name: $0.key, $0.value).withoutSecrets
             }
         )
@@ -20,7 +20,7 @@ extension RemotesFeature {
     func add(_ document: RemoteDocument) async throws -> RemoteDocument {
         var document = document
         var remote = try RemoteRecord(checking: document)
-        try await self.store.accessKeys().remotes[document.name]?.checkAddress(of: remote, named: document.name)
+        try await self.store.servers().remotes[document.name]?.checkAddress(of: remote, named: document.name)
         if let region = try await self.connector.client(of: remote).check() {
             document.region = document.region ?? region
             remote = try RemoteRecord(checking: document)
@@ -34,16 +34,15 @@ extension RemotesFeature {
 
     package func set(_ remote: RemoteRecord, named name: String) async throws {
         let stored = try await self.store.protected(remote)
-        try await self.access.change { editor in
-            try editor.remotes[name]?.checkAddress(of: remote, named: name)
-            let imported = editor.remotes.updateValue(stored, forKey: name)?.importedNames
-            editor.remotes[name]?.importedNames = imported ?? []
+        try await self.changeRemotes { remotes in
+            try remotes[name]?.checkAddress(of: remote, named: name)
+            remotes[name] = stored
         }
     }
 
     /// What the deletion of a remote would do to a bucket that uses it; nil if none does.
     func use(ofRemote name: String) async throws -> String? {
-        guard try await self.store.accessKeys().remotes[name] != nil else { return nil }
+        guard try await self.store.servers().remotes[name] != nil else { return nil }
         let listing = self.store.metadata.listing()
         for (bucket, record) in try await listing.buckets(keeping: [.upstream, .replication]) {
             if let upstream = record.settings.upstream, upstream.remote == name, upstream.state == .open {
@@ -58,11 +57,22 @@ extension RemotesFeature {
     }
 
     func deleteRemote(_ name: String) async throws {
-        try await self.access.change {
-            guard $0.remotes.removeValue(forKey: name) != nil else {
-                throw Self.absent(remote: name)
-            }
+        try await self.changeRemotes {
+            guard $0.removeValue(forKey: name) != nil else { throw Self.absent(remote: name) }
         }
+        // If this second change is lost, a later remote of this name only imports fewer users.
+        if try await self.store.accessKeys().imports[name] != nil {
+            try await self.access.change { $0.imports[name] = nil }
+        }
+    }
+
+    private func changeRemotes(_ edit: @escaping @Sendable (inout [String: RemoteRecord]) throws -> Void) async throws {
+        try await self.access.changeServers(
+            \.remotes,
+            kind: "remotes",
+            shownAs: RemoteDocument.init(name:_:),
+            edit: edit
+        )
     }
 
     func buckets(ofRemote name: String) async throws -> RemoteBucketList {
@@ -77,7 +87,7 @@ extension RemotesFeature {
     }
 
     package func remote(_ name: String) async throws -> RemoteRecord {
-        guard let remote = try await self.store.accessKeys().remotes[name] else {
+        guard let remote = try await self.store.servers().remotes[name] else {
             throw Self.absent(remote: name)
         }
         return remote

@@ -30,7 +30,7 @@ package struct ReplicationBacklog: Sendable {
         package var error: String? { self.unreadable.map(Self.error(ofUnreadable:)) }
 
         static func error(ofUnreadable key: ObjectKey) -> String {
-            "the record of the key \(key.description.debugDescription) cannot be read, so deletions wait (see: triolet status)"
+            "the record of the key \(key.description.debugDescription) cannot be read, so deletions wait"
         }
 
         package init() {}

@@ -53,8 +53,9 @@ struct SalvageCommand: AsyncParsableCommand {
         if let to, let folder = target as? FolderTarget {
             let settings = SettingsDocument(
                 salvage.accessKeys,
-                salvage.buckets.map { ($0.name, $0.record.settings) },
-                salvage.quotas
+                servers: salvage.servers,
+                buckets: salvage.buckets.map { ($0.name, $0.record.settings) },
+                quotas: salvage.quotas
             )
             try settings.write(to: to + "/settings.json")
             folder.finish()

@@ -50,7 +50,7 @@ extension Inspection {
             case .manifest(let manifest):
                 guard let record = try? ManifestRecord(decoding: body), record.state == .sealed else { continue }
                 usage.ownedBytes += Int64(record.segments.filter { $0.manifest == manifest }.bytes ?? 0)
-            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
+            case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers: break
             }
         }
         usage.uploads = Int64(open.count)

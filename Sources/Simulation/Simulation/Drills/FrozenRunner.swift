@@ -112,7 +112,7 @@ struct FrozenRunner: Sendable {
             var settings = BucketSettings()
             settings[.upstream] = Upstream(remote: "old", bucket: "old", includesVersions: false, isLive: false).encoded
             let remote = try await coordinator.protected(SimulatedRemote.record)
-            try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }
+            try await coordinator.changeServers { $0.remotes["old"] = remote }
             try await self.drill.cluster.features(of: coordinator).imports.begin(self.source.bucket, settings: settings)
         }
     }

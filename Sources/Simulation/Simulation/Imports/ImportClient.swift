@@ -63,7 +63,7 @@ final class ImportClient: Sendable {
         settings[.replication] = self.cluster.subscribing()[.replication]
         return await self.execute("begin the move") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
-            try await coordinator.changeAccessKeys { $0.remotes["old"] = remote }
+            try await coordinator.changeServers { $0.remotes["old"] = remote }
             try await self.cluster.features(of: coordinator).imports.begin(Self.bucket, settings: settings)
             try await self.cluster.features(of: coordinator).imports.name(self.unlisted, in: Self.bucket)
         } != nil

@@ -103,7 +103,7 @@ final class PointClient: Sendable {
         ] {
             let created = await site.attempt("points: create the bucket") { coordinator in
                 let record = try await coordinator.protected(SimulatedRemote.record)
-                try await coordinator.changeAccessKeys { $0.remotes[remote] = record }
+                try await coordinator.changeServers { $0.remotes[remote] = record }
                 do { try await coordinator.createBucket(Self.bucket, settings: settings) } catch let error
                     as ClusterError where error.code == .bucketAlreadyOwned
                 {}

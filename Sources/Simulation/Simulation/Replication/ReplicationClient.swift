@@ -77,7 +77,7 @@ final class ReplicationClient: Sendable {
         settings[.lifecycle] = LifecycleRules([rule]).encoded
         return await self.execute("create the bucket") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
-            try await coordinator.changeAccessKeys { $0.remotes[SimulatedTarget.remote] = remote }
+            try await coordinator.changeServers { $0.remotes[SimulatedTarget.remote] = remote }
             var other = settings
             other[.replication] = SimulatedTarget.rules.encoded
             for (name, settings) in [(Self.bucket, settings), (Self.otherBucket, other)] {

@@ -40,7 +40,7 @@ struct UsageTable: Hashable, Sendable, BinaryRecord {
         case .manifest: self.partitions[index].manifests += usage
         case .deadLetter(let event):
             add(to: &self.partitions[index].objects[event.subscription.account])
-        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: break
+        case .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers: break
         }
     }
 

@@ -82,7 +82,8 @@ struct EraseTests {
                 let left = cluster.keys(at: index).filter {
                     switch $0 {
                     case .object, .upload, .part, .manifest: true
-                    case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys: false
+                    case .deadLetter, .bucket, .layout, .accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers:
+                        false
                     }
                 }
                 #expect(left.isEmpty, "node \(index)")

@@ -93,7 +93,7 @@ struct UndecodableRecordTests {
         try Self.run { cluster in
             _ = try await cluster[0].put(1, of: cluster[0].createUpload(object("u")), content(10))
             await cluster.wait()
-            for key in cluster.keys(at: 0) + [.accessKeys, .quotas, .jobs, .signOuts, .clusterKeys] {
+            for key in cluster.keys(at: 0) + [.accessKeys, .quotas, .jobs, .signOuts, .clusterKeys, .servers] {
                 let before = try await cluster[1].metadata.read(key).body
                 let error = await code {
                     _ = try await cluster[0].metadata.writer.change(key, Write(body: [0xFF]))

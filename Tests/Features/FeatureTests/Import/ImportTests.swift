@@ -58,7 +58,7 @@ struct ImportTests {
                     await node.coordinator.membership.raiseFormat()
                     node.start([node.composed.features.jobWorker(authority: AllRights())])
                 }
-                try await cluster[0].changeAccessKeys { $0.remotes["old"] = SimulatedRemote.record }
+                try await cluster[0].changeServers { $0.remotes["old"] = SimulatedRemote.record }
                 var settings = BucketSettings(versioning: hasVersions ? .enabled : .never)
                 settings[.upstream] =
                     Upstream(remote: "old", bucket: "b", includesVersions: hasVersions, isLive: isLive).encoded

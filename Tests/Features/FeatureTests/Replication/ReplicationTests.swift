@@ -131,7 +131,7 @@ struct ReplicationTests {
                 target.ids.withLock { $0[photos] = id }
                 connector.target.withLock { $0 = target }
                 await cluster.warmUp()
-                try await cluster[0].changeAccessKeys { $0.remotes[SimulatedTarget.remote] = SimulatedRemote.record }
+                try await cluster[0].changeServers { $0.remotes[SimulatedTarget.remote] = SimulatedRemote.record }
                 try await body(cluster, target)
             }
         )
