@@ -49,8 +49,8 @@ extension WriteCondition: BinaryRecord {
             writer.write(UInt8(3))
             writer.write(expected.isRequired)
             writer.writeOptional(expected.etag) { $0.writeString($1) }
-            writer.writeOptional(expected.size) { $0.write($1) }
-            writer.writeOptional(expected.modifiedSeconds) { $0.write($1) }
+            writer.writeOptional(expected.size)
+            writer.writeOptional(expected.modifiedSeconds)
         case .changed(let generations):
             writer.write(UInt8(5))
             writer.write(generations: generations)
@@ -59,10 +59,10 @@ extension WriteCondition: BinaryRecord {
             id.encode(into: &writer)
         case .newest(let id):
             writer.write(UInt8(6))
-            writer.writeOptional(id) { $1.encode(into: &$0) }
+            writer.writeOptional(id)
         case .unchanged(let version):
             writer.write(UInt8(4))
-            writer.writeOptional(version) { $1.encode(into: &$0) }
+            writer.writeOptional(version)
         }
     }
 }
@@ -106,7 +106,7 @@ extension PutChange.Request: BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         self.attempt.encode(into: &writer)
         self.began.encode(into: &writer)
-        writer.writeOptional(self.kind == .put ? nil : self.effect) { $1.encode(into: &$0) }
+        writer.writeOptional(self.kind == .put ? nil : self.effect)
     }
 }
 
@@ -121,7 +121,7 @@ extension PutChange: ForwardableChange {
     package func encode(into writer: inout ByteWriter) {
         self.condition.encode(into: &writer)
         self.version.encode(into: &writer)
-        writer.writeOptional(self.request) { $1.encode(into: &$0) }
+        writer.writeOptional(self.request)
     }
 }
 
@@ -204,7 +204,7 @@ extension DeleteChange: ForwardableChange {
         }
         self.deletion.encode(into: &writer)
         self.now.encode(into: &writer)
-        writer.writeOptional(self.attempt) { $1.encode(into: &$0) }
+        writer.writeOptional(self.attempt)
     }
 }
 

@@ -44,7 +44,7 @@ package enum ReplicaRow: Hashable, Sendable, BinaryRecord {
             writer.write(UInt8(1))
             promised.encode(into: &writer)
             accepted.encode(into: &writer)
-            writer.writeOptional(value) { $1.encode(into: &$0) }
+            writer.writeOptional(value)
         }
     }
 }

@@ -44,7 +44,7 @@ extension RegisterRequest: BinaryRecord {
             writer.write(UInt8(2))
             ballot.encode(into: &writer)
             writer.write(generation)
-            writer.writeOptional(next) { $1.encode(into: &$0) }
+            writer.writeOptional(next)
             value.encode(into: &writer)
         case .read:
             writer.write(UInt8(3))

@@ -61,12 +61,12 @@ package struct RowBallot: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.row = try reader.readBytes(limit: RegisterKey.longestRow)
-        self.accepted = try reader.readOptional(Ballot.init(from:))
+        self.accepted = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.writeBytes(self.row)
-        writer.writeOptional(self.accepted) { $1.encode(into: &$0) }
+        writer.writeOptional(self.accepted)
     }
 
     /// The order of a page: by range, then by key.
@@ -93,13 +93,13 @@ package struct BallotPage: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.rows = try reader.readList(limit: Self.rowsMax, RowBallot.init(from:))
+        self.rows = try reader.readList(limit: Self.rowsMax)
         self.isTruncated = try reader.readBool()
         guard !self.isTruncated || !self.rows.isEmpty else { throw .invalid("empty page") }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeList(self.rows) { $1.encode(into: &$0) }
+        writer.writeList(self.rows)
         writer.write(self.isTruncated)
     }
 }

@@ -60,7 +60,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.key = try RegisterKey(from: &reader)
         self.generation = try reader.read()
         self.deadline = try reader.read()
-        self.ceiling = try reader.readOptional(Ballot.init(from:))
+        self.ceiling = try reader.readOptional()
         let tag: UInt8 = try reader.read()
         guard (1...16).contains(tag) else { throw .unknownTag(tag) }
         let flags = tag - 1
@@ -81,7 +81,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.key.encode(into: &writer)
         writer.write(self.generation)
         writer.write(self.deadline)
-        writer.writeOptional(self.ceiling) { $1.encode(into: &$0) }
+        writer.writeOptional(self.ceiling)
         var tag = self.kind.rawValue
         if self.closed > 0 { tag += 2 }
         if self.marksOrigin { tag += 4 }

@@ -23,14 +23,14 @@ package struct ChunkPiece: Hashable, Sendable, BinaryRecord {
         let upper = Int(try reader.read(UInt32.self))
         guard lower < upper, upper <= Limit.chunkBytes else { throw .invalid("piece of a chunk") }
         self.range = lower..<upper
-        self.sources = try reader.readList(limit: Limit.nodes, NodeID.init(from:))
+        self.sources = try reader.readList(limit: Limit.nodes)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.source.encode(into: &writer)
         writer.write(UInt32(self.range.lowerBound))
         writer.write(UInt32(self.range.upperBound))
-        writer.writeList(self.sources) { $1.encode(into: &$0) }
+        writer.writeList(self.sources)
     }
 }
 
@@ -55,13 +55,13 @@ package struct ComposeRequest: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.target = try ChunkName(from: &reader)
-        self.pieces = try reader.readList(limit: Self.piecesMax, ChunkPiece.init(from:))
+        self.pieces = try reader.readList(limit: Self.piecesMax)
         guard Self.areValid(self.pieces) else { throw .invalid("pieces of a chunk") }
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.target.encode(into: &writer)
-        writer.writeList(self.pieces) { $1.encode(into: &$0) }
+        writer.writeList(self.pieces)
     }
 
     /// Whether the pieces fit into one chunk.

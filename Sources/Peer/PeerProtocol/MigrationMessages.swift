@@ -87,12 +87,12 @@ package struct InstallRequest: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.partition = try PartitionID(from: &reader)
-        self.rows = try reader.readList(limit: HeldRowsRequest.keysMax, InstalledRow.init(from:))
+        self.rows = try reader.readList(limit: HeldRowsRequest.keysMax)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.partition.encode(into: &writer)
-        writer.writeList(self.rows) { $1.encode(into: &$0) }
+        writer.writeList(self.rows)
     }
 }
 
@@ -114,13 +114,13 @@ package struct FencePage: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.fences = try reader.readList(limit: Self.fencesMax, BucketFence.init(from:))
+        self.fences = try reader.readList(limit: Self.fencesMax)
         self.isTruncated = try reader.readBool()
         guard !self.isTruncated || !self.fences.isEmpty else { throw .invalid("empty page") }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeList(self.fences) { $1.encode(into: &$0) }
+        writer.writeList(self.fences)
         writer.write(self.isTruncated)
     }
 }

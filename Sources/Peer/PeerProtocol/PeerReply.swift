@@ -81,7 +81,7 @@ extension PeerReply {
             failure.encode(into: &writer)
         case .digests(let digests):
             kind = .digestList
-            writer.writeList(digests) { $1.encode(into: &$0) }
+            writer.writeList(digests)
         case .ballots(let page):
             kind = .ballotPage
             page.encode(into: &writer)
@@ -90,7 +90,7 @@ extension PeerReply {
             writer.writeList(rows) { $0.write($1) }
         case .chunkNames(let names):
             kind = .chunkNames
-            writer.writeList(names) { $1.encode(into: &$0) }
+            writer.writeList(names)
         case .scrubbed(let page):
             kind = .scrubPage
             page.encode(into: &writer)
@@ -99,7 +99,7 @@ extension PeerReply {
             chunk.encode(into: &writer)
         case .heldRows(let rows):
             kind = .heldRowList
-            writer.writeList(rows) { $1.encode(into: &$0) }
+            writer.writeList(rows)
         case .installed(let outcomes):
             kind = .installed
             writer.writeList(outcomes) { $0.write($1) }
@@ -117,7 +117,7 @@ extension PeerReply {
             start.encode(into: &writer)
         case .usage(let sizes):
             kind = .usageList
-            writer.writeList(sizes) { $1.encode(into: &$0) }
+            writer.writeList(sizes)
         case .batch(let replies):
             kind = .batchReply
             writer.writeList(replies) { $0.writeOptional($1) { $1.encodeInBatch(into: &$0) } }

@@ -114,35 +114,35 @@ extension PeerRequest {
         case .rebuildChunks(let request): request.encode(into: &writer)
         case .dropManifest(let manifest, let kept):
             manifest.encode(into: &writer)
-            writer.writeList(kept) { $1.encode(into: &$0) }
+            writer.writeList(kept)
         case .pushLayout(let layout): layout.encode(into: &writer)
         case .describe, .format, .clock, .idleTime: break
         case .redundancy(let request): request.encode(into: &writer)
-        case .digests(let partition): writer.writeOptional(partition) { $1.encode(into: &$0) }
+        case .digests(let partition): writer.writeOptional(partition)
         case .ballots(let request): request.encode(into: &writer)
-        case .compareRows(let rows): writer.writeList(rows) { $1.encode(into: &$0) }
+        case .compareRows(let rows): writer.writeList(rows)
         case .announce(let start, let previous):
             start.encode(into: &writer)
-            writer.writeOptional(previous) { $1.encode(into: &$0) }
+            writer.writeOptional(previous)
         case .inFlight(let operation): operation.encode(into: &writer)
         case .heartbeat(let heartbeat): heartbeat.encode(into: &writer)
         case .haveChunks(let names), .dropCopies(let names):
-            writer.writeList(names) { $1.encode(into: &$0) }
+            writer.writeList(names)
         case .listChunks(let after, let limit):
             precondition((1...Limit.chunkNames).contains(limit))
-            writer.writeOptional(after) { $1.encode(into: &$0) }
+            writer.writeOptional(after)
             writer.write(UInt32(limit))
         case .scrubChunks(let request): request.encode(into: &writer)
         case .heldRows(let request): request.encode(into: &writer)
         case .install(let request): request.encode(into: &writer)
-        case .fences(let bucket): writer.writeOptional(bucket) { $1.encode(into: &$0) }
-        case .raiseFences(let fences): writer.writeList(fences) { $1.encode(into: &$0) }
+        case .fences(let bucket): writer.writeOptional(bucket)
+        case .raiseFences(let fences): writer.writeList(fences)
         case .floors(let partition): partition.encode(into: &writer)
         case .raiseFloors(let partition, let floors):
             partition.encode(into: &writer)
             floors.encode(into: &writer)
         case .change(let request): request.encode(into: &writer)
-        case .usage(let buckets): writer.writeList(buckets) { $1.encode(into: &$0) }
+        case .usage(let buckets): writer.writeList(buckets)
         case .batch(let requests): writer.writeList(requests) { $1.encodeInBatch(into: &$0) }
         case .admin(let bytes): writer.writeBytes(bytes)
         }

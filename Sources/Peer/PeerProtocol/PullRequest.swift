@@ -35,13 +35,13 @@ package struct PullRequest: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.source = try ChunkName(from: &reader)
         self.target = try ChunkName(from: &reader)
-        self.sources = try reader.readList(limit: Limit.nodes, NodeID.init(from:))
+        self.sources = try reader.readList(limit: Limit.nodes)
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.source.encode(into: &writer)
         self.target.encode(into: &writer)
-        writer.writeList(self.sources) { $1.encode(into: &$0) }
+        writer.writeList(self.sources)
     }
 }
 
@@ -58,12 +58,12 @@ package struct NodeDescription: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.node = try LayoutNode(from: &reader)
-        self.layout = try reader.readOptional(LayoutRecord.init(from:))
+        self.layout = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.node.encode(into: &writer)
-        writer.writeOptional(self.layout) { $1.encode(into: &$0) }
+        writer.writeOptional(self.layout)
     }
 }
 

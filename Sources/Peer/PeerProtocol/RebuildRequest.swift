@@ -77,7 +77,7 @@ package struct RebuildRequest: Hashable, Sendable, BinaryRecord {
         }
         writer.writeList(self.sources.sorted { $0.key < $1.key }) { writer, source in
             writer.write(UInt8(source.key))
-            writer.writeList(source.value) { $1.encode(into: &$0) }
+            writer.writeList(source.value)
         }
     }
 }

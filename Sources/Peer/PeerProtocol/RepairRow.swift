@@ -48,7 +48,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
         guard version == Self.version else { throw .unsupportedVersion(version) }
-        self.fullSurvey = try reader.readOptional(Survey.init(from:))
+        self.fullSurvey = try reader.readOptional()
         self.isScrubForced = try reader.readBool()
         self.isScrubPending = try reader.readBool()
         self.count = try reader.readOptional { reader throws(RecordError) in
@@ -57,7 +57,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         self.unrepaired = Set(try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:)))
         self.urgent = Set(try reader.readList(limit: PartitionID.all.count, PartitionID.init(from:)))
         self.copiesLeft = try reader.read()
-        self.handoffPosition = try reader.readOptional(ChunkName.init(from:))
+        self.handoffPosition = try reader.readOptional()
         let positions = try reader.readList(limit: 256) { reader throws(RecordError) in
             (try reader.read(UInt8.self), try reader.readBytes(limit: ScanRequest.longestMarker))
         }
@@ -66,7 +66,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.version)
-        writer.writeOptional(self.fullSurvey) { $1.encode(into: &$0) }
+        writer.writeOptional(self.fullSurvey)
         writer.write(self.isScrubForced)
         writer.write(self.isScrubPending)
         writer.writeOptional(self.count) { writer, count in
@@ -76,7 +76,7 @@ package struct RepairRecord: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.unrepaired.sorted()) { $1.encode(into: &$0) }
         writer.writeList(self.urgent.sorted()) { $1.encode(into: &$0) }
         writer.write(self.copiesLeft)
-        writer.writeOptional(self.handoffPosition) { $1.encode(into: &$0) }
+        writer.writeOptional(self.handoffPosition)
         writer.writeList(self.orphanPositions.sorted { $0.key < $1.key }) { writer, position in
             writer.write(position.key)
             writer.writeBytes(position.value)

@@ -210,13 +210,13 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             writer.writeBytes(prefix)
         case .revised(let bucket):
             writer.write(UInt8(17))
-            writer.writeOptional(bucket) { $1.encode(into: &$0) }
+            writer.writeOptional(bucket)
         case .outboxes(let bucket):
             writer.write(UInt8(22))
-            writer.writeOptional(bucket) { $1.encode(into: &$0) }
+            writer.writeOptional(bucket)
         case .deadLetters(let subscription):
             writer.write(UInt8(23))
-            writer.writeOptional(subscription) { $1.encode(into: &$0) }
+            writer.writeOptional(subscription)
         case .unreplicated(let bucket, let failed):
             writer.write(UInt8(24))
             bucket.encode(into: &writer)
@@ -326,14 +326,14 @@ package struct ScanPage: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.rows = try reader.readList(limit: Limit.scanRows, ScannedRow.init(from:))
+        self.rows = try reader.readList(limit: Limit.scanRows)
         self.next = try reader.readOptional { reader throws(RecordError) in
             try reader.readBytes(limit: ScanRequest.longestMarker)
         }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeList(self.rows) { $1.encode(into: &$0) }
+        writer.writeList(self.rows)
         writer.writeOptional(self.next) { $0.writeBytes($1) }
     }
 }

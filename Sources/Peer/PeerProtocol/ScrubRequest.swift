@@ -70,6 +70,6 @@ package struct ScrubbedPage: Hashable, Sendable, BinaryRecord {
         writer.write(self.isLast)
         writer.write(self.passBytes)
         writer.write(self.totalBytes)
-        writer.writeList(self.damaged) { $1.encode(into: &$0) }
+        writer.writeList(self.damaged)
     }
 }

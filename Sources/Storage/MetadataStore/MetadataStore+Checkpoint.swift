@@ -24,7 +24,7 @@ private struct Checkpoint: BinaryRecord {
 
     init(from reader: inout ByteReader) throws(RecordError) {
         self.incarnation = try reader.read()
-        self.scrubbed = try reader.readOptional(HybridTime.init(from:))
+        self.scrubbed = try reader.readOptional()
         self.digests = try reader.readList(limit: PartitionID.all.count) { reader throws(RecordError) in
             let partition = try PartitionID(from: &reader)
             var ranges = [RowDigest](repeating: .none, count: RowDigest.ranges)
@@ -35,14 +35,14 @@ private struct Checkpoint: BinaryRecord {
             }
             return (partition, ranges)
         }
-        self.usage = try reader.readOptional(UsageTable.init(from:))
-        self.suspects = try reader.readList(limit: SuspectRecords.countMax, RegisterKey.init(from:))
+        self.usage = try reader.readOptional()
+        self.suspects = try reader.readList(limit: SuspectRecords.countMax)
         guard try reader.read(UInt8.self) == Self.version else { throw .invalid("checkpoint") }
     }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(self.incarnation)
-        writer.writeOptional(self.scrubbed) { $1.encode(into: &$0) }
+        writer.writeOptional(self.scrubbed)
         writer.writeList(self.digests) { writer, digest in
             digest.partition.encode(into: &writer)
             writer.writeList(digest.ranges.indices.filter { digest.ranges[$0] != .none }) {
@@ -50,8 +50,8 @@ private struct Checkpoint: BinaryRecord {
                 digest.ranges[$1].encode(into: &$0)
             }
         }
-        writer.writeOptional(self.usage) { $1.encode(into: &$0) }
-        writer.writeList(self.suspects) { $1.encode(into: &$0) }
+        writer.writeOptional(self.usage)
+        writer.writeList(self.suspects)
         writer.write(Self.version)
     }
 }

@@ -39,7 +39,7 @@ package struct StripeTable: Hashable, Sendable, BinaryRecord {
         guard version == Self.version else { throw .unsupportedVersion(version) }
         self.code = try ErasureCode(from: &reader)
         self.row = Int(try reader.read(UInt8.self))
-        self.headers = try reader.readList(limit: self.code.data, ChunkHeader.init(from:))
+        self.headers = try reader.readList(limit: self.code.data)
         guard self.row < self.code.parity, !self.headers.isEmpty,
             self.headers.allSatisfy({ $0.table.count <= ErasureCode.chunkBlocksMax })
         else { throw .invalid("stripe table") }
@@ -49,7 +49,7 @@ package struct StripeTable: Hashable, Sendable, BinaryRecord {
         writer.write(Self.version)
         self.code.encode(into: &writer)
         writer.write(UInt8(self.row))
-        writer.writeList(self.headers) { $1.encode(into: &$0) }
+        writer.writeList(self.headers)
     }
 
     /// Bytes of parity in each parity chunk: the stored bytes of the longest data chunk.

@@ -89,7 +89,7 @@ package final class FeedContext: Sendable, BinaryRecord {
         self.sender = try EventSender(from: &reader)
         self.time = try HybridTime(from: &reader)
         self.isCopy = try reader.readBool()
-        self.replication = try reader.readOptional(ReplicationContext.init(from:))
+        self.replication = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -100,6 +100,6 @@ package final class FeedContext: Sendable, BinaryRecord {
         self.sender.encode(into: &writer)
         self.time.encode(into: &writer)
         writer.write(self.isCopy)
-        writer.writeOptional(self.replication) { $1.encode(into: &$0) }
+        writer.writeOptional(self.replication)
     }
 }

@@ -74,7 +74,7 @@ package struct ReplicationContext: Sendable, BinaryRecord {
         self.ordersDeletions = try reader.readBool()
         self.hasVersions = try reader.readBool()
         self.scope = try ReplicationScope(from: &reader)
-        self.origin = try reader.readOptional(CopyOrigin.init(from:))
+        self.origin = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -83,7 +83,7 @@ package struct ReplicationContext: Sendable, BinaryRecord {
         writer.write(self.ordersDeletions)
         writer.write(self.hasVersions)
         self.scope.encode(into: &writer)
-        writer.writeOptional(self.origin) { $1.encode(into: &$0) }
+        writer.writeOptional(self.origin)
     }
 }
 

@@ -48,7 +48,7 @@ package struct Copyset: Hashable, Comparable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(self.needed))
-        writer.writeList(self.holders) { $0.writeList($1) { $1.encode(into: &$0) } }
+        writer.writeList(self.holders) { $0.writeList($1) }
     }
 
     package static func < (left: Self, right: Self) -> Bool {

@@ -53,8 +53,8 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
         }
         self.writes = Dictionary(writes, uniquingKeysWith: max)
         self.overdueCopies = try reader.read()
-        self.lastSurvey = try reader.readOptional(Survey.init(from:))
-        self.fullSurvey = try reader.readOptional(Survey.init(from:))
+        self.lastSurvey = try reader.readOptional()
+        self.fullSurvey = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -70,7 +70,7 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
             $0.write($1.value)
         }
         writer.write(self.overdueCopies)
-        writer.writeOptional(self.lastSurvey) { $1.encode(into: &$0) }
-        writer.writeOptional(self.fullSurvey) { $1.encode(into: &$0) }
+        writer.writeOptional(self.lastSurvey)
+        writer.writeOptional(self.fullSurvey)
     }
 }

@@ -48,7 +48,7 @@ package struct ArchivePage: Hashable, Sendable, BinaryRecord {
         self.key.encode(into: &writer)
         switch self.entries {
         case .versions(let versions): writer.writeNumbered(versions)
-        case .pages(let pages): writer.writeList(pages) { $1.encode(into: &$0) }
+        case .pages(let pages): writer.writeList(pages)
         }
     }
 

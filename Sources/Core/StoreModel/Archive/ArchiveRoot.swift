@@ -42,7 +42,7 @@ package struct ArchiveRoot: Hashable, Sendable, BinaryRecord {
         writer.write(self.last)
         writer.write(self.created)
         writer.write(self.delay)
-        writer.writeList(self.pages) { $1.encode(into: &$0) }
+        writer.writeList(self.pages)
         self.masks.encode(into: &writer)
         self.totals.encode(into: &writer)
     }

@@ -106,7 +106,7 @@ package struct AccessList: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.owner = try reader.readString(limit: Self.ownerBytes)
         self.isOwnerLimited = try reader.readBool()
-        self.grants = try reader.readList(limit: Limit.grants, Grant.init(from:))
+        self.grants = try reader.readList(limit: Limit.grants)
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -114,6 +114,6 @@ package struct AccessList: Hashable, Sendable, BinaryRecord {
         assert(self.grants.count <= Limit.grants, "Grants are bounded.")
         writer.writeString(self.owner)
         writer.write(self.isOwnerLimited)
-        writer.writeList(self.grants) { $1.encode(into: &$0) }
+        writer.writeList(self.grants)
     }
 }

@@ -84,9 +84,9 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.created.encode(into: &writer)
         self.settings.encode(into: &writer)
         guard self.formatVersion == 5 else { return }
-        writer.writeOptional(self.origin) { $1.encode(into: &$0) }
+        writer.writeOptional(self.origin)
         writer.write(self.deletedSnapshots)
-        writer.writeList(self.snapshots) { $1.encode(into: &$0) }
+        writer.writeList(self.snapshots)
         writer.writeOptional(self.freeze)
         writer.writeOptional(self.undecidedBelow)
     }

@@ -125,7 +125,7 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
         guard let versioning = Versioning(rawValue: tag) else { throw .unknownTag(tag) }
         self.versioning = versioning
         self.access = try AccessList(from: &reader)
-        self.documents = try reader.readList(limit: BucketDocument.Kind.allCases.count, BucketDocument.init(from:))
+        self.documents = try reader.readList(limit: BucketDocument.Kind.allCases.count)
         guard Self.areOrdered(self.documents) else { throw .invalid("order of documents") }
     }
 
@@ -136,7 +136,7 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.versioning.rawValue)
         self.access.encode(into: &writer)
-        writer.writeList(self.documents) { $1.encode(into: &$0) }
+        writer.writeList(self.documents)
     }
 }
 

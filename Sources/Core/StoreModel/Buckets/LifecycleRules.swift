@@ -23,7 +23,7 @@ package struct LifecycleRules: Hashable, Sendable, BinaryRecord {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
         self.variesByStorageClass = try reader.readBool()
-        self.rules = try reader.readList(limit: Limit.lifecycleRules, LifecycleRule.init(from:))
+        self.rules = try reader.readList(limit: Limit.lifecycleRules)
         guard Set(self.rules.lazy.map(\.id).map(ExactText.init)).count == self.rules.count else {
             throw .invalid("ids of lifecycle rules")
         }
@@ -32,7 +32,7 @@ package struct LifecycleRules: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(1))
         writer.write(self.variesByStorageClass)
-        writer.writeList(self.rules) { $1.encode(into: &$0) }
+        writer.writeList(self.rules)
     }
 }
 
@@ -99,9 +99,9 @@ package struct LifecycleRule: Hashable, Sendable, BinaryRecord {
         guard flags < 2 else { throw .unknownTag(flags) }
         self.isEnabled = flags == 1
         self.filter = try LifecycleFilter(from: &reader)
-        self.expiration = try reader.readOptional(Expiration.init(from:))
-        self.noncurrent = try reader.readOptional(Noncurrent.init(from:))
-        self.abortDays = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.expiration = try reader.readOptional()
+        self.noncurrent = try reader.readOptional()
+        self.abortDays = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -109,9 +109,9 @@ package struct LifecycleRule: Hashable, Sendable, BinaryRecord {
         writer.writeString(self.id)
         writer.write(UInt8(self.isEnabled ? 1 : 0))
         self.filter.encode(into: &writer)
-        writer.writeOptional(self.expiration) { $1.encode(into: &$0) }
-        writer.writeOptional(self.noncurrent) { $1.encode(into: &$0) }
-        writer.writeOptional(self.abortDays) { $0.write($1) }
+        writer.writeOptional(self.expiration)
+        writer.writeOptional(self.noncurrent)
+        writer.writeOptional(self.abortDays)
     }
 }
 
@@ -143,12 +143,12 @@ extension LifecycleRule.Expiration: BinaryRecord {
 extension LifecycleRule.Noncurrent: BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.days = try reader.read()
-        self.kept = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.kept = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.days)
-        writer.writeOptional(self.kept) { $0.write($1) }
+        writer.writeOptional(self.kept)
     }
 }
 
@@ -195,9 +195,9 @@ package struct LifecycleFilter: Hashable, Sendable, BinaryRecord {
         self.prefix = try reader.readOptional { reader throws(RecordError) in
             try reader.readString(limit: Limit.keyBytes)
         }
-        self.tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
-        self.sizeAbove = try reader.readOptional { reader throws(RecordError) in try reader.read() }
-        self.sizeBelow = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.tags = try reader.readList(limit: Limit.objectTags)
+        self.sizeAbove = try reader.readOptional()
+        self.sizeBelow = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -205,8 +205,8 @@ package struct LifecycleFilter: Hashable, Sendable, BinaryRecord {
         assert(self.tags.count <= Limit.objectTags, "No object has more tags.")
         writer.write(self.form.rawValue)
         writer.writeOptional(self.prefix) { $0.writeString($1) }
-        writer.writeList(self.tags) { $1.encode(into: &$0) }
-        writer.writeOptional(self.sizeAbove) { $0.write($1) }
-        writer.writeOptional(self.sizeBelow) { $0.write($1) }
+        writer.writeList(self.tags)
+        writer.writeOptional(self.sizeAbove)
+        writer.writeOptional(self.sizeBelow)
     }
 }

@@ -56,8 +56,8 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         self.subject.encode(into: &writer)
-        writer.writeOptional(self.bytes) { $0.write($1) }
-        writer.writeOptional(self.objects) { $0.write($1) }
+        writer.writeOptional(self.bytes)
+        writer.writeOptional(self.objects)
     }
 
     package var isUnlimited: Bool { !self.limitsSizes && self.buckets == nil }
@@ -95,7 +95,7 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
         writer.write(UInt8(3))
         writer.writeList(self.quotas) { writer, quota in
             quota.encode(into: &writer)
-            writer.writeOptional(quota.buckets) { $0.write($1) }
+            writer.writeOptional(quota.buckets)
         }
     }
 }

@@ -148,6 +148,21 @@ package struct ByteReader: Sendable {
         return elements
     }
 
+    /// Reads a u8 flag, and a record if the flag is set.
+    package mutating func readOptional<Record: BinaryRecord>() throws(RecordError) -> Record? {
+        try self.readBool() ? try Record(from: &self) : nil
+    }
+
+    /// Reads a u8 flag, and a number if the flag is set.
+    package mutating func readOptional<Integer: FixedWidthInteger & UnsignedInteger>() throws(RecordError) -> Integer? {
+        try self.readBool() ? try self.read(Integer.self) : nil
+    }
+
+    /// Reads a u32 count, at most `limit`, and that many records.
+    package mutating func readList<Record: BinaryRecord>(limit: Int) throws(RecordError) -> [Record] {
+        try self.readList(limit: limit, Record.init(from:))
+    }
+
     /// Checks that all bytes have been read.
     package func finish() throws(RecordError) {
         guard self.left == 0 else { throw .trailingBytes(self.left) }

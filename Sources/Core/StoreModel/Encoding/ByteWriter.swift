@@ -44,6 +44,22 @@ package struct ByteWriter: Sendable {
         if let value { write(&self, value) }
     }
 
+    /// Appends a u8 flag, and the record if there is one.
+    package mutating func writeOptional(_ record: (some BinaryRecord)?) {
+        self.write(record != nil)
+        record?.encode(into: &self)
+    }
+
+    /// Appends a u8 flag, and the number if there is one.
+    package mutating func writeOptional(_ number: (some FixedWidthInteger & UnsignedInteger)?) {
+        self.writeOptional(number) { $0.write($1) }
+    }
+
+    /// Appends a u32 count and each record.
+    package mutating func writeList(_ records: some Collection<some BinaryRecord>) {
+        self.writeList(records) { $1.encode(into: &$0) }
+    }
+
     /// Appends a u32 count and each element.
     package mutating func writeList<Element>(
         _ elements: some Collection<Element>,

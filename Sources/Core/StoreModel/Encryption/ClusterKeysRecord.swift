@@ -70,7 +70,7 @@ package struct ClusterKeysRecord: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
-        self.active = try reader.readList(limit: Limit.clusterKeys, KeyVersion.init(from:))
+        self.active = try reader.readList(limit: Limit.clusterKeys)
         self.reports = try reader.readList(limit: Limit.nodes) { reader throws(RecordError) in
             Report(
                 node: try NodeID(from: &reader),
@@ -86,11 +86,11 @@ package struct ClusterKeysRecord: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(1))
-        writer.writeList(self.active) { $1.encode(into: &$0) }
+        writer.writeList(self.active)
         writer.writeList(self.reports) { writer, report in
             report.node.encode(into: &writer)
             writer.writeList(report.ids) { $0.write($1) }
-            writer.writeOptional(report.finished) { $0.write($1) }
+            writer.writeOptional(report.finished)
         }
     }
 

@@ -114,15 +114,15 @@ package struct VersionEncryption: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.key = try WrappedKey(from: &reader)
         self.isPartial = try reader.readBool()
-        self.extent = try reader.readOptional(Extent.init(from:))
-        self.tag = try reader.readOptional(AuthenticationTag.init(from:))
+        self.extent = try reader.readOptional()
+        self.tag = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.key.encode(into: &writer)
         writer.write(self.isPartial)
-        writer.writeOptional(self.extent) { $1.encode(into: &$0) }
-        writer.writeOptional(self.tag) { $1.encode(into: &$0) }
+        writer.writeOptional(self.extent)
+        writer.writeOptional(self.tag)
     }
 }
 

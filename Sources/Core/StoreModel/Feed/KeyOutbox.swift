@@ -18,14 +18,14 @@ package struct PendingChange: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.event = try ChangeEvent(from: &reader)
         self.touched = try HybridTime(from: &reader)
-        self.subscribers = try reader.readList(limit: Limit.subscribers, SubscriberID.init(from:))
+        self.subscribers = try reader.readList(limit: Limit.subscribers)
         guard !self.subscribers.isEmpty else { throw .invalid("subscribers of an event") }
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.event.encode(into: &writer)
         self.touched.encode(into: &writer)
-        writer.writeList(self.subscribers) { $1.encode(into: &$0) }
+        writer.writeList(self.subscribers)
     }
 }
 
@@ -78,14 +78,14 @@ package struct KeyOutbox: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.entries = try reader.readList(limit: Self.entriesMax, PendingChange.init(from:))
-        self.offered = try reader.readOptional(PendingChange.init(from:))
+        self.entries = try reader.readList(limit: Self.entriesMax)
+        self.offered = try reader.readOptional()
         guard !self.isEmpty, self.offered == nil || !self.isFull else { throw .invalid("outbox") }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeList(self.entries) { $1.encode(into: &$0) }
-        writer.writeOptional(self.offered) { $1.encode(into: &$0) }
+        writer.writeList(self.entries)
+        writer.writeOptional(self.offered)
     }
 }
 

@@ -102,13 +102,13 @@ package struct NotificationRules: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.rules = try reader.readList(limit: Limit.notificationRules, NotificationRule.init(from:))
+        self.rules = try reader.readList(limit: Limit.notificationRules)
         self.subscribers = try reader.readTable()
         guard self.subscribers.count <= Limit.subscribers else { throw .invalid("subscribers") }
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeList(self.rules) { $1.encode(into: &$0) }
+        writer.writeList(self.rules)
         writer.writeTable(self.subscribers)
     }
 }

@@ -52,9 +52,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         var keys = try reader.readList(limit: Limit.accessKeys, AccessKey.init(from:))
         guard Self.areOrdered(keys) else { throw .invalid("order of access keys") }
         for index in keys.indices where version == 5 {
-            keys[index].expiry = try reader.readOptional { reader throws(RecordError) in
-                try reader.read()
-            }
+            keys[index].expiry = try reader.readOptional()
             keys[index].policy = try reader.readOptional(StoredPolicy.init(from:))
         }
         self.keys = keys
@@ -70,11 +68,11 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         let version = self.version
         writer.write(version)
-        writer.writeList(self.keys) { $1.encode(into: &$0) }
+        writer.writeList(self.keys)
         guard version == 5 else { return }
         for key in self.keys {
-            writer.writeOptional(key.expiry) { $0.write($1) }
-            writer.writeOptional(key.policy) { $1.encode(into: &$0) }
+            writer.writeOptional(key.expiry)
+            writer.writeOptional(key.policy)
         }
         self.identities.encode(into: &writer)
         writer.writeTable(self.imports)

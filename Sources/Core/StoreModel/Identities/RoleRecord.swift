@@ -94,7 +94,7 @@ package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
         self.tokenFile = try reader.readText()
         self.scopes = try reader.readTexts()
         self.secret = SecretText(try reader.readString(limit: Limit.accessKeyBytes))
-        self.encryptedSecret = try reader.readOptional(EncryptedSecret.init(from:))
+        self.encryptedSecret = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -103,6 +103,6 @@ package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
         writer.writeString(self.tokenFile)
         writer.writeTexts(self.scopes)
         writer.writeString(self.secret.revealed)
-        writer.writeOptional(self.encryptedSecret) { $1.encode(into: &$0) }
+        writer.writeOptional(self.encryptedSecret)
     }
 }

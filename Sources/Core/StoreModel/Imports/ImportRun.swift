@@ -74,7 +74,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         self.losses = try reader.read()
         for subject in ImportCounts.Subject.allCases { self.counts[subject] = try reader.read() }
         self.ofPage = try KeyCount(from: &reader)
-        self.waitingSince = try reader.readOptional(HybridTime.init(from:))
+        self.waitingSince = try reader.readOptional()
         self.sourceError = try reader.readString(limit: Self.errorBytes)
     }
 
@@ -92,7 +92,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         writer.write(self.losses)
         for subject in ImportCounts.Subject.allCases { writer.write(self.counts[subject]) }
         self.ofPage.encode(into: &writer)
-        writer.writeOptional(self.waitingSince) { $1.encode(into: &$0) }
+        writer.writeOptional(self.waitingSince)
         writer.writeString(self.sourceError)
     }
 }

@@ -26,7 +26,7 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
         self.accessKey = try reader.readText()
         self.authorities = try reader.readText()
         self.secret = SecretText(try reader.readString(limit: Limit.accessKeyBytes))
-        self.encryptedSecret = try reader.readOptional(EncryptedSecret.init(from:))
+        self.encryptedSecret = try reader.readOptional()
 
     }
 
@@ -34,7 +34,7 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
         for text in [self.url, self.region, self.accessKey, self.authorities, self.secret.revealed] {
             writer.writeString(text)
         }
-        writer.writeOptional(self.encryptedSecret) { $1.encode(into: &$0) }
+        writer.writeOptional(self.encryptedSecret)
 
     }
 }

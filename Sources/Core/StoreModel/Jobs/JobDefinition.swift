@@ -111,7 +111,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.isDryRun = flags & 1 != 0
         self.keepsTimes = flags & 2 != 0
         self.existing = try Existing(from: &reader)
-        self.storageClass = try reader.readOptional(StorageClass.init(from:))
+        self.storageClass = try reader.readOptional()
         if self.operation.readsSnapshot { self.snapshot = try JobSnapshot(from: &reader) }
     }
 
@@ -123,7 +123,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         writer.write(self.includesVersions)
         writer.write(UInt8(self.isDryRun ? 1 : 0) | UInt8(self.keepsTimes ? 2 : 0))
         self.existing.encode(into: &writer)
-        writer.writeOptional(self.storageClass) { $1.encode(into: &$0) }
+        writer.writeOptional(self.storageClass)
         assert(self.operation.readsSnapshot == (self.snapshot != nil), "The operation decides.")
         self.snapshot?.encode(into: &writer)
     }

@@ -124,7 +124,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.created = try HybridTime(from: &reader)
         self.updated = try HybridTime(from: &reader)
         self.state = try State(from: &reader)
-        self.failure = try reader.readOptional(JobProblem.init(from:))
+        self.failure = try reader.readOptional()
         let flags: UInt8 = try reader.read()
         guard flags < 8 else { throw .unknownTag(flags) }
         self.isCancelling = flags & 1 != 0
@@ -140,7 +140,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.progress = try JobProgress(from: &reader)
         if self.definition.operation == .import { self.run = try ImportRun(from: &reader) }
         guard flags & 2 != 0 else { return }
-        self.formats = try reader.readList(limit: PathBoundFormat.allCases.count, PathBoundFormat.init(from:))
+        self.formats = try reader.readList(limit: PathBoundFormat.allCases.count)
         guard !self.formats.isEmpty else { throw .invalid("formats of a job") }
     }
 
@@ -153,7 +153,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.created.encode(into: &writer)
         self.updated.encode(into: &writer)
         self.state.encode(into: &writer)
-        writer.writeOptional(self.failure) { $1.encode(into: &$0) }
+        writer.writeOptional(self.failure)
         let warnings: UInt8 = (self.formats.isEmpty ? 0 : 2) | (self.hasRenewedTimes ? 4 : 0)
         writer.write(UInt8(self.isCancelling ? 1 : 0) | warnings)
         self.runner.encode(into: &writer)
@@ -166,7 +166,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.progress.encode(into: &writer)
         assert((self.definition.operation == .import) == (self.run != nil), "The operation decides.")
         self.run?.encode(into: &writer)
-        if !self.formats.isEmpty { writer.writeList(self.formats) { $1.encode(into: &$0) } }
+        if !self.formats.isEmpty { writer.writeList(self.formats) }
     }
 }
 
@@ -187,13 +187,13 @@ package struct JobsRecord: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
-        self.jobs = try reader.readList(limit: Limit.jobs, JobRecord.init(from:))
+        self.jobs = try reader.readList(limit: Limit.jobs)
     }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.jobs.count <= Limit.jobs, "Jobs are bounded.")
         writer.write(UInt8(1))
-        writer.writeList(self.jobs) { $1.encode(into: &$0) }
+        writer.writeList(self.jobs)
     }
 }
 

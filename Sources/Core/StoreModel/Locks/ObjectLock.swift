@@ -53,12 +53,12 @@ package struct LockAuthority: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.now = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.now = try reader.readOptional()
         self.bypassesGovernance = try reader.readBool()
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.now) { $0.write($1) }
+        writer.writeOptional(self.now)
         writer.write(self.bypassesGovernance)
     }
 }
@@ -85,7 +85,7 @@ package struct ObjectLock: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.retention = try reader.readOptional(Retention.init(from:))
+        self.retention = try reader.readOptional()
         self.legalHold = try reader.readOptional { reader throws(RecordError) in
             try reader.readBool()
         }
@@ -94,8 +94,8 @@ package struct ObjectLock: Hashable, Sendable, BinaryRecord {
 
     /// - Precondition: the lock is not empty; a record omits an empty one.
     package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.retention) { $1.encode(into: &$0) }
-        writer.writeOptional(self.legalHold) { $0.write($1) }
+        writer.writeOptional(self.retention)
+        writer.writeOptional(self.legalHold)
     }
 
     package var isEmpty: Bool { self.retention == nil && self.legalHold == nil }

@@ -152,8 +152,8 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
         self.storageClass = try StorageClass(from: &reader)
         self.list = try SegmentList(from: &reader)
         self.parts = version == Self.versionWithParts ? try PartList(from: &reader) : nil
-        self.borrows = try reader.readList(limit: Limit.borrows, ManifestID.init(from:))
-        self.references = try reader.readList(limit: Limit.references, Reference.init(from:))
+        self.borrows = try reader.readList(limit: Limit.borrows)
+        self.references = try reader.readList(limit: Limit.references)
         guard self.references.isEmpty == (state == .deleted) else {
             throw .invalid("references and state")
         }
@@ -172,8 +172,8 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
         self.storageClass.encode(into: &writer)
         self.list.encode(into: &writer)
         self.parts?.encode(into: &writer)
-        writer.writeList(self.borrows) { $1.encode(into: &$0) }
-        writer.writeList(self.references) { $1.encode(into: &$0) }
+        writer.writeList(self.borrows)
+        writer.writeList(self.references)
     }
 
     /// The runs of ``list``, decoded at each call.

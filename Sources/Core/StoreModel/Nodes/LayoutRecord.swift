@@ -158,7 +158,7 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
             throw .unsupportedVersion(version)
         }
         self.epoch = try reader.read()
-        self.nodes = try reader.readList(limit: Limit.nodes, LayoutNode.init(from:))
+        self.nodes = try reader.readList(limit: Limit.nodes)
         let nodes = self.nodes
         guard !nodes.isEmpty else { throw .invalid("layout without nodes") }
         // A node with two indices would count twice in a majority.
@@ -168,7 +168,7 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
             try Self.sets(from: &reader, of: nodes, mayHaveLeft: true)
         }
         self.old = old
-        self.entries = try reader.readList(limit: Self.entriesMax, ReplicaEntry.init(from:))
+        self.entries = try reader.readList(limit: Self.entriesMax)
         guard old == nil || self.epoch > 1 else { throw .invalid("joint layout without old sets") }
         try self.checkEntries()
         guard version == Self.codedVersion else { return }
@@ -234,10 +234,10 @@ package struct LayoutRecord: Hashable, Sendable, BinaryRecord {
         assert(self.entries.count <= Self.entriesMax, "Entries are bounded.")
         writer.write(self.codes.isEmpty ? Self.version : Self.codedVersion)
         writer.write(self.epoch)
-        writer.writeList(self.nodes) { $1.encode(into: &$0) }
+        writer.writeList(self.nodes)
         Self.write(self.sets, into: &writer)
         writer.writeOptional(self.old) { Self.write($1, into: &$0) }
-        writer.writeList(self.entries) { $1.encode(into: &$0) }
+        writer.writeList(self.entries)
         guard !self.codes.isEmpty else { return }
         writer.writeList(self.codes) { $1.encode(into: &$0, isJoint: self.isJoint) }
         BucketCode(self.defaultCode).encode(into: &writer)

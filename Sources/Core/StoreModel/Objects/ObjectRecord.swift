@@ -172,7 +172,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             guard flags < 96 else { throw .unknownTag(flags) }
             if flags & renameFlag != 0 {
                 self.fence = try reader.read()
-                self.pending = try reader.readOptional(PendingRename.init(from:))
+                self.pending = try reader.readOptional()
                 guard self.fence > 0 || self.pending != nil else { throw .invalid("no rename") }
             }
             if flags & archiveFlag != 0 { self.archive = try ArchiveRoot(from: &reader) }
@@ -230,7 +230,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         )
         if isRenaming {
             writer.write(self.fence)
-            writer.writeOptional(self.pending) { $1.encode(into: &$0) }
+            writer.writeOptional(self.pending)
         }
         self.archive?.encode(into: &writer)
         assert(self.since > 0 || self.revisions.isEmpty, "A revision ends in a generation.")
@@ -244,9 +244,9 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         if self.archive != nil {
             writer.writeNumbered(self.versions)
         } else {
-            writer.writeList(self.versions) { $1.encode(into: &$0) }
+            writer.writeList(self.versions)
         }
-        writer.writeList(self.garbage) { $1.encode(into: &$0) }
+        writer.writeList(self.garbage)
         self.modified.encode(into: &writer)
     }
 

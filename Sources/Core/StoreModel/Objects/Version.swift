@@ -36,7 +36,7 @@ package enum VersionContent: Hashable, Sendable, BinaryRecord {
             writer.write(UInt8(2))
             assert(segments.count <= Limit.inlineRuns, "A longer list is stored in the manifest only.")
             manifest.encode(into: &writer)
-            writer.writeList(segments) { $1.encode(into: &$0) }
+            writer.writeList(segments)
             writer.write(digest)
             ceiling.encode(into: &writer)
         }
@@ -216,11 +216,11 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         self.keptTime?.encode(into: &writer)
         self.replica?.encode(into: &writer)
         self.metadata.encode(into: &writer)
-        writer.writeList(self.checksums) { $1.encode(into: &$0) }
+        writer.writeList(self.checksums)
         self.content.encode(into: &writer)
-        writer.writeOptional(self.upload) { $1.encode(into: &$0) }
-        writer.writeList(self.parts) { $1.encode(into: &$0) }
-        writer.writeList(self.tags) { $1.encode(into: &$0) }
+        writer.writeOptional(self.upload)
+        writer.writeList(self.parts)
+        writer.writeList(self.tags)
         self.access.encode(into: &writer)
         if !self.lock.isEmpty { self.lock.encode(into: &writer) }
         self.encryption?.encode(into: &writer)

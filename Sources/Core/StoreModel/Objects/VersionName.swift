@@ -54,7 +54,7 @@ package struct VersionList: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.versions = try reader.readList(limit: Limit.versions, Version.init(from:))
+        self.versions = try reader.readList(limit: Limit.versions)
         guard !self.versions.isEmpty else { throw .invalid("empty list of versions") }
         self.hasArchive = reader.left > 0
         if self.hasArchive, try !reader.readBool() { throw .trailingBytes(1) }
@@ -62,7 +62,7 @@ package struct VersionList: Hashable, Sendable, BinaryRecord {
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.versions.count <= Limit.versions, "Versions are bounded.")
-        writer.writeList(self.versions) { $1.encode(into: &$0) }
+        writer.writeList(self.versions)
         if self.hasArchive { writer.write(true) }
     }
 }

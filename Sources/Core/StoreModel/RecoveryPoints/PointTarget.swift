@@ -43,7 +43,7 @@ package struct PointTarget: Hashable, Sendable, BinaryRecord {
         package init(from reader: inout ByteReader) throws(RecordError) {
             self.user = try reader.readText()
             self.generation = try reader.read()
-            self.point = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+            self.point = try reader.readOptional()
             self.isSettled = try reader.readBool()
             guard self.point ?? 0 < self.generation else { throw .invalid("point of a promotion") }
         }
@@ -51,7 +51,7 @@ package struct PointTarget: Hashable, Sendable, BinaryRecord {
         package func encode(into writer: inout ByteWriter) {
             writer.writeString(self.user)
             writer.write(self.generation)
-            writer.writeOptional(self.point) { $0.write($1) }
+            writer.writeOptional(self.point)
             writer.write(self.isSettled)
         }
     }
@@ -123,7 +123,7 @@ package struct PointTarget: Hashable, Sendable, BinaryRecord {
         self.since = try HybridTime(from: &reader)
         self.mayRebind = try reader.readBool()
         self.formerRetention = try PointRetention(from: &reader)
-        self.promotion = try reader.readOptional(Promotion.init(from:))
+        self.promotion = try reader.readOptional()
         guard [.promoting, .promoted].contains(self.state) == (self.promotion != nil) else {
             throw .invalid("state of a target")
         }
@@ -137,7 +137,7 @@ package struct PointTarget: Hashable, Sendable, BinaryRecord {
         self.since.encode(into: &writer)
         writer.write(self.mayRebind)
         self.formerRetention.encode(into: &writer)
-        writer.writeOptional(self.promotion) { $1.encode(into: &$0) }
+        writer.writeOptional(self.promotion)
     }
 }
 

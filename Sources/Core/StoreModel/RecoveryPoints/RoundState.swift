@@ -60,18 +60,18 @@ package struct RoundState: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.epoch = try Epoch(from: &reader)
-        self.goal = try reader.readOptional { reader throws(RecordError) in try reader.read() }
+        self.goal = try reader.readOptional()
         self.isResting = try reader.readBool()
-        self.pointTime = try reader.readOptional(HybridTime.init(from:))
+        self.pointTime = try reader.readOptional()
         self.requested = try reader.read()
         self.answered = try reader.read()
     }
 
     package func encode(into writer: inout ByteWriter) {
         self.epoch.encode(into: &writer)
-        writer.writeOptional(self.goal) { $0.write($1) }
+        writer.writeOptional(self.goal)
         writer.write(self.isResting)
-        writer.writeOptional(self.pointTime) { $1.encode(into: &$0) }
+        writer.writeOptional(self.pointTime)
         writer.write(self.requested)
         writer.write(self.answered)
     }

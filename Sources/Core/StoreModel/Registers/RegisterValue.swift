@@ -83,7 +83,7 @@ package struct RegisterValue: Hashable, Sendable, BinaryRecord {
         let history = (self.body == nil ? 1 : 0) | (self.hasGarbage ? 2 : 0)
         writer.write(UInt8(history | (self.detachedList == nil ? 0 : 4)))
         writer.write(self.changeNumber)
-        writer.writeList(self.recentOperations) { $1.encode(into: &$0) }
+        writer.writeList(self.recentOperations)
         writer.writeBytes(self.body ?? [])
         self.detachedList?.encode(into: &writer)
         if !self.recentRequests.isEmpty { self.recentRequests.encode(into: &writer) }

@@ -145,9 +145,9 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         self.time = try HybridTime(from: &reader)
         self.changed = try HybridTime(from: &reader)
         self.bytes = try reader.read()
-        self.since = try reader.readOptional(HybridTime.init(from:))
+        self.since = try reader.readOptional()
         self.edited = try Self.times(from: &reader)
-        self.deleted = try reader.readOptional(HybridTime.init(from:))
+        self.deleted = try reader.readOptional()
         self.gap = try Self.times(from: &reader)
         self.skipped = try Self.times(from: &reader)
         self.compares = try reader.readBool()
@@ -155,8 +155,8 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         if try reader.readBool() {
             self.copy = Copy(try VersionID(from: &reader), of: try CopyOrigin(from: &reader))
         }
-        self.failed = try reader.readOptional(HybridTime.init(from:))
-        self.problem = try reader.readOptional(ReplicationProblem.init(from:))
+        self.failed = try reader.readOptional()
+        self.problem = try reader.readOptional()
         self.detail = try reader.readString(limit: ImportRun.errorBytes)
         guard self.hasFailed || self.problem == nil else { throw .invalid("problem of a note") }
     }
@@ -184,9 +184,9 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         self.time.encode(into: &writer)
         self.changed.encode(into: &writer)
         writer.write(self.bytes)
-        writer.writeOptional(self.since) { $1.encode(into: &$0) }
+        writer.writeOptional(self.since)
         Self.write(self.edited, into: &writer)
-        writer.writeOptional(self.deleted) { $1.encode(into: &$0) }
+        writer.writeOptional(self.deleted)
         Self.write(self.gap, into: &writer)
         Self.write(self.skipped, into: &writer)
         writer.write(self.compares)
@@ -195,8 +195,8 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
             $1.version.encode(into: &$0)
             $1.origin.encode(into: &$0)
         }
-        writer.writeOptional(self.failed) { $1.encode(into: &$0) }
-        writer.writeOptional(self.problem) { $1.encode(into: &$0) }
+        writer.writeOptional(self.failed)
+        writer.writeOptional(self.problem)
         writer.writeString(self.detail)
     }
 }

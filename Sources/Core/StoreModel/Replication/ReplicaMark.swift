@@ -95,8 +95,8 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
         self.lastModified = try HybridTime(from: &reader)
         self.listsMilliseconds = try reader.readBool()
         self.etag = try reader.readString(limit: Version.etagBytes)
-        self.checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
-        self.replaced = try reader.readOptional(VersionID.init(from:))
+        self.checksums = try reader.readList(limit: Limit.checksums)
+        self.replaced = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -105,8 +105,8 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
         self.lastModified.encode(into: &writer)
         writer.write(self.listsMilliseconds)
         writer.writeString(self.etag)
-        writer.writeList(self.checksums) { $1.encode(into: &$0) }
-        writer.writeOptional(self.replaced) { $1.encode(into: &$0) }
+        writer.writeList(self.checksums)
+        writer.writeOptional(self.replaced)
     }
 }
 
@@ -158,7 +158,7 @@ package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
         self.key = try ObjectKey(from: &reader)
         self.etag = try reader.readString(limit: Version.etagBytes)
         self.size = try reader.read()
-        self.checksum = try reader.readOptional(Checksum.init(from:))
+        self.checksum = try reader.readOptional()
         self.lastModified = try HybridTime(from: &reader)
     }
 
@@ -167,7 +167,7 @@ package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
         self.key.encode(into: &writer)
         writer.writeString(self.etag)
         writer.write(self.size)
-        writer.writeOptional(self.checksum) { $1.encode(into: &$0) }
+        writer.writeOptional(self.checksum)
         self.lastModified.encode(into: &writer)
     }
 }

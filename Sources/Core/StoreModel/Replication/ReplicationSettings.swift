@@ -173,7 +173,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.scope = try ReplicationScope(from: &reader)
         self.pointSeconds = try reader.read()
         self.role = try reader.readText()
-        self.rules = try reader.readList(limit: Self.rulesMax, ReplicationRule.init(from:))
+        self.rules = try reader.readList(limit: Self.rulesMax)
         self.generation = try reader.read()
         self.started = try HybridTime(from: &reader)
     }
@@ -190,7 +190,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.scope.encode(into: &writer)
         writer.write(self.pointSeconds)
         writer.writeString(self.role)
-        writer.writeList(self.rules) { $1.encode(into: &$0) }
+        writer.writeList(self.rules)
         writer.write(self.generation)
         self.started.encode(into: &writer)
     }
@@ -257,24 +257,24 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
         self.position = try reader.readOptional { reader throws(RecordError) in
             try reader.readBytes(limit: Limit.keyBytes)
         }
-        self.finished = try reader.readOptional(HybridTime.init(from:))
-        self.target = try reader.readOptional { reader throws(RecordError) in try reader.read() }
-        self.doubted = try reader.readOptional(HybridTime.init(from:))
+        self.finished = try reader.readOptional()
+        self.target = try reader.readOptional()
+        self.doubted = try reader.readOptional()
         self.doubts = try reader.read()
-        self.differed = try reader.readOptional(HybridTime.init(from:))
-        self.witnesses = try reader.readList(limit: Self.witnessesMax, ObjectKey.init(from:))
+        self.differed = try reader.readOptional()
+        self.witnesses = try reader.readList(limit: Self.witnessesMax)
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.generation)
         writer.write(self.number)
         writer.writeOptional(self.position) { $0.writeBytes($1) }
-        writer.writeOptional(self.finished) { $1.encode(into: &$0) }
-        writer.writeOptional(self.target) { $0.write($1) }
-        writer.writeOptional(self.doubted) { $1.encode(into: &$0) }
+        writer.writeOptional(self.finished)
+        writer.writeOptional(self.target)
+        writer.writeOptional(self.doubted)
         writer.write(self.doubts)
-        writer.writeOptional(self.differed) { $1.encode(into: &$0) }
-        writer.writeList(self.witnesses) { $1.encode(into: &$0) }
+        writer.writeOptional(self.differed)
+        writer.writeList(self.witnesses)
     }
 }
 

@@ -17,7 +17,7 @@ extension KeyDifference: BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.restoredBytes) { $0.write($1) }
+        writer.writeOptional(self.restoredBytes)
         self.written.encode(into: &writer)
     }
 }

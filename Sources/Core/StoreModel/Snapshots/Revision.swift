@@ -43,7 +43,7 @@ extension [Revision] {
 
     package var encoded: [UInt8] {
         var writer = ByteWriter()
-        writer.writeList(self) { $1.encode(into: &$0) }
+        writer.writeList(self)
         return writer.bytes
     }
 

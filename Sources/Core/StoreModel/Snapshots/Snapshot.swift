@@ -95,8 +95,8 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
         self.isProtected = flags & 2 != 0
         self.isRound = flags & 4 != 0
         self.jobStarts = try reader.read()
-        self.name = try reader.readOptional(SnapshotName.init(from:))
-        self.request = try reader.readOptional(IdempotencyKey.init(from:))
+        self.name = try reader.readOptional()
+        self.request = try reader.readOptional()
         if flags & 8 != 0 { self.point = try RecoveryPoint(from: &reader) }
     }
 
@@ -106,8 +106,8 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
         let role: UInt8 = (self.isRound ? 4 : 0) | (self.point == nil ? 0 : 8)
         writer.write(UInt8(self.isSealed ? 1 : 0) | UInt8(self.isProtected ? 2 : 0) | role)
         writer.write(self.jobStarts)
-        writer.writeOptional(self.name) { $1.encode(into: &$0) }
-        writer.writeOptional(self.request) { $1.encode(into: &$0) }
+        writer.writeOptional(self.name)
+        writer.writeOptional(self.request)
         self.point?.encode(into: &writer)
     }
 

@@ -100,7 +100,7 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
             last = number
         }
         guard flagged & Self.extentsFlag != 0 else { return }
-        self.extents = try reader.readList(limit: Limit.extents, Extent.init(from:))
+        self.extents = try reader.readList(limit: Limit.extents)
         guard !self.extents.isEmpty else { throw .invalid("empty list of extents") }
     }
 
@@ -109,7 +109,7 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         writer.write(self.algorithm | (self.extents.isEmpty ? 0 : Self.extentsFlag))
         writer.write(UInt8(self.checksumBytes))
         writer.writeRaw(self.bytes)
-        if !self.extents.isEmpty { writer.writeList(self.extents) { $1.encode(into: &$0) } }
+        if !self.extents.isEmpty { writer.writeList(self.extents) }
     }
 
     /// Length of the list at the beginning of `bytes`; nil if it is incomplete.

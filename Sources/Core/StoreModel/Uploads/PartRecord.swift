@@ -90,13 +90,13 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         self.size = try reader.read()
         guard self.size <= Limit.partBytesMax else { throw .invalid("size of a part") }
         self.modified = try HybridTime(from: &reader)
-        self.checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
-        self.segments = try reader.readList(limit: Limit.partRuns, SegmentRun.init(from:))
-        self.source = try reader.readOptional(ManifestID.init(from:))
-        self.borrowed = try reader.readList(limit: Limit.partBorrows, ManifestID.init(from:))
+        self.checksums = try reader.readList(limit: Limit.checksums)
+        self.segments = try reader.readList(limit: Limit.partRuns)
+        self.source = try reader.readOptional()
+        self.borrowed = try reader.readList(limit: Limit.partBorrows)
         self.range = try reader.readOptional()
 
-        self.replaced = try reader.readList(limit: Limit.replacedRuns + Limit.partRuns, SegmentRun.init(from:))
+        self.replaced = try reader.readList(limit: Limit.replacedRuns + Limit.partRuns)
         self.retainedBytes = try reader.read()
         guard self.retainedBytes <= Limit.assembledBytes,
             self.replaced.allSatisfy({
@@ -131,12 +131,12 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeString(self.etag)
         writer.write(self.size)
         self.modified.encode(into: &writer)
-        writer.writeList(self.checksums) { $1.encode(into: &$0) }
-        writer.writeList(self.segments) { $1.encode(into: &$0) }
-        writer.writeOptional(self.source) { $1.encode(into: &$0) }
-        writer.writeList(self.borrowed) { $1.encode(into: &$0) }
-        writer.writeOptional(self.range) { $1.encode(into: &$0) }
-        writer.writeList(self.replaced) { $1.encode(into: &$0) }
+        writer.writeList(self.checksums)
+        writer.writeList(self.segments)
+        writer.writeOptional(self.source)
+        writer.writeList(self.borrowed)
+        writer.writeOptional(self.range)
+        writer.writeList(self.replaced)
         writer.write(self.retainedBytes)
         guard self.formatVersion == 9 else { return }
         writer.writeOptional(self.origin)

@@ -32,7 +32,7 @@ package struct SourceRange: Hashable, Sendable, BinaryRecord {
         self.objectBytes = try reader.read()
         self.offset = try reader.read()
         self.skippedBytes = try reader.read()
-        self.checksum = try reader.readOptional(Checksum.init(from:))
+        self.checksum = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -40,7 +40,7 @@ package struct SourceRange: Hashable, Sendable, BinaryRecord {
         writer.write(self.objectBytes)
         writer.write(self.offset)
         writer.write(self.skippedBytes)
-        writer.writeOptional(self.checksum) { $1.encode(into: &$0) }
+        writer.writeOptional(self.checksum)
     }
 
     /// Whether a part of `size` bytes lies within the source and the segments, and overlaps the first and the last

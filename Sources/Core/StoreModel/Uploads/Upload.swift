@@ -122,9 +122,9 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
         writer.write(flags | (self.idempotencyKey == nil ? 0 : 2) | (self.base == .unknown ? 0 : 4))
         self.checksum?.encode(into: &writer)
         self.idempotencyKey?.encode(into: &writer)
-        if case .version(let id) = self.base { writer.writeOptional(id) { $1.encode(into: &$0) } }
+        if case .version(let id) = self.base { writer.writeOptional(id) }
         self.attributes.metadata.encode(into: &writer)
-        writer.writeList(self.attributes.tags) { $1.encode(into: &$0) }
+        writer.writeList(self.attributes.tags)
         self.attributes.access.encode(into: &writer)
         if !lock.isEmpty { lock.encode(into: &writer) }
         self.key?.encode(into: &writer)

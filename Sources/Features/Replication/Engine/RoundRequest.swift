@@ -67,14 +67,12 @@ package struct PointProfile: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        self.target = try reader.readOptional(PointTarget.init(from:))
-        self.newestTicket = try reader.readOptional { reader throws(RecordError) in
-            try reader.read()
-        }
+        self.target = try reader.readOptional()
+        self.newestTicket = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.writeOptional(self.target) { $1.encode(into: &$0) }
-        writer.writeOptional(self.newestTicket) { $0.write($1) }
+        writer.writeOptional(self.target)
+        writer.writeOptional(self.newestTicket)
     }
 }

@@ -79,13 +79,13 @@ struct ScrubMark: Hashable, Sendable, BinaryRecord {
         init(from reader: inout ByteReader) throws(RecordError) {
             self.volume = try reader.read()
             self.lastVolume = try reader.read()
-            self.scrub = try reader.readOptional(VolumeScrub.init(from:))
+            self.scrub = try reader.readOptional()
         }
 
         func encode(into writer: inout ByteWriter) {
             writer.write(self.volume)
             writer.write(self.lastVolume)
-            writer.writeOptional(self.scrub) { $1.encode(into: &$0) }
+            writer.writeOptional(self.scrub)
         }
 
         var disk: UInt8 { VolumeDisk.number(ofVolume: self.lastVolume) }
@@ -110,17 +110,17 @@ struct ScrubMark: Hashable, Sendable, BinaryRecord {
         let version: UInt8 = try reader.read()
         guard version == Self.version else { throw .unsupportedVersion(version) }
         self.passBytes = try reader.read()
-        self.disks = try reader.readList(limit: 256, DiskPosition.init(from:))
+        self.disks = try reader.readList(limit: 256)
         self.suspects = Set(try reader.readList(limit: 1 << 24) { reader throws(RecordError) in try reader.read() })
-        self.last = try reader.readOptional(ChunkName.init(from:))
+        self.last = try reader.readOptional()
     }
 
     func encode(into writer: inout ByteWriter) {
         writer.write(Self.version)
         writer.write(self.passBytes)
-        writer.writeList(self.disks) { $1.encode(into: &$0) }
+        writer.writeList(self.disks)
         writer.writeList(self.suspects.sorted()) { $0.write($1) }
-        writer.writeOptional(self.last) { $1.encode(into: &$0) }
+        writer.writeOptional(self.last)
     }
 }
 
