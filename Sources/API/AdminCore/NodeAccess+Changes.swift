@@ -1,6 +1,7 @@
 import AdminAPI
 import Content
 import Coordinator
+package import HTTPServer
 import ObjectStore
 import S3Gateway
 package import StoreModel
@@ -43,7 +44,7 @@ extension NodeAccess {
     ///
     /// The audit log gets a line `kind/name` for each entry that has changed, with the fields of its `document`.
     package func changeServers<Entry: Hashable & Sendable>(
-        _ table: WritableKeyPath<ServersRecord, [String: Entry]> & Sendable,
+        _ table: any WritableKeyPath<ServersRecord, [String: Entry]> & Sendable,
         kind: String,
         shownAs document: (String, Entry) -> some Encodable,
         edit: @escaping @Sendable (inout [String: Entry]) throws -> Void

@@ -1,3 +1,4 @@
+import Cryptography
 package import Runtime
 package import StoreModel
 

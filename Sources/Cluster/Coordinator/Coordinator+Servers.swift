@@ -1,6 +1,8 @@
 package import Content
+import Membership
 import MetadataClient
 package import ObjectStore
+import Register
 package import StoreModel
 
 /// Remotes and webhooks are one register of the cluster.

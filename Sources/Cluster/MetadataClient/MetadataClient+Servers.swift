@@ -1,4 +1,6 @@
+import Encryption
 package import ObjectStore
+import Register
 package import StoreModel
 
 /// Remotes and webhooks are one register of the cluster.

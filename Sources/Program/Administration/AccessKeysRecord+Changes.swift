@@ -1,4 +1,5 @@
 import AdminAPI
+import AdminCore
 import HTTPServer
 import IdentityAPI
 import StoreModel

@@ -186,7 +186,7 @@ def test_a_user_of_the_users_file_has_policies_and_can_be_disabled(node):
     assert code(user.s3.list_buckets) == "InvalidAccessKeyId"
 
 
-def test_identities_outlive_a_rotation_an_export_and_a_recovery(node, tmp_path):
+def test_identities_remotes_and_webhooks_outlive_a_rotation_an_export_and_a_recovery(node, tmp_path):
     def exported(cluster):
         cluster.command("settings", "export", str(tmp_path / "export"))
         return json.loads((tmp_path / "export").read_text())
@@ -200,12 +200,16 @@ def test_identities_outlive_a_rotation_an_export_and_a_recovery(node, tmp_path):
     for command in [
         "group add team alice filed",
         "user disable alice",
+        f"key create --user bob --access-key BOB --secret-file {tmp_path}/secret",
         f"issuer set corp https://corp.example --scope groups --client-secret-file {tmp_path}/secret",
         f"role set staff --issuer corp --audience a --claim groups=staff --policy {name} --console cluster",
+        f"remote create old http://{node.host(1)} --access-key BOB --secret-file {tmp_path}/secret",
+        f"webhook create app http://127.0.0.1:9/ --bucket * --bearer-file {tmp_path}/secret",
     ]:
         node.command(*command.split())
     before, old_keys = exported(node), (tmp_path / "keys").read_text()
     assert before["format"] == 2 and before["identities"]["issuers"][0]["client_secret"] == "the-client-secret"
+    assert before["remotes"][0]["secret_key"] == before["webhooks"][0]["token"] == "the-client-secret"
     assert "the-client-secret" not in node.admin(1, "/v1/identities")
     new_key(tmp_path / "keys")
     wait_until(lambda: key_states() == ["current", "retired"], "the old key stays in use")

@@ -1,3 +1,4 @@
+import Logging
 import MetadataClient
 import ObjectStore
 import PeerProtocol

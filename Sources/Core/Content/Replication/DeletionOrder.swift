@@ -46,11 +46,17 @@ package struct DeletionOrder: Sendable {
 
     /// `progress` has to be read before the notes: a comparison finds writes that have none yet.
     ///
-    /// `hasWalked` says that a first copy which cannot end has given all keys their notes.
-    package init(by rules: ReplicationSettings, hasWalked: Bool, progress: ComparisonProgress) {
+    /// `hasWalked` says that a first copy which cannot end has given all keys their notes. `ignoresDoubt` says the same
+    /// of the comparison that follows a doubt.
+    package init(
+        by rules: ReplicationSettings,
+        hasWalked: Bool,
+        progress: ComparisonProgress,
+        ignoresDoubt: Bool = false
+    ) {
         self.released = rules.released.microseconds
         self.lastBarrier = self.released
-        let isComplete = progress.finished == nil ? hasWalked : progress.doubted == nil
+        let isComplete = progress.finished == nil ? hasWalked : progress.doubted == nil || ignoresDoubt
         if !isComplete {
             self.firstWrite = 0
             self.firstIdleWrite = 0

@@ -95,7 +95,7 @@ package struct ObjectLock: Hashable, Sendable, BinaryRecord {
     /// - Precondition: the lock is not empty; a record omits an empty one.
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.retention)
-        writer.writeOptional(self.legalHold)
+        writer.writeOptional(self.legalHold) { $0.write($1) }
     }
 
     package var isEmpty: Bool { self.retention == nil && self.legalHold == nil }

@@ -1,3 +1,4 @@
+import Content
 import Coordinator
 import MetadataClient
 import ObjectStore
@@ -41,9 +42,7 @@ final class BucketComparison: Sendable {
             return DeletionOrder(by: self.link.rules, hasWalked: self.hasWalked, progress: progress)
         }
         // All other keys have their notes, so an operator can release deletions although the comparison never ends.
-        var walked = progress
-        walked.doubted = nil
-        var order = DeletionOrder(by: self.link.rules, hasWalked: true, progress: walked)
+        var order = DeletionOrder(by: self.link.rules, hasWalked: true, progress: progress, ignoresDoubt: true)
         order.addUnreadableKey()
         return order
     }

@@ -3,9 +3,11 @@ import Coordinator
 import MetadataClient
 import Node
 import ObjectStore
+import PeerProtocol
 import Replication
 import Runtime
 import StoreModel
+import Synchronization
 import TestSupport
 import Testing
 
