@@ -1,51 +1,84 @@
 import Cryptography
 import NIOCore
 package import S3Protocol
+package import StoreModel
 
-/// An open multipart upload, and the requests that the caller sends to act on it.
+/// An open multipart upload, and the requests that act on it.
 ///
-/// Source: S3 API Reference, "CreateMultipartUpload" and "CompleteMultipartUpload".
+/// The caller sends the requests, because a command, a salvage and a replication each have their own retries and
+/// headers. Source: S3 API Reference, "CreateMultipartUpload" and "CompleteMultipartUpload".
 package struct MultipartUpload: Sendable {
-    /// A stored part; `crc64` is its CRC64NVME in Base64, if the upload has that algorithm.
-    package typealias Part = (etag: String, crc64: String?)
+    /// A stored part.
+    package struct Part: Sendable {
+        /// From 1 to 10,000.
+        package let number: Int
+        let etag: String
+        /// Nil unless the upload has a checksum algorithm.
+        let checksum: Checksum?
+
+        package init(_ number: Int, etag: String, checksum: Checksum? = nil) {
+            self.number = number
+            self.etag = etag
+            self.checksum = checksum
+        }
+    }
 
     package let id: String
     private let bucket: String
     private let key: String
 
-    /// Creates an upload by calling `send`; `headers` are those of the later object.
-    package init(
+    /// Creates an upload, runs `body`, and aborts the upload if `body` throws.
+    ///
+    /// - Parameters:
+    ///   - key: The key of the later object.
+    ///   - bucket: Its bucket.
+    ///   - headers: Its headers.
+    ///   - create: Sends the request that creates the upload, and returns the document of the response.
+    ///   - abort: Sends the ``abortRequest``. It runs in a task of its own, so that it also follows a cancellation.
+    ///   - body: Sends the parts and the completion.
+    /// - Returns: the result of `body`.
+    /// - Throws: the errors of `create` and `body`; ``S3Failure`` if the response has no upload id.
+    package static func run<Value>(
         to key: String,
         in bucket: String,
         headers: [HeaderField],
-        send: (S3Request) async throws -> S3Response
-    ) async throws {
+        create: (S3Request) async throws -> XMLNode?,
+        abort: @escaping @Sendable (MultipartUpload) async -> Void,
+        body: (MultipartUpload) async throws -> Value
+    ) async throws -> Value {
         var request = S3Request("POST", bucket, key)
         request.query = [("uploads", "")]
         request.headers = headers
-        let response = try await send(request)
         // Without an id, a server could take each part for the whole object.
-        guard let id = try response.document()["UploadId"], !id.isEmpty else {
-            throw S3Failure(unreadable: response.status)
+        guard let id = try await create(request)?["UploadId"], !id.isEmpty else { throw S3Failure(unreadable: 200) }
+        let upload = MultipartUpload(id: id, bucket: bucket, key: key)
+        do { return try await body(upload) } catch {
+            await Task { await abort(upload) }.value
+            throw error
         }
-        self.id = id
-        self.bucket = bucket
-        self.key = key
     }
 
-    /// The query of the PUT that stores a part; numbers start at 1.
-    package func query(ofPart number: Int) -> [(String, String)] {
-        [("partNumber", "\(number)"), ("uploadId", self.id)]
+    /// The PUT that stores a part, without its body; numbers start at 1.
+    package func request(ofPart number: Int) -> S3Request {
+        assert((1...Limit.parts).contains(number), "An upload has at most 10,000 parts.")
+        var request = self.request("PUT")
+        request.query.insert(("partNumber", "\(number)"), at: 0)
+        return request
     }
 
-    /// The request that joins the parts, which have the numbers 1, 2, 3 and so on.
+    /// The request that joins the parts.
+    ///
+    /// - Precondition: the numbers of the parts ascend.
     package func completionRequest(of parts: [Part]) -> S3Request {
+        assert(zip(parts, parts.dropFirst()).allSatisfy { $0.number < $1.number }, "Parts are listed in their order.")
         let body = XMLWriter.document("CompleteMultipartUpload") { writer in
-            for (index, part) in parts.enumerated() {
+            for part in parts {
                 writer.element("Part") { writer in
-                    writer.element("PartNumber", "\(index + 1)")
+                    writer.element("PartNumber", "\(part.number)")
                     writer.element("ETag", part.etag)
-                    writer.element("ChecksumCRC64NVME", ifPresent: part.crc64)
+                    if let checksum = part.checksum {
+                        writer.element("Checksum\(checksum.algorithm.name)", checksum.text)
+                    }
                 }
             }
         }

@@ -130,12 +130,9 @@ package struct S3Client: Sendable {
         prefix: String = "",
         after token: String? = nil
     ) async throws -> (keys: [String], next: String?) {
-        var query = [("list-type", "2"), ("prefix", prefix)]
-        if let token { query.append(("continuation-token", token)) }
-        let target = RequestTarget(path: Array("/\(bucket)".utf8), query: query.map { .init(name: $0.0, value: $0.1) })
-        let page = try await self.simple("GET", target).document()
-        let keys = page.all("Contents").compactMap { $0["Key"] }
-        return (keys: keys, next: page["NextContinuationToken"])
+        let request = ObjectPage.request(in: bucket, query: [("prefix", prefix)], after: token)
+        let page = try ObjectPage(try await self.send(request).document())
+        return (keys: page.entries.map(\.name), next: page.next)
     }
 
     // MARK: Requests

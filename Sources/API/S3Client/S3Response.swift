@@ -28,9 +28,7 @@ package struct S3Response: Sendable {
     ///
     /// - Throws: ``S3Failure`` with the code `MalformedXML` if the body is no complete document.
     package func document() throws(S3Failure) -> XMLNode {
-        guard let root = try? XMLNode(parsing: Array(self.text.utf8), limits: .none) else {
-            throw S3Failure(unreadable: self.status)
-        }
+        guard let root = XMLNode(response: self.text) else { throw S3Failure(unreadable: self.status) }
         return root
     }
 }
@@ -61,7 +59,7 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
     /// Nil if the text has no error; an error that cannot be parsed is still an error.
     init?(status: Int, text: String) {
         guard text.contains("<Error") else { return nil }
-        guard let root = try? XMLNode(parsing: Array(text.utf8), limits: .none) else {
+        guard let root = XMLNode(response: text) else {
             self.init(unreadable: status)
             return
         }
@@ -80,4 +78,9 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
         let request = self.requestID.isEmpty ? "" : " (request \(self.requestID))"
         return "\(self.status) \(self.code)\(message)\(request)"
     }
+}
+
+extension XMLNode {
+    /// Parses a whole response, whose length `HTTPResponseBody.text(limit:)` has bounded.
+    fileprivate init?(response text: String) { try? self.init(parsing: Array(text.utf8), limits: .none) }
 }

@@ -158,17 +158,11 @@ final class ReplicaUpload: Sendable {
         var reason = "it ignores the request"
         for asked in [[], [HeaderField(EncryptionHeaders.algorithm, "AES256")]] {
             do {
-                let upload = try await self.createUpload(headers: asked)
-                var confirmed: [HeaderField] = []
-                try await self.abortingOnError(upload) {
-                    confirmed = try await self.target.write(
-                        .put,
-                        self.name,
-                        query: [("partNumber", "1"), ("uploadId", upload)],
-                        body: .document([0])
-                    ).headers
+                var confirmed = try await self.withUpload(headers: asked) { upload in
+                    let headers = try await self.write(upload.request(ofPart: 1), body: .document([0])).headers
+                    _ = try? await self.write(upload.abortRequest)
+                    return headers
                 }
-                await self.abort(upload)
                 guard confirmed.first(EncryptionHeaders.algorithm) != nil else { continue }
                 confirmed.removeAll {
                     ![EncryptionHeaders.algorithm, EncryptionHeaders.keyID].contains($0.name)
@@ -229,34 +223,21 @@ final class ReplicaUpload: Sendable {
                 headers.append(HeaderField(ChecksumType.header, whole.type.rawValue))
             }
         }
-        let upload = try await self.createUpload(headers: headers)
-        try await self.abortingOnError(upload) {
+        try await self.withUpload(headers: headers) { upload in
             let etags = try await self.send(parts, of: upload)
-            let document = XMLWriter.document("CompleteMultipartUpload") { writer in
-                for part in parts {
-                    writer.element("Part") { writer in
-                        writer.element("PartNumber", "\(part.number)")
-                        writer.element("ETag", etags[part.number] ?? "")
-                        writer.checksums(part.checksum.map { [$0] } ?? [])
-                    }
-                }
-            }
+            let completion = upload.completionRequest(
+                of: parts.map { .init($0.number, etag: etags[$0.number] ?? "", checksum: $0.checksum) }
+            )
             // The parts may have taken hours, and some stores ignore the condition.
             if !self.isTriolet { try await self.target.checkUnchanged(self.old) }
             try await self.target.replace(self.old, by: self.version) { conditions in
-                try await self.target.write(
-                    .post,
-                    self.name,
-                    query: [("uploadId", upload)],
-                    headers: conditions,
-                    body: .document(document)
-                )
+                try await self.write(completion, headers: conditions)
             }
         }
     }
 
     /// - Returns: the ETag of each part, by its number.
-    private func send(_ parts: [Part], of upload: String) async throws -> [Int: String] {
+    private func send(_ parts: [Part], of upload: MultipartUpload) async throws -> [Int: String] {
         try await withThrowingTaskGroup(of: (Int, String).self) { group in
             var etags: [Int: String] = [:]
             for (index, part) in parts.enumerated() {
@@ -270,8 +251,8 @@ final class ReplicaUpload: Sendable {
         }
     }
 
-    private func send(_ part: Part, of upload: String, attempt: Int = 1) async throws -> String {
-        let query: [(String, String?)] = [("partNumber", "\(part.number)"), ("uploadId", upload)]
+    private func send(_ part: Part, of upload: MultipartUpload, attempt: Int = 1) async throws -> String {
+        let request = upload.request(ofPart: part.number)
         do {
             if let twin = self.twin, !part.range.isEmpty {
                 let range = HeaderField(
@@ -279,18 +260,12 @@ final class ReplicaUpload: Sendable {
                     "bytes=\(part.range.lowerBound)-\(part.range.upperBound - 1)"
                 )
                 let headers = self.source(twin) + (part.range.count == self.version.size ? [] : [range])
-                return try await self.target.write(.put, self.name, query: query, headers: headers).document?["ETag"]
-                    ?? ""
+                return try await self.write(request, headers: headers).document?["ETag"] ?? ""
             }
             var headers = [HeaderField("content-md5", Base64.text(part.md5))]
             if let checksum = part.checksum { headers.append(Self.header(of: checksum)) }
-            return try await self.target.write(
-                .put,
-                self.name,
-                query: query,
-                headers: headers,
-                body: self.body(part.range)
-            ).headers.first("etag") ?? ""
+            return try await self.write(request, headers: headers, body: self.body(part.range)).headers.first("etag")
+                ?? ""
         } catch let error as RemoteError
             where error.problem == .sourceUnavailable && attempt < Self.attemptsMax && !Task.isCancelled
         {
@@ -299,29 +274,39 @@ final class ReplicaUpload: Sendable {
         }
     }
 
-    private func createUpload(headers: [HeaderField]) async throws -> String {
-        guard
-            let upload = try await self.target.write(.post, self.name, query: [("uploads", "")], headers: headers)
-                .document?["UploadId"], !upload.isEmpty
-        else {
-            throw RemoteError(.sourceInvalid, "its answer has no UploadId")
-        }
-        return upload
+    /// Runs an upload to the replica's key. A lifecycle rule of the target removes an upload whose abort fails.
+    private func withUpload<Value>(headers: [HeaderField], body: (MultipartUpload) async throws -> Value) async throws
+        -> Value
+    {
+        do {
+            return try await MultipartUpload.run(
+                to: self.name.key.description,
+                in: self.name.bucket,
+                headers: headers,
+                create: { try await self.write($0).document },
+                abort: { _ = try? await self.write($0.abortRequest) },
+                body: body
+            )
+        } catch is S3Failure { throw RemoteError(.sourceInvalid, "its answer has no UploadId") }
     }
 
-    private func abortingOnError(_ upload: String, work: () async throws -> Void) async throws {
-        do { try await work() } catch {
-            await self.abort(upload)
-            throw error
+    /// Sends a request of an upload; `body` takes the place of the request's own body.
+    @discardableResult
+    private func write(_ request: S3Request, headers: [HeaderField] = [], body: RemoteRequest.Body? = nil) async throws
+        -> (headers: [HeaderField], document: XMLNode?)
+    {
+        guard let method = RemoteRequest.Method(rawValue: request.method) else {
+            preconditionFailure("An upload has no request \(request.method)")
         }
+        return try await self.target.write(
+            method,
+            self.name,
+            query: request.query,
+            headers: request.headers + headers,
+            body: body ?? request.body.map { .document(Array($0.readableBytesView)) }
+        )
     }
 
-    /// Best effort, also in a cancelled task: a lifecycle rule of the target removes what stays.
-    private func abort(_ upload: String) async {
-        await Task {
-            _ = try? await self.target.write(.delete, self.name, query: [("uploadId", upload)])
-        }.value
-    }
 }
 
 /// The mark at another store: user metadata, which clients may pass on to other content.

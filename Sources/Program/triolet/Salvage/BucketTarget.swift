@@ -61,16 +61,17 @@ struct BucketTarget: SalvageTarget {
             }
             return
         }
-        let upload = try await MultipartUpload(to: name, in: self.bucket, headers: headers) {
-            try await self.client.send($0)
-        }
-        do {
-            let parts = try await self.putParts(of: upload, name, version.size, body)
-            _ = try await self.client.send(upload.completionRequest(of: parts))
-        } catch {
-            _ = try? await self.client.send(upload.abortRequest)
-            throw error
-        }
+        try await MultipartUpload.run(
+            to: name,
+            in: self.bucket,
+            headers: headers,
+            create: { try await self.client.send($0).document() },
+            abort: { _ = try? await self.client.send($0.abortRequest) },
+            body: { upload in
+                let parts = try await self.putParts(of: upload, name, version.size, body)
+                _ = try await self.client.send(upload.completionRequest(of: parts))
+            }
+        )
     }
 
     private func putParts(
@@ -87,10 +88,10 @@ struct BucketTarget: SalvageTarget {
             let response = try await self.client.put(
                 name,
                 in: self.bucket,
-                query: upload.query(ofPart: index + 1),
+                query: upload.request(ofPart: index + 1).query,
                 count: end - start
             ) { try await slices.next(before: end) }
-            parts.append((etag: response.etag ?? "", crc64: nil))
+            parts.append(.init(index + 1, etag: response.etag ?? ""))
         }
         return parts
     }

@@ -32,7 +32,9 @@ struct ListCommand: AsyncParsableCommand {
         let address = try S3Address(text)
         func page(_ query: [(String, String)], after token: String? = nil) async throws -> ObjectPage {
             let request = ObjectPage.request(in: address.bucket, query: query, after: token)
-            return try ObjectPage(try await client.document(for: request, about: "\(address)"))
+            let document = try await client.document(for: request, about: "\(address)")
+            guard let page = try? ObjectPage(document) else { throw S3Options.otherServer }
+            return page
         }
         var count = 0
         var refusal: Failure?

@@ -102,7 +102,8 @@ final class TransferClient: Sendable {
         repeat {
             let query = [("prefix", prefix)]
             let request = ObjectPage.request(in: self.bucket, query: query, after: token)
-            let page = try ObjectPage(try await self.send(request).document())
+            let document = try await self.send(request).document()
+            guard let page = try? ObjectPage(document) else { throw S3Options.otherServer }
             for entry in page.entries {
                 let key = entry.name.utf8
                 guard key.starts(with: prefix.utf8), last.utf8.lexicographicallyPrecedes(key) else {

@@ -85,31 +85,32 @@ extension Upload {
 
     private func storeInParts(_ file: LocalFile, as key: String, meter: TransferProgress.Meter) async throws {
         let algorithm = HeaderField("x-amz-checksum-algorithm", Checksum.Algorithm.crc64nvme.name)
-        let upload = try await MultipartUpload(
+        try await MultipartUpload.run(
             to: key,
             in: self.client.bucket,
-            headers: self.headers(of: key) + [algorithm, Self.checksumType]
-        ) { try await self.client.send($0) }
-        do {
-            let ranges = TransferClient.parts(of: file.bytes)
-            let parts = try await ranges.indices.concurrentMap { index in
-                var request = S3Request("PUT", self.client.bucket, key)
-                request.query = upload.query(ofPart: index + 1)
-                return try await self.send(ranges[index], of: file, with: request, meter: meter)
-            }
-            try file.checkUnchanged()
-            let whole = ComposedChecksum.fullObject(
-                .crc64nvme,
-                of: zip(parts, ranges).map { ($0.crc64.value, UInt64($1.count)) }
-            )
-            var request = upload.completionRequest(of: parts.map { ($0.etag, $0.crc64.text) })
-            request.headers =
-                [HeaderField(Self.checksumHeader, Base64.text(whole ?? [])), Self.checksumType] + self.conditions
-            guard try await self.client.send(request).document()["ETag"] != nil else { throw S3Options.otherServer }
-        } catch {
-            await self.abort(upload, of: key)
-            throw error
+            headers: self.headers(of: key) + [algorithm, Self.checksumType],
+            create: { try await self.client.send($0).document() },
+            abort: { await self.abort($0, of: key) },
+            body: { try await self.store(file, in: $0, meter: meter) }
+        )
+    }
+
+    private func store(_ file: LocalFile, in upload: MultipartUpload, meter: TransferProgress.Meter) async throws {
+        let ranges = TransferClient.parts(of: file.bytes)
+        let parts = try await ranges.indices.concurrentMap { index in
+            try await self.send(ranges[index], of: file, with: upload.request(ofPart: index + 1), meter: meter)
         }
+        try file.checkUnchanged()
+        let whole = ComposedChecksum.fullObject(
+            .crc64nvme,
+            of: zip(parts, ranges).map { ($0.crc64.value, UInt64($1.count)) }
+        )
+        var request = upload.completionRequest(
+            of: parts.enumerated().map { .init($0 + 1, etag: $1.etag, checksum: $1.crc64) }
+        )
+        request.headers =
+            [HeaderField(Self.checksumHeader, Base64.text(whole ?? [])), Self.checksumType] + self.conditions
+        guard try await self.client.send(request).document()["ETag"] != nil else { throw S3Options.otherServer }
     }
 
     /// Sends a range of a file as the body of a PUT.
@@ -150,12 +151,14 @@ extension Upload {
         return (etag, checksums[1])
     }
 
-    /// Tries once to delete the parts of an upload, also if the caller's task is cancelled.
+    /// Tries once to delete the parts of an upload.
     private func abort(_ upload: MultipartUpload, of key: String) async {
         var client = self.client.s3
         client.http.idleTimeout = .seconds(10)
-        let result = await Task { [client] in try await client.send(upload.abortRequest) }.result
-        guard case .failure(let error) = result, (error as? S3Failure)?.status != 404 else { return }
+        do {
+            _ = try await client.send(upload.abortRequest)
+            return
+        } catch let failure as S3Failure where failure.status == 404 { return } catch {}
         Terminal.warn(
             Terminal.printable(
                 "the upload \(upload.id) of s3://\(self.client.bucket)/\(key) could not be"

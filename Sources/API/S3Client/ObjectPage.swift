@@ -1,34 +1,37 @@
-import CommandSupport
-import NodeSettings
-import S3Client
-import S3Protocol
+package import S3Protocol
 
 /// One page of ListObjectsV2.
-struct ObjectPage {
+package struct ObjectPage {
     /// A bucket, a folder or an object; its JSON is a line of `triolet ls --json`.
-    struct Entry: Encodable {
+    package struct Entry: Encodable {
         /// The whole key or prefix, or the name of a bucket.
-        let name: String
+        package let name: String
         /// In bytes; nil unless it is an object.
-        var size: UInt64?
+        package var size: UInt64?
         /// In ISO 8601; nil for a folder.
-        var modified: String?
+        package var modified: String?
+
+        package init(name: String, size: UInt64? = nil, modified: String? = nil) {
+            self.name = name
+            self.size = size
+            self.modified = modified
+        }
     }
 
     /// The folders and objects, sorted by the bytes of their names.
-    let entries: [Entry]
+    package let entries: [Entry]
     /// The continuation token; nil on the last page.
-    let next: String?
+    package let next: String?
 
     /// The request for the first page, or for the page that follows a continuation token.
-    static func request(in bucket: String, query: [(String, String)], after token: String? = nil) -> S3Request {
+    package static func request(in bucket: String, query: [(String, String)], after token: String? = nil) -> S3Request {
         var request = S3Request("GET", bucket)
         request.query = [("list-type", "2"), ("encoding-type", "url")] + query
         if let token { request.query.append(("continuation-token", token)) }
         return request
     }
 
-    init(_ page: XMLNode) throws(Failure) {
+    package init(_ page: XMLNode) throws(S3Failure) {
         let isEncoded = page["EncodingType"] == "url"
         func decoded(_ name: String?) -> String {
             guard let name, isEncoded else { return name ?? "" }
@@ -37,7 +40,9 @@ struct ObjectPage {
         }
         let isTruncated = page["IsTruncated"] == "true"
         self.next = isTruncated ? page["NextContinuationToken"] : nil
-        guard page.name == "ListBucketResult", !isTruncated || self.next != nil else { throw S3Options.otherServer }
+        guard page.name == "ListBucketResult", !isTruncated || self.next != nil else {
+            throw S3Failure(status: 200, code: "MalformedXML", message: "The response is no list of objects.")
+        }
         var entries = page.all("CommonPrefixes").map { Entry(name: decoded($0["Prefix"])) }
         entries += page.all("Contents").map {
             Entry(name: decoded($0["Key"]), size: UInt64($0["Size"] ?? ""), modified: $0["LastModified"])
