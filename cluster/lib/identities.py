@@ -127,6 +127,24 @@ class Key:
 
 
 @contextlib.contextmanager
+def running(command, is_ready, **options):
+    """Starts a program, waits until it is ready, and kills it with its children at the end."""
+    process = subprocess.Popen(command, start_new_session=True, **options)
+
+    def is_up():
+        assert process.poll() is None, f"{command[0]} has exited"
+        return is_ready()
+
+    try:
+        wait_until(is_up, f"{command[0]} does not start")
+        yield
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+@contextlib.contextmanager
 def server(command, path, directory, port=None):
     """Runs `command(port)` until `path` answers, and yields its origin. Without `port` it takes a free one."""
 
@@ -137,13 +155,8 @@ def server(command, path, directory, port=None):
     with contextlib.closing(PortBlock.reserve()) as ports, open(directory / "server.log", "a") as log:
         port = port or ports.base
         origin = f"http://127.0.0.1:{port}"
-        process = subprocess.Popen(command(port), stdout=log, stderr=log, start_new_session=True)
-        try:
-            wait_until(answers, "the server does not start")
+        with running(command(port), answers, stdout=log, stderr=log):
             yield origin
-        finally:
-            os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
 
 
 class OpenBao:

@@ -11,6 +11,7 @@ import pytest
 import urllib3
 from botocore.config import Config
 from lib.cluster import BINARY, code, wait_until
+from lib.identities import running
 from lib.ports import PortBlock
 from lib.receiver import Receiver, subscribe
 from minio import MinioAdmin
@@ -36,19 +37,14 @@ def server(folder, line="server DATA", **variables):
         "TRIOLET_PEER_LISTEN": f"127.0.0.1:{port + 2}",
     }
     words = [{"DATA": folder / "data", "FOLDER": folder}.get(word, word) for word in line.split()]
-    process = subprocess.Popen([BINARY, *words, "--address", f"127.0.0.1:{port}"], env=variables)
+    command = [BINARY, *words, "--address", f"127.0.0.1:{port}"]
 
     def is_ready():
-        assert process.poll() is None
         with contextlib.suppress(urllib3.exceptions.HTTPError):
             return send("HEAD", f"http://127.0.0.1:{port}/files").status == 403
 
-    try:
-        wait_until(is_ready, "the bucket")
+    with contextlib.closing(ports), running(command, is_ready, env=variables):
         yield f"http://127.0.0.1:{port}"
-    finally:
-        process.kill()
-        process.wait()
 
 
 @pytest.fixture(scope="module")

@@ -5,4 +5,9 @@ extension UInt64 {
     package func elapsed(since earlier: UInt64) -> UInt64 {
         self > earlier ? self - earlier : 0
     }
+
+    /// The time between two readings of wall clocks, whichever is later.
+    ///
+    /// A stored time in the future then ages like one in the past, so that one wrong clock cannot stop any work.
+    package func absoluteDifference(to other: UInt64) -> UInt64 { Swift.max(self, other) - Swift.min(self, other) }
 }

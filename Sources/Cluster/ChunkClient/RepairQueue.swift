@@ -187,7 +187,7 @@ package final class RepairQueue: Sendable {
 extension [Copyset: UInt64] {
     /// Raises the number of a copyset; beyond ``Copyset/countMax`` that of ``Copyset/any``.
     fileprivate mutating func record(_ number: UInt64, for copyset: Copyset) {
-        let key = self.count < Copyset.countMax || self[copyset] != nil ? copyset : .any
+        let key = copyset.bounded(among: self.keys)
         self[key] = Swift.max(number, self[key] ?? 0)
     }
 }

@@ -221,4 +221,9 @@ package enum Limit {
     package static let scanRows = listEntries + 1
     /// Most chunk names in one message: 28 KB.
     package static let chunkNames = 1_000
+
+    /// The memory for the pulls of relayed chunks, as a multiple of the relay buffer.
+    package static let relayPullBuffers = 2
+    /// The cost of one seek of a spinning disk, as the bytes that the disk transfers in that time.
+    package static let seekBytes = 3 << 19
 }

@@ -37,7 +37,7 @@ package struct MemoryBudget: Hashable, Sendable {
     package var requests: Int {
         let buffers =
             self.rowCacheBytes + 2 * self.memtableBytes + self.uploadBytes + 2 * self.peerBytes + self.readAheadBytes
-            + 3 * self.relayBytes
+            + (1 + Limit.relayPullBuffers) * self.relayBytes
         return max(8, (self.limitBytes - Self.baseBytes - buffers) / Self.requestBytes)
     }
 

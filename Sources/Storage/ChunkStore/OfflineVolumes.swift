@@ -92,7 +92,7 @@ package struct OfflineVolumes: Sendable {
             if window == nil { window = try? await file.read(Int(pageEnd - start), at: start) }
             if window == nil {
                 position = pageEnd
-                badPages = badPages + 1
+                badPages += 1
             }
             while let window, position < start + UInt64(window.readableBytes) {
                 guard RecordHeader.mayBegin(in: window, at: Int(position - start)),

@@ -23,7 +23,7 @@ final class AdmissionControl: Sendable {
         self.rows = MemoryLimiter(bytes: settings.rowBytesMax)
         self.pulls = MemoryLimiter(bytes: settings.pullBytesMax)
         self.repairs = MemoryLimiter(bytes: settings.repairBytesPerDisk * disks)
-        self.relayPulls = MemoryLimiter(bytes: 2 * settings.relayBytesMax)
+        self.relayPulls = MemoryLimiter(bytes: Limit.relayPullBuffers * settings.relayBytesMax)
     }
 
     /// Requests in flight.

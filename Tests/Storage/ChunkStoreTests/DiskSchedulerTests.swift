@@ -24,7 +24,7 @@ struct DiskSchedulerTests {
                         group.addTask {
                             while time.now < end {
                                 let start = time.now
-                                await scheduler.run(priority, cost: DiskShares.seekCost) {
+                                await scheduler.run(priority, cost: Limit.seekBytes) {
                                     await arm.run { await time.sleep(for: .milliseconds(10)) }
                                 }
                                 guard time.now < end else { return }

@@ -100,9 +100,7 @@ package struct Authorization: Sendable {
 
     /// The effective ACL of an object.
     func list(of object: ObjectSummary) -> AccessList {
-        (self.enforcedOwner ?? (self.ignoresGrants ? object.access.owner : nil)).map {
-            AccessList(owner: $0)
-        } ?? object.access
+        object.access.effective(enforcedOwner: self.enforcedOwner ?? (self.ignoresGrants ? object.access.owner : nil))
     }
 
     func isGranted(_ permission: Permission, by access: AccessList) -> Bool {
@@ -161,7 +159,7 @@ extension ObjectSummary {
     /// An object that does not exist yet, with all that an ``Authorization`` reads of it.
     init(privateTo owner: String, tags: [Tag] = []) {
         self.init(
-            version: VersionID(high: 0, low: 0),
+            version: .unstored,
             etag: "",
             size: 0,
             storageClass: .standard,
@@ -172,4 +170,9 @@ extension ObjectSummary {
             access: AccessList(owner: owner)
         )
     }
+}
+
+extension AccessList {
+    /// The ACL that counts: a private one of `enforcedOwner`, or this one if that is nil.
+    func effective(enforcedOwner: String?) -> AccessList { enforcedOwner.map { AccessList(owner: $0) } ?? self }
 }

@@ -16,8 +16,9 @@ extension AccessControl {
             let summary = try await self.openedObject(request, permission: .readAccess).summary
             // The authorization of the root user knows nothing of the bucket's ownership.
             let settings = try await self.bucket(request).settings
-            list =
-                ObjectOwnership(of: settings) == .enforced ? AccessList(owner: settings.access.owner) : summary.access
+            list = summary.access.effective(
+                enforcedOwner: ObjectOwnership(of: settings) == .enforced ? settings.access.owner : nil
+            )
         }
         return .xml(Self.document(list, users: await self.credentials.users()))
     }

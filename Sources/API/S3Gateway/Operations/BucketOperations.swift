@@ -166,7 +166,7 @@ package final class BucketOperations: StoreClient {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             let summary = try await self.bucket(request.bucket, for: request)
             let bucket = request.authorizedBucket
-            guard summary.snapshots.isEmpty, summary.settings.moveState ?? .finished == .finished else { return false }
+            guard summary.snapshots.isEmpty, !summary.settings.hasUnfinishedImport else { return false }
             let versions = try await self.store.listVersions(ListVersionsRequest(bucket: bucket, limit: 1))
             guard versions.entries.isEmpty else { return false }
             for _ in 0..<Self.pagesOfUploads {

@@ -180,23 +180,27 @@ package final class GatewayRequest: Sendable {
 
     private func readBody(bytesMax: Int, ignoresChecksums: Bool) async throws(S3Error) -> [UInt8] {
         let body = try self.body(bytesMax: UInt64(bytesMax), ignoresChecksums: ignoresChecksums, isOptional: true)
+        let bytes = try await Self.collect(bytesMax: bytesMax) { try await body.next() }
+        if case .user(let verified, _) = self.sender, verified.excludesBody, !bytes.isEmpty {
+            // An eavesdropper could have added a list of keys, or a policy.
+            throw S3Error(
+                .signatureDoesNotMatch,
+                "The signature does not cover the body. With curl, send the body with --data-binary."
+            )
+        }
+        return bytes
+    }
+
+    /// Joins the parts of a body that has at most `bytesMax` bytes.
+    static func collect(bytesMax: Int, next: () async throws -> ByteBuffer?) async throws(S3Error) -> [UInt8] {
         var bytes: [UInt8] = []
         do {
-            while let buffer = try await body.next() {
-                bytes += buffer.readableBytesView
+            while let part = try await next() {
+                bytes += part.readableBytesView
                 guard bytes.count <= bytesMax else { throw S3Error.tooLong(bytesMax: bytesMax) }
             }
-            if case .user(let verified, _) = self.sender, verified.excludesBody, !bytes.isEmpty {
-                // An eavesdropper could have added a list of keys, or a policy.
-                throw S3Error(
-                    .signatureDoesNotMatch,
-                    "The signature does not cover the body. With curl, send the body " + "with --data-binary."
-                )
-            }
-            return bytes
-        } catch {
-            throw S3Error(bodyFailure: error)
-        }
+        } catch { throw S3Error(bodyFailure: error) }
+        return bytes
     }
 
     /// The URL under which the client reaches a path of this server.

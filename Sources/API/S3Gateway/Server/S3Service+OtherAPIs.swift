@@ -10,14 +10,7 @@ extension S3Service {
     /// It needs no declared length: `mc admin` sends an empty body in chunks.
     package func unauthenticatedBody(of request: GatewayRequest, bytesMax: Int) async throws(S3Error) -> [UInt8] {
         try await self.forms.pending(request.exchange) { () throws(S3Error) in
-            var bytes: [UInt8] = []
-            do {
-                while let part = try await request.exchange.body.next() {
-                    bytes += part.readableBytesView
-                    guard bytes.count <= bytesMax else { throw S3Error.tooLong(bytesMax: bytesMax) }
-                }
-            } catch { throw S3Error(bodyFailure: error) }
-            return bytes
+            try await GatewayRequest.collect(bytesMax: bytesMax) { try await request.exchange.body.next() }
         }
     }
 

@@ -43,7 +43,7 @@ extension [HeaderField] {
         var count = 0
         var start = 0
         while let index = self.firstIndex(named: name, from: start) {
-            count = count + 1
+            count += 1
             start = index + 1
         }
         return count

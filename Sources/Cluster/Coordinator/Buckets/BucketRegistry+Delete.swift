@@ -21,7 +21,7 @@ extension BucketRegistry {
             guard active.snapshots.isEmpty else {
                 throw ClusterError(.bucketNotEmpty, "\(name) has snapshots: delete them first")
             }
-            guard active.settings.moveState ?? .finished == .finished else {
+            guard !active.settings.hasUnfinishedImport else {
                 throw ClusterError(
                     .bucketNotEmpty,
                     "\(name) moves in from another store: finish or abandon that import first"

@@ -28,9 +28,9 @@ extension ObjectCopier {
 
     /// All bytes of the source, as clients read them.
     func body(of plan: Plan) -> ObjectBody {
-        let object = ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version)
-        return ObjectBody(
-            reader: object.read(0..<plan.version.size, key: plan.request.sourceKey),
+        ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version).body(
+            0..<plan.version.size,
+            key: plan.request.sourceKey,
             progress: plan.progress
         )
     }
@@ -47,5 +47,12 @@ extension ObjectCopier {
         guard let known else { return nil }
         let algorithms = algorithm == .crc64nvme ? [algorithm] : [algorithm, .crc64nvme]
         return algorithms.compactMap { known.checksums[ofContent: $0] }.stored(under: self.metadata.clusterFormat)
+    }
+}
+
+extension ObjectReader {
+    /// A range of the object as the body of a copy, which counts the bytes in `progress`.
+    func body(_ range: Range<UInt64>, key: CustomerKey?, progress: CopyProgress) -> ObjectBody {
+        ObjectBody(reader: self.read(range, key: key), progress: progress)
     }
 }

@@ -265,8 +265,11 @@ final class PartCopier: Sendable {
     }
 
     private func body(_ plan: Plan) -> ObjectBody {
-        let object = ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version)
-        return ObjectBody(reader: object.read(plan.range, key: plan.request.sourceKey), progress: plan.progress)
+        ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version).body(
+            plan.range,
+            key: plan.request.sourceKey,
+            progress: plan.progress
+        )
     }
 
     /// Reads the bytes through the coordinator and stores them again.

@@ -92,7 +92,7 @@ extension ChunkRepair {
         var isUrgent: Bool { self.sources.count <= 1 }
 
         /// Its part of the ``RepairWindow``; 64 short pulls begin at once, and share syncs.
-        var cost: Int { (Limit.chunkBytes + RepairWindow.seekCost) / (self.isShort ? 16 : 1) }
+        var cost: Int { (Limit.chunkBytes + Limit.seekBytes) / (self.isShort ? 16 : 1) }
     }
 
     /// Repairs the replicated chunks of a batch, and returns those that stay incomplete.

@@ -40,7 +40,7 @@ extension ChunkRepair {
             guard !layout.isJoint else { return }
             let full = FullNodes(summary.full)
             let results = await self.window.map(await self.handoffs(among: chunks, by: layout)) { _ in
-                Limit.chunkBytes + RepairWindow.seekCost
+                Limit.chunkBytes + Limit.seekBytes
             } _: { chunk in
                 var one = RepairSummary()
                 one.full = full.nodes

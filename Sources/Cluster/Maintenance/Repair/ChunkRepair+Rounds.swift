@@ -69,7 +69,7 @@ extension ChunkRepair {
             epoch: epoch,
             share: share,
             hasRows: await self.antiEntropy.fetchContent(of: share, from: redundancy.up),
-            isAfterLoss: !redundancy.followsLosses(self.redundancy.lastSurvey ?? stored.fullSurvey)
+            isAfterLoss: !redundancy.followsLosses(self.newestSurvey)
         )
         round.backlog.restore(from: stored, in: share)
         async let counted = self.count(round)
@@ -193,6 +193,9 @@ extension ChunkRepair {
         await self.redundancy.publish(survey, by: pass.redundancy.layout)
         return summary
     }
+
+    /// The last survey of this process, or else the stored survey of an earlier process.
+    var newestSurvey: Survey? { self.redundancy.lastSurvey ?? self.local.repairRow.record.fullSurvey }
 
     /// Whether the task is cancelled, or a new layout or a lost disk calls for another round.
     private func isOver(_ round: Round) -> Bool {

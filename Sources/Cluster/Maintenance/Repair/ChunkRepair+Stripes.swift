@@ -123,7 +123,7 @@ extension ChunkRepair {
         }
         let full = FullNodes(full)
         let results = await self.window.map(due.map { damaged[$0] }) {
-            $0.chunkBytes + RepairWindow.seekCost
+            $0.chunkBytes + Limit.seekBytes
         } _: { damage in
             let copies = await self.repair(damage, sparing: full.nodes)
             full.insert(Set(damage.wanted.filter { copies[$0.key] == .full }.values))

@@ -144,7 +144,7 @@ struct RepairRoundWorker: Worker {
 
     private func surveyState(by redundancy: Redundancy) -> RepairSchedule.SurveyState {
         let survey = self.repair.redundancy.lastSurvey
-        guard redundancy.followsLosses(survey ?? self.repair.local.repairRow.record.fullSurvey) else {
+        guard redundancy.followsLosses(self.repair.newestSurvey) else {
             return .precedesLoss
         }
         if let survey, redundancy.isCurrent(survey), survey.partitions == redundancy.share(of: self.repair.local.id) {

@@ -8,8 +8,6 @@ import Synchronization
 /// the window grows with each quick reply, and shrinks with each slow one. Its unit is the cost of a copy to a disk, in
 /// bytes. Source: docs/protocol/background-work.md.
 final class RepairWindow: Sendable {
-    /// The cost of a copy besides its bytes: a spinning disk reads these during one seek.
-    static let seekCost = 3 << 19
     /// A request that takes longer has met a queue; it is a tenth of the timeout.
     private static let slowTime = Duration.seconds(1)
     private static let costMax = 128 << 20
@@ -21,7 +19,7 @@ final class RepairWindow: Sendable {
 
     /// The window always has room for `chunks` of the largest size.
     init(chunks: Int, environment: Environment) {
-        let least = chunks * (Limit.chunkBytes + Self.seekCost)
+        let least = chunks * (Limit.chunkBytes + Limit.seekBytes)
         self.environment = environment
         self.range = least...max(least, Self.costMax)
         self.cost = Mutex(least)

@@ -23,7 +23,7 @@ package struct BucketSnapshots: Sendable {
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.generationUsedWhilePaused) {
                 record.state = .active
-                record.generation = record.generation + 1
+                record.generation += 1
                 return record
             }
             #endif

@@ -58,8 +58,7 @@ package struct Deficit: Hashable, Sendable, BinaryRecord {
     package init() {}
 
     package mutating func insert(_ copyset: Copyset) {
-        let fits = self.copysets.count < Copyset.countMax || self.copysets.contains(copyset)
-        self.copysets.insert(fits ? copyset : .any)
+        self.copysets.insert(copyset.bounded(among: self.copysets))
     }
 
     package mutating func insert(lost manifest: ManifestID) {
@@ -161,5 +160,12 @@ extension ByteReader {
         let count: UInt64 = try self.read()
         guard count < 1 << 53 else { throw .invalid("count of a deficit") }
         return Int(count)
+    }
+}
+
+extension Copyset {
+    /// The copyset, or ``any`` if it would be one more than ``countMax`` among those that are known.
+    package func bounded(among known: some Collection<Copyset>) -> Copyset {
+        known.count < Self.countMax || known.contains(self) ? self : .any
     }
 }

@@ -77,6 +77,9 @@ extension BucketSettings {
     /// Whether the source of a live move answers for the keys that are untouched here.
     package var readsThrough: Bool { self.moveState == .open && self.upstream?.isLive == true }
 
+    /// Whether the bucket has an import that has not finished.
+    package var hasUnfinishedImport: Bool { self.moveState.map { $0 != .finished } ?? false }
+
     /// Whether an import may still write, so that changes record their ``KeyOrigin``.
     package var isMovingIn: Bool { self.moveState.map { $0 == .open || $0 == .closed } ?? false }
 }

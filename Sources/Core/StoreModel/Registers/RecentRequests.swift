@@ -23,7 +23,7 @@ package struct RecentRequests: Hashable, Sendable, BinaryRecord {
                 throw .invalid("length of a recent request")
             }
             start = self.end(of: start)
-            count = count + 1
+            count += 1
         }
         guard start == self.bytes.count else { throw .invalid("length of recent requests") }
         guard count <= Limit.recentRequests else {

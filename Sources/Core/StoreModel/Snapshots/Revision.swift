@@ -72,8 +72,7 @@ extension ObjectRecord {
         let old = self.version(at: generation)
         switch (old, self.current) {
         case (nil, nil): return nil
-        case (let old?, let new?) where new.id == old.id || new.id.low == old.id.restoredMark:
-            if new.tags == old.tags, new.access == old.access { return nil }
+        case (let old?, let new?) where new.isSame(as: old, access: old.access): return nil
         default: break
         }
         return KeyDifference(restoredBytes: old?.size, written: self.modified)
@@ -94,5 +93,12 @@ extension ByteWriter {
     package mutating func write(generations: Range<UInt64>) {
         self.write(generations.lowerBound)
         self.write(generations.upperBound)
+    }
+}
+
+extension Version {
+    /// Whether this version is `old`, or a rollback's copy of it, and has its tags and the given ACL.
+    package func isSame(as old: Version, access: AccessList) -> Bool {
+        (self.id == old.id || self.id.low == old.id.restoredMark) && self.tags == old.tags && self.access == access
     }
 }

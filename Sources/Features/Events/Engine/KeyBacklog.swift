@@ -48,6 +48,6 @@ struct KeyBacklog: Sendable {
     func isUntouched(for duration: Duration, by time: any TimeSource) -> Bool {
         let now = time.wallMicroseconds
         let touched = self.touched.microseconds
-        return max(now, touched) - min(now, touched) >= duration.wholeMicroseconds
+        return now.absoluteDifference(to: touched) >= duration.wholeMicroseconds
     }
 }

@@ -25,7 +25,7 @@ extension ImportFeature {
     /// The moves that have not finished; without any it reads no jobs.
     package func openImports() async throws -> [ImportReport] {
         let open = try await self.store.metadata.listing().buckets(keeping: [.upstream]).filter {
-            ($1.settings.moveState ?? .finished) != .finished
+            $1.settings.hasUnfinishedImport
         }
         guard !open.isEmpty else { return [] }
         return self.reports(of: open, jobs: try await self.registry.jobs.jobs())

@@ -67,7 +67,7 @@ package struct RemoteSettings: Sendable {
     }
 
     private mutating func note(_ loss: String) {
-        self.losses.append(RemoteError(.sourceInvalid, loss).description)
+        self.losses.append(RemoteError.printable(loss))
     }
 
     private mutating func readVersioning() async throws(RemoteError) {
@@ -218,4 +218,9 @@ extension StoredPolicy {
             return starts.contains { $0.starts(with: folder) || folder.starts(with: $0) }
         }
     }
+}
+
+extension RemoteError {
+    /// A sentence with names from another store, bounded and without control characters, as the text of an error is.
+    static func printable(_ sentence: String) -> String { RemoteError(.sourceInvalid, sentence).description }
 }

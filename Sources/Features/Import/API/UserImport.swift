@@ -135,7 +135,7 @@ struct UserImport {
     }
 
     private mutating func lose(_ sentence: String) {
-        self.report.losses.append(RemoteError(.sourceInvalid, sentence).description)
+        self.report.losses.append(RemoteError.printable(sentence))
     }
 
     private static func policy(_ document: JSONValue) throws(AdminError) -> StoredPolicy {

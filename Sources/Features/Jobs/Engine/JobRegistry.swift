@@ -65,9 +65,7 @@ package final class JobRegistry: Sendable {
 
         try source.checkHasAllKeys()
         try target.checkHasAllKeys()
-        for case let freeze? in [source.freeze, target.freeze] where freeze.conflicts(with: definition) {
-            throw ClusterError(freeze)
-        }
+        if let freeze = definition.conflictingFreeze(source: source, target: target) { throw ClusterError(freeze) }
         if !definition.isDryRun {
             if let name = definition.target?.bucket { try target.checkTakesClients(as: name) }
             if definition.operation != .copy {
@@ -187,4 +185,11 @@ package enum JobRefusal: Error, Hashable, Sendable {
     case conflict
     /// A member runs release 0.2.0.
     case olderRelease
+}
+
+extension JobDefinition {
+    /// The freeze of a rollback that covers keys of this job; nil if there is none.
+    func conflictingFreeze(source: BucketRecord, target: BucketRecord) -> WriteFreeze? {
+        [source.freeze, target.freeze].compactMap(\.self).first { $0.conflicts(with: self) }
+    }
 }

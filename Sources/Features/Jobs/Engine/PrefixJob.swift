@@ -42,9 +42,7 @@ package final class PrefixJob: JobKind {
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {
             return .failure(.targetNotVersioned)
         }
-        if [source.freeze, target.freeze].contains(where: {
-            $0?.conflicts(with: definition) == true
-        }) {
+        if definition.conflictingFreeze(source: source, target: target) != nil {
             return .failure(.rollbackInProgress)
         }
         return try await authority.rights(

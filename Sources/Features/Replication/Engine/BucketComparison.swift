@@ -155,8 +155,7 @@ final class BucketComparison: Sendable {
         } else {
             let now = self.link.wallTime.seconds
             let last = old.finished?.seconds ?? 0
-            // A time in the future counts alike, so that one wrong clock cannot stop comparisons.
-            guard max(now, last) - min(now, last) >= max(1, self.link.rules.comparisonSeconds) else { return false }
+            guard now.absoluteDifference(to: last) >= max(1, self.link.rules.comparisonSeconds) else { return false }
             progress.restart()
         }
         assert(progress.doubts == old.doubts, "A page neither raises nor forgets a doubt.")

@@ -50,8 +50,8 @@ package struct RollbackJob: SnapshotJob {
         let settings = target.bucket.settings
         let access = version.map { self.context.authority.restored($0.access, under: settings) }
         // A restored version may have lost grants that the bucket does not allow any more.
-        if let version, let current = record.current, current.id.low == version.id.restoredMark,
-            current.tags == version.tags, current.access == access
+        if let version, let access, let current = record.current, current.id != version.id,
+            current.isSame(as: version, access: access)
         {
             return
         }

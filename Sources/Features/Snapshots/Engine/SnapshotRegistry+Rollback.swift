@@ -98,7 +98,7 @@ extension SnapshotRegistry {
         } else {
             // A job that is created after all finds no freeze, and fails (rule RESTORE-7).
             let now = self.metadata.ballots.now().seconds
-            let age = max(now, freeze.began.seconds) - min(now, freeze.began.seconds)
+            let age = now.absoluteDifference(to: freeze.began.seconds)
             let isSealing = bucket.snapshots.contains { !$0.isSealed && $0.isProtected }
             guard age > Self.joblessSeconds, !isSealing else { return }
         }

@@ -97,9 +97,7 @@ extension Client {
         for key in 0..<self.workload.allKeys {
             let name = self.cluster.name(key).key.bytes
             guard name.starts(with: request.prefix) else { continue }
-            let group = request.delimiter.flatMap {
-                CommonPrefix.of(name, prefix: request.prefix, delimiter: $0)
-            }
+            let group = request.group(of: name)
             let place = group ?? name
             if let after = request.after, !after.lexicographicallyPrecedes(place) { continue }
             if let next = page.next, next.lexicographicallyPrecedes(place) { continue }

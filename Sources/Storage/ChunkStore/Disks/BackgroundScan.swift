@@ -37,7 +37,7 @@ struct BackgroundScan {
         guard let start = volume.scanPosition else {
             preconditionFailure("Volume \(volume.number) is listed as unscanned.")
         }
-        let scan = try await self.disk.scheduler.run(.repair, cost: DiskShares.seekCost) {
+        let scan = try await self.disk.scheduler.run(.repair, cost: Limit.seekBytes) {
             () async throws(ChunkStoreError) in try await self.read(volume, from: start)
         }
         // After a crash of the process alone, records may be in the page cache only.

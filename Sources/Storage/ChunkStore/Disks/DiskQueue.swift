@@ -111,7 +111,7 @@ final class DiskQueue: Sendable {
         priority: IOPriority,
         _ work: () async throws(ChunkStoreError) -> Value
     ) async throws(ChunkStoreError) -> Value {
-        let cost = bytes == 0 ? DiskShares.seekCost : bytes + self.overhead
+        let cost = bytes == 0 ? Limit.seekBytes : bytes + self.overhead
         return try await self.scheduler.run(priority, cost: cost) { () async throws(ChunkStoreError) in
             guard bytes > 0 else { return try await work() }
             let share = min(max(bytes, Self.requestBytesMin), self.memory.total)

@@ -16,8 +16,6 @@ struct DiskShares: Sendable {
         case afterRelease
     }
 
-    /// The cost of a seek; costs are in bytes, and a spinning disk reads these in 8 ms.
-    static let seekCost = 3 << 19
     /// The cost that a background priority may always have in flight: 35 ms of a spinning disk.
     private static let windowMin = 6 << 20
     /// The seconds that a priority may save up, and those that it may owe.

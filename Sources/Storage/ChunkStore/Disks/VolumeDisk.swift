@@ -80,14 +80,14 @@ final class VolumeDisk: Sendable {
         self.scheduler = DiskScheduler(time: directory.monitor.environment.time)
         self.reads = DiskQueue(
             bytes: bytes,
-            overhead: DiskShares.seekCost,
+            overhead: Limit.seekBytes,
             monitor: directory.monitor,
             scheduler: self.scheduler
         )
         // About 16 writes share the seeks of one sync.
         self.writes = DiskQueue(
             bytes: bytes,
-            overhead: DiskShares.seekCost / 16,
+            overhead: Limit.seekBytes / 16,
             monitor: directory.monitor,
             scheduler: self.scheduler
         )

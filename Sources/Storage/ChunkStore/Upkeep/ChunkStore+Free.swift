@@ -50,7 +50,7 @@ extension ChunkStore {
         try await self.onEach(of: self.diskSet.inService.filter(self.hasSpaceToFree(on:))) {
             disk throws(ChunkStoreError) in
             guard disk.number > 0 else {
-                return try await disk.scheduler.run(.upkeep, cost: DiskShares.seekCost) {
+                return try await disk.scheduler.run(.upkeep, cost: Limit.seekBytes) {
                     () async throws(ChunkStoreError) in
                     try await self.freeSpace(on: disk, recordsMax: .max)
                 }

@@ -282,9 +282,8 @@ final class RecoveryRounds: Sendable {
     private func isDue(_ rounds: RoundState) -> Bool {
         guard self.state.withLock({ self.link.time.now >= $0.notBefore }) else { return false }
         guard rounds.requested <= rounds.answered, let last = rounds.pointTime?.seconds else { return true }
-        // A time in the future counts alike, so that one wrong clock cannot stop the rounds.
         let now = self.link.wallTime.seconds
-        return max(now, last) - min(now, last) >= self.rules.pointSeconds
+        return now.absoluteDifference(to: last) >= self.rules.pointSeconds
     }
 
     private func beginRound(
