@@ -35,11 +35,9 @@ extension MultipartOperations {
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyPartResult", stopping: .withClient) {
             [subject] () async throws(S3Error) in
-            let copied = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
+            let copied = try await self.copying(for: request, about: subject, as: authorization.reading) {
                 () throws(ClusterError) in
-                try await request.record.recordingCancellation { () throws(ClusterError) in
-                    try await self.store.copyPart(copy)
-                }
+                try await self.store.copyPart(copy)
             }
             request.record.update {
                 $0.copyMode = copied.mode

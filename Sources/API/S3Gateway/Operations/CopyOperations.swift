@@ -47,11 +47,9 @@ final class CopyOperations: StoreClient {
         let keepAlive = KeepAliveResponse(self.store, self.settings, request, identity)
         return try await keepAlive.respond(root: "CopyObjectResult", stopping: .withClient) {
             [subject, copy] () async throws(S3Error) in
-            let copied = try await self.withS3Errors(subject, redactedFor: authorization.reading) {
+            let copied = try await self.copying(for: request, about: subject, as: authorization.reading) {
                 () throws(ClusterError) in
-                try await request.record.recordingCancellation { () throws(ClusterError) in
-                    try await self.store.copy(copy)
-                }
+                try await self.store.copy(copy)
             }
             Self.record(copied, record: request.record)
             var headers = Self.headers(copied)

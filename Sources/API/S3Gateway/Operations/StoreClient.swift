@@ -60,6 +60,22 @@ extension StoreClient {
         }
     }
 
+    /// Runs a copy in the store. The log records a cancellation, and errors reveal no more of the source than the
+    /// sender may read.
+    func copying<Value: Sendable>(
+        for request: GatewayRequest,
+        about subject: ErrorSubject,
+        as reading: Authorization,
+        _ copy: () async throws(ClusterError) -> Value
+    ) async throws(S3Error) -> Value {
+        try await self.withS3Errors(subject, redactedFor: reading) { () throws(ClusterError) in
+            do throws(ClusterError) { return try await copy() } catch {
+                if error.code == .cancelled { request.record.update { $0.isCancelled = true } }
+                throw error
+            }
+        }
+    }
+
     /// Calls the store, and translates its errors to those of S3.
     package func withS3Errors<Value: Sendable>(
         _ subject: @autoclosure () -> ErrorSubject,

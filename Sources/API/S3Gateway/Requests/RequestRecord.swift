@@ -58,17 +58,6 @@ package final class RequestRecord: Sendable {
         self.update { $0.bodyEnd = now }
     }
 
-    /// Runs a copy, and records if it is cancelled.
-    func recordingCancellation<Value>(
-        _ copy: () async throws(ClusterError) -> Value
-    ) async throws(ClusterError) -> Value {
-        do throws(ClusterError) {
-            return try await copy()
-        } catch {
-            if error.code == .cancelled { self.update { $0.isCancelled = true } }
-            throw error
-        }
-    }
 }
 
 extension TimeSource {

@@ -151,6 +151,8 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     private static let snapshotFlag: UInt8 = 4
     static let originFlag: UInt8 = 8
     static let outboxFlag: UInt8 = 16
+    /// The two flags of replication are the highest ones, and a record has at most one of them.
+    private static let firstInvalidFlags = Self.replicationFlag(failed: false) | Self.replicationFlag(failed: true)
 
     /// The fields of an encoded record that precede its versions.
     struct Head {
@@ -169,7 +171,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             let version: UInt8 = try reader.read()
             guard version == ObjectRecord.formatVersion else { throw .unsupportedVersion(version) }
             let flags: UInt8 = try reader.read()
-            guard flags < 96 else { throw .unknownTag(flags) }
+            guard flags < ObjectRecord.firstInvalidFlags else { throw .unknownTag(flags) }
             if flags & renameFlag != 0 {
                 self.fence = try reader.read()
                 self.pending = try reader.readOptional()
