@@ -128,8 +128,6 @@ def fill_disk(node):
         wait_until(lambda: code(node.root.put_object, Bucket="bobs", Key="probe") == expected, "the reserve applies")
 
     free = shutil.disk_usage(node.directory).free
-    if free > 800 << 30:
-        pytest.skip("the disk has more room than the largest reserve")
     node.undo = lambda: restart("256MiB", None)
     restart(str(free * 8 // 7), "SlowDown")
 

@@ -1,7 +1,8 @@
 /// Sizes in bytes as text: "64MiB".
 package enum ByteSize {
     private static let units: [(suffix: String, factor: UInt64)] = [
-        ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40), ("kB", 1_000), ("MB", 1_000_000),
+        ("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("TiB", 1 << 40), ("PiB", 1 << 50), ("kB", 1_000),
+        ("MB", 1_000_000),
         ("GB", 1_000_000_000), ("TB", 1_000_000_000_000), ("B", 1),
     ]
 
@@ -32,7 +33,7 @@ package enum ByteSize {
 
     /// For settings: "64MiB", in the largest binary unit that gives an integer.
     package static func setting(bytes: UInt64) -> String {
-        for (suffix, factor) in self.units.prefix(4).reversed() where bytes > 0 && bytes % factor == 0 {
+        for (suffix, factor) in self.units.prefix(5).reversed() where bytes > 0 && bytes % factor == 0 {
             return "\(bytes / factor)\(suffix)"
         }
         return "\(bytes)"

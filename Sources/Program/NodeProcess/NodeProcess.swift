@@ -53,8 +53,56 @@ package enum NodeProcess {
         let registry = MetricsRegistry()
         MetricsSystem.bootstrap(registry)
         let group = MultiThreadedEventLoopGroup.singleton
+        let storage = try await self.openStorage(configuration)
+        let cluster = try await self.connect(storage, configuration: configuration, group: group)
+        let ports = try self.makePorts(
+            on: cluster,
+            storage,
+            configuration: configuration,
+            registry: registry,
+            group: group
+        )
+        var services = ServiceGroupConfiguration(
+            services: self.services(of: ports, cluster, storage, configuration: configuration, logger: logger),
+            gracefulShutdownSignals: [.sigterm, .sigint],
+            logger: Logger(label: "triolet.lifecycle")
+        )
+        if let work {
+            services.services.append(
+                .init(
+                    service: WorkService { try await work(cluster.startup) },
+                    successTerminationBehavior: .gracefullyShutdownGroup,
+                    failureTerminationBehavior: .gracefullyShutdownGroup
+                )
+            )
+        }
+        services.maximumGracefulShutdownDuration =
+            configuration.s3.drainDelay + configuration.s3.stopTimeout + self.closingTimeout
+        logger.info("node started", metadata: configuration.summary(of: storage.node.id))
+        let outcome = await Result { try await ServiceGroup(configuration: services).run() }
 
-        // Storage.
+        // The last heartbeat, so that the others remember the writes of the last second, too.
+        await storage.node.heartbeats.measureSpace()
+        let abandoned = await storage.background.finish(within: self.backgroundTimeout)
+        storage.node.detach()
+        await cluster.remote.shutdown()
+        await storage.node.close()
+        await storage.engine.close()
+        logger.info("node stopped", metadata: ["abandoned_tasks": "\(abandoned)"])
+        try outcome.get()
+    }
+
+    /// The data directory of the node, opened.
+    private struct Storage {
+        let directory: DataDirectory
+        let root: NodeConfiguration.RootKey
+        let background: TaskBackground
+        let environment: Environment
+        let engine: RocksEngine
+        let node: StorageNode
+    }
+
+    private static func openStorage(_ configuration: NodeConfiguration) async throws -> Storage {
         let directory = try DataDirectory.open(configuration.node.data, reserveBytes: configuration.diskReserveBytes)
         let root =
             try configuration.root
@@ -69,7 +117,33 @@ package enum NodeProcess {
             configuration: configuration
         )
 
-        // Connections between nodes.
+        return Storage(
+            directory: directory,
+            root: root,
+            background: background,
+            environment: environment,
+            engine: engine,
+            node: node
+        )
+    }
+
+    /// The node as a member of its cluster, with its connections to the other nodes and to other stores.
+    private struct Cluster {
+        let node: ClusterNode
+        let startup: NodeStartup
+        let remote: PeerNetwork
+        let peers: PeerServer
+        let secret: RotatingSecret?
+        let otherStores: S3Connector
+    }
+
+    private static func connect(
+        _ storage: Storage,
+        configuration: NodeConfiguration,
+        group: MultiThreadedEventLoopGroup
+    ) async throws -> Cluster {
+        let node = storage.node
+        let environment = storage.environment
         let peering = try configuration.peering(of: node)
         let layouts = node.layouts
         let remote = PeerNetwork(peering, group: group, logger: Logger(label: "triolet.peering")) {
@@ -92,7 +166,7 @@ package enum NodeProcess {
         )
         let server = AsyncPromise<PeerServer>()
         let clusterSecret = try configuration.clusterSecret(of: peering) {
-            background.run { await server.value.reauthenticate() }
+            storage.background.run { await server.value.reauthenticate() }
         }
         let peers = try await self.bound("peer", address: configuration.peer.listen) {
             try await PeerServer.start(
@@ -106,17 +180,45 @@ package enum NodeProcess {
 
         server.fulfil(peers)
 
-        // The S3 port.
-        let coordinator = clusterNode.coordinator
+        return Cluster(
+            node: clusterNode,
+            startup: startup,
+            remote: remote,
+            peers: peers,
+            secret: clusterSecret,
+            otherStores: otherStores
+        )
+    }
+
+    /// The servers that clients and administrators reach; none listens before its service runs.
+    private struct Ports {
+        let gateway: S3Server
+        let admin: AdminServer
+        let console: (any Service)?
+        /// The background jobs of these servers.
+        let workers: [any Worker]
+    }
+
+    private static func makePorts(
+        on cluster: Cluster,
+        _ storage: Storage,
+        configuration: NodeConfiguration,
+        registry: MetricsRegistry,
+        group: MultiThreadedEventLoopGroup
+    ) throws -> Ports {
+        let startup = cluster.startup
+        let directory = storage.directory
+        let environment = storage.environment
+        let coordinator = cluster.node.coordinator
         let certificate = try configuration.tls.map { try CertificateFiles($0) }
         let tokens = try configuration.tokenService(
-            root: root,
-            sessionSecrets: configuration.sessionSecrets(cluster: clusterSecret, root: root, in: directory),
+            root: storage.root,
+            sessionSecrets: configuration.sessionSecrets(cluster: cluster.secret, root: storage.root, in: directory),
             store: coordinator,
             environment: environment
         )
-        let access = clusterNode.access(keys: tokens.keys, users: configuration.users, audit: tokens.audit)
-        let features = FeatureAPIs(startup, access: access, tokens: tokens, connector: otherStores)
+        let access = cluster.node.access(keys: tokens.keys, users: configuration.users, audit: tokens.audit)
+        let features = FeatureAPIs(startup, access: access, tokens: tokens, connector: cluster.otherStores)
         let gateway = configuration.gateway(
             store: coordinator,
             operations: features.operations,
@@ -126,18 +228,18 @@ package enum NodeProcess {
             tls: certificate?.handlers,
             isReady: { await startup.readiness() == .ready }
         )
-        // Administration.
         let administrator = Administrator(
             NodeAdmin(
                 startup,
-                connections: [gateway.connections, peers.handshakes],
+                connections: [gateway.connections, cluster.peers.handshakes],
                 diskSpace: { try? directory.space() }
             ),
             access: access,
             features: features,
-            secrets: [clusterSecret, try configuration.rootSecret(root, of: tokens.keys, in: directory)].compactMap(
-                \.self
-            ),
+            secrets: [cluster.secret, try configuration.rootSecret(storage.root, of: tokens.keys, in: directory)]
+                .compactMap(
+                    \.self
+                ),
             registry: registry,
             certificateExpiry: { certificate?.expires }
         )
@@ -150,73 +252,64 @@ package enum NodeProcess {
             time: environment.time
         )
 
-        // The jobs that only a real process has; those of every node are in `ClusterNode.workers`.
+        let workers: [(any Worker)?] = [tokens.worker, certificate?.worker]
+        return Ports(
+            gateway: gateway,
+            admin: admin,
+            console: console,
+            workers: workers.compactMap(\.self) + administrator.workers
+        )
+    }
+
+    /// The background jobs that only a real process has; those of every node are in `ClusterNode.workers`.
+    private static func workers(
+        of storage: Storage,
+        _ cluster: Cluster,
+        configuration: NodeConfiguration,
+        logger: Logger
+    ) -> [any Worker] {
+        let keyring = cluster.node.coordinator.metadata.keyring
         let workers: [(any Worker)?] = [
-            tokens.worker,
-            MemoryTrimmer(engine: engine),
+            MemoryTrimmer(engine: storage.engine),
             DiskWatcher(
-                node: node,
-                ballast: directory.ballast,
+                node: storage.node,
+                ballast: storage.directory.ballast,
                 log: DiskSpaceLog(reserveBytes: configuration.diskReserveBytes),
                 logger: logger
             ),
-
-            certificate?.worker,
-            configuration.keyFile.map {
-                KeyFileWatcher(path: $0, keyring: coordinator.metadata.keyring, logger: logger)
-            },
+            configuration.keyFile.map { KeyFileWatcher(path: $0, keyring: keyring, logger: logger) },
         ]
-        let retirement = WorkService {
-            await clusterNode.runner.run(RetirementWatcher(node: node))
-            guard Task.isCancelled else { throw Failure(retired: directory.path) }
-            logger.info("node stopping")
-        }
+        return workers.compactMap(\.self)
+    }
 
-        // Services stop in reverse order: client requests end while the node is still connected.
-        var parts: [any Service] = [
-            PeerService(server: peers),
-            PortService(service: admin, setting: "admin.listen", address: configuration.admin.listen),
-            WorkService {
-                await startup.run(jobRights: JobAccessControl(of: gateway.service))
-            },
-            WorkService {
-                await clusterNode.runner.run(workers.compactMap(\.self) + administrator.workers)
-            },
+    /// The services in the order of their start. They stop in reverse, so client requests end while the node is
+    /// connected.
+    private static func services(
+        of ports: Ports,
+        _ cluster: Cluster,
+        _ storage: Storage,
+        configuration: NodeConfiguration,
+        logger: Logger
+    ) -> [any Service] {
+        let gateway = ports.gateway
+        let workers = ports.workers + self.workers(of: storage, cluster, configuration: configuration, logger: logger)
+        var services: [any Service] = [
+            PeerService(server: cluster.peers),
+            PortService(service: ports.admin, setting: "admin.listen", address: configuration.admin.listen),
+            WorkService { await cluster.startup.run(jobRights: JobAccessControl(of: gateway.service)) },
+            WorkService { await cluster.node.runner.run(workers) },
             PortService(service: gateway, setting: "s3.listen", address: configuration.s3.listen),
-            retirement,
+            WorkService {
+                await cluster.node.runner.run(RetirementWatcher(node: storage.node))
+                guard Task.isCancelled else { throw Failure(retired: storage.directory.path) }
+                logger.info("node stopping")
+            },
         ]
-        if let console { parts.append(console) }
-        parts.append(
-            DrainService(delay: configuration.s3.drainDelay, startup: startup, connections: gateway.connections)
+        if let console = ports.console { services.append(console) }
+        services.append(
+            DrainService(delay: configuration.s3.drainDelay, startup: cluster.startup, connections: gateway.connections)
         )
-        var services = ServiceGroupConfiguration(
-            services: parts,
-            gracefulShutdownSignals: [.sigterm, .sigint],
-            logger: Logger(label: "triolet.lifecycle")
-        )
-        if let work {
-            services.services.append(
-                .init(
-                    service: WorkService { try await work(startup) },
-                    successTerminationBehavior: .gracefullyShutdownGroup,
-                    failureTerminationBehavior: .gracefullyShutdownGroup
-                )
-            )
-        }
-        services.maximumGracefulShutdownDuration =
-            configuration.s3.drainDelay + configuration.s3.stopTimeout + self.closingTimeout
-        logger.info("node started", metadata: configuration.summary(of: node.id))
-        let outcome = await Result { try await ServiceGroup(configuration: services).run() }
-
-        // The last heartbeat, so that the others remember the writes of the last second, too.
-        await node.heartbeats.measureSpace()
-        let abandoned = await background.finish(within: self.backgroundTimeout)
-        node.detach()
-        await remote.shutdown()
-        await node.close()
-        await engine.close()
-        logger.info("node stopped", metadata: ["abandoned_tasks": "\(abandoned)"])
-        try outcome.get()
+        return services
     }
 
     private static func openNode(

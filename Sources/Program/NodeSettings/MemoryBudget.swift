@@ -1,5 +1,6 @@
 import Foundation
 import Platform
+import StoreModel
 
 /// The sizes of caches and buffers, and the number of requests, that fit in a limit of memory.
 ///

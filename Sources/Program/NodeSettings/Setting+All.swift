@@ -441,7 +441,7 @@ extension Setting {
         ),
         Setting(
             "tuning.disk_reserve",
-            .size((16 << 20)...(1 << 40)),
+            .size((16 << 20)...(1 << 50)),
             ByteSize.setting(bytes: ChunkStoreSettings().reserveBytes),
             "Free disk space that is kept for deletions; with less, writes get 503. A ballast file "
                 + "takes half as much again, at most 128MiB."

@@ -1,5 +1,6 @@
 import Runtime
 import SimulatedRuntime
+import StoreModel
 import Synchronization
 import Testing
 

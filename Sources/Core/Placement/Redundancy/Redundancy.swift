@@ -87,6 +87,28 @@ package struct Redundancy: Sendable {
     /// Whether a survey has begun after all losses of the responding nodes; nil has seen none.
     package func followsLosses(_ survey: Survey?) -> Bool {
         self.reports.allSatisfy { node, report in
+            let seen = survey?.nodes[node] ?? NodeEvents()
+            return seen.diskLoss >= report.events.diskLoss && seen.damage >= report.events.damage
+        }
+    }
+
+    /// Whether a survey was made under this layout, with these processes, after all their losses.
+    package func isCurrent(_ survey: Survey) -> Bool {
+        survey.epoch == self.layout.epoch && self.followsLosses(survey)
+            && survey.nodes.mapValues(\.incarnation) == self.reports.mapValues(\.events.incarnation)
+    }
+
+    /// The last incomplete write of a node that the last surveys of all nodes have followed.
+    package func surveyedWrites(of node: NodeID) -> UInt64 {
+        let incarnation = self.reports[node]?.events.incarnation
+        return self.reports.values.filter { $0.events.incarnation > 0 }.map {
+            $0.lastSurvey?.incompleteWrite(of: node, incarnation: incarnation) ?? 0
+        }.min() ?? 0
+    }
+
+    /// Whether a node has given up the repair of a write that has come after a survey.
+    package func hasDroppedWrite(after survey: Survey?) -> Bool {
+        self.reports.contains { node, report in
             report.events.droppedWrite > survey?.incompleteWrite(of: node, incarnation: report.events.incarnation) ?? 0
         }
     }

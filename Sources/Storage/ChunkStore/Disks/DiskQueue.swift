@@ -1,4 +1,5 @@
 import Runtime
+import StoreModel
 import Synchronization
 
 /// The reads, or the writes, of one disk: their memory, and how long their callers wait.

@@ -1,5 +1,6 @@
 import Logging
 import Runtime
+import StoreModel
 import Synchronization
 
 /// One disk of a chunk store: its active volume, its free space, and whether it is in service.

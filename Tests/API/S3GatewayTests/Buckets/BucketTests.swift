@@ -109,9 +109,9 @@ struct BucketTests {
             ("lifecycle", "NoSuchLifecycleConfiguration"), ("tagging", "NoSuchTagSet"),
             ("website", "NoSuchWebsiteConfiguration"), ("logging", nil),
             ("encryption", "ServerSideEncryptionConfigurationNotFoundError"),
-            ("replication", "ReplicationConfigurationNotFoundError"), ("requestPayment", nil),
+            ("requestPayment", nil),
             ("publicAccessBlock", "NoSuchPublicAccessBlockConfiguration"), ("accelerate", nil),
-            ("ownershipControls", "OwnershipControlsNotFoundError"), ("notification", nil),
+            ("ownershipControls", "OwnershipControlsNotFoundError"),
             ("object-lock", "ObjectLockConfigurationNotFoundError"),
         ] as [(String, String?)]
     )

@@ -1,6 +1,8 @@
 import Coordinator
+import MetadataClient
 import NIOCore
 import ObjectStore
+import Register
 import Runtime
 import SimulatedRuntime
 import StoreModel
@@ -96,18 +98,26 @@ struct CombiningTests {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             let node = cluster[0]
             try await withThrowingTaskGroup(of: Void.self) { group in
-                let first = cluster.simulator.environment().background.run {
+                // The first put takes the key, so the five others wait and are then proposed together.
+                group.addTask { try await node.put(object("a"), content(100, seed: 0)) }
+                await cluster.wait(.milliseconds(10))
+                let cancelled = cluster.simulator.environment().background.run {
                     _ = try? await node.put(object("a"), content(100, seed: 1))
                 }
+                await cluster.wait(.milliseconds(10))
                 for number in 2...5 {
-                    group.addTask {
-                        try await node.put(object("a"), content(100, seed: UInt64(number)))
-                    }
+                    group.addTask { try await node.put(object("a"), content(100, seed: UInt64(number))) }
                 }
-                await cluster.wait(.milliseconds(250))
-                try #require(first).cancel()
+                while cluster.nodes[0].ledger.counts["accept object"] ?? 0 <= 3 {
+                    await cluster.wait(.milliseconds(10))
+                }
+                try #require(cancelled).cancel()
                 try await group.waitForAll()
             }
+            await cluster.wait()
+            let key = try await cluster.register(object("a")).key
+            #expect(cluster.nodes[0].ledger.counts["accept object"] == 6, "The five have had one proposal.")
+            #expect(try await node.metadata.read(key).value?.changeNumber == 6, "The cancelled put was in it.")
         }
     }
 }
