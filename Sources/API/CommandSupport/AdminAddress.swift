@@ -6,7 +6,8 @@ package struct AdminAddress: ParsableArguments {
     /// The address of a node with default settings.
     package static let standard = "127.0.0.1:7331"
 
-    @Option(help: "The admin address of a node. Default: the local cluster, or this machine's node.") var admin: String?
+    @Option(help: "The admin port of a node, as HOST:PORT or URL. Default: the local cluster, or this machine's node.")
+    var admin: String?
 
     @Option(help: "Directory of the local cluster.") var directory: String?
 
@@ -17,7 +18,7 @@ package struct AdminAddress: ParsableArguments {
         }
     }
 
-    /// host:port.
+    /// As host:port, or as a URL.
     package var text: String {
         self.admin ?? CommandContext.localNodes?.adminAddress(directory: self.directory) ?? Self.standard
     }

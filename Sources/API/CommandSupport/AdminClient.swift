@@ -15,7 +15,7 @@ package struct AdminClient {
     /// An export of the settings is the longest response.
     private static let responseBytesMax = 256 << 20
 
-    let address: SocketName
+    private let url: AdminURL
     let token: String?
     /// Why the token in this node's settings cannot be read.
     private var tokenError: String?
@@ -25,19 +25,19 @@ package struct AdminClient {
     var idleTimeout = TimeAmount.seconds(30)
 
     /// - Parameters:
-    ///   - admin: the admin address, host:port.
+    ///   - admin: the admin address, as host:port or as a URL.
     ///   - tokenFile: a file whose first line is the token; nil for that of the node on this machine, if the address is
     ///     its own.
     /// - Throws: ``Failure`` for an invalid address or an unreadable file.
     package init(_ admin: String, tokenFile: String?) throws(Failure) {
-        self.address = try SocketName(argument: admin)
+        self.url = try AdminURL(admin)
         if let tokenFile {
             guard let text = try? String(contentsOfFile: tokenFile, encoding: .utf8) else {
                 throw Failure("cannot read the token file \(tokenFile)", .usage)
             }
             self.token = String(text.prefix { $0 != "\n" })
         } else {
-            let node = CommandContext.localNodes?.adminToken(for: self.address)
+            let node = CommandContext.localNodes?.adminToken(for: self.url.address)
             self.token = node?.text
             self.tokenError = node?.error
         }
@@ -58,7 +58,7 @@ package struct AdminClient {
         if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
         let response: Response
         do {
-            response = try await HTTPEndpoint.admin(self.address, idleTimeout: self.idleTimeout).fetch(
+            response = try await self.url.endpoint(idleTimeout: self.idleTimeout).fetch(
                 target,
                 method: method,
                 headers: headers,
@@ -66,7 +66,7 @@ package struct AdminClient {
                 bytesMax: Self.responseBytesMax
             )
         } catch {
-            throw Failure("no response from \(self.address): \(PlainError.text(error))", .degraded)
+            throw Failure("no response from \(self.url.address): \(PlainError.text(error))", .degraded)
         }
         guard valid.contains(response.status) else { throw self.failure(response) }
         return response
@@ -88,12 +88,38 @@ package struct AdminClient {
             case 503: .degraded
             default: .failed
             }
-        var text = "\(self.address): \(body?.error.message ?? response.text) (\(response.status))"
+        var text = "\(self.url.address): \(body?.error.message ?? response.text) (\(response.status))"
         if response.status == 401 {
             text += "; pass the token with --token-file FILE"
             if let tokenError { text += "; \(tokenError)" }
         }
         return Failure(text, kind)
+    }
+}
+
+/// The argument of `--admin`: `host:port`, `http://host:port`, or `https://host` for a proxy with TLS.
+package struct AdminURL: Equatable {
+    package let address: SocketName
+    let isSecure: Bool
+
+    package init(_ text: String) throws(Failure) {
+        let url = ServerURL(text, allowsPlain: true).flatMap { $0.target == "/" ? $0 : nil }
+        let name = url.map { HTTPOrigin(host: $0.host, port: $0.port).description } ?? text
+        guard !name.contains("/"), let address = SocketName(name) else {
+            throw Failure(
+                "invalid address \"\(text)\" (expected host:port, or http://host:port without a path)",
+                .usage
+            )
+        }
+        self.address = address
+        self.isSecure = url?.isSecure == true
+    }
+
+    /// With TLS the client trusts the CA certificates of the system.
+    package func endpoint(idleTimeout: TimeAmount = .seconds(10)) throws -> HTTPEndpoint {
+        var client = HTTPEndpoint.admin(self.address, idleTimeout: idleTimeout)
+        if self.isSecure { try client.useTLS(trusting: nil) }
+        return client
     }
 }
 

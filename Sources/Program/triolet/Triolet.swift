@@ -36,6 +36,14 @@ struct Triolet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "triolet",
         abstract: "An S3-compatible, replicated object store with server-side copies.",
+        discussion: """
+            Commands are NOUN VERB, and a verb means the same under every noun.
+
+            \(CommandConfiguration.examplesTitle)
+              triolet cluster up
+              triolet bucket create photos
+              triolet cp cat.jpg s3://photos/
+            """,
         version: "triolet \(ProductVersion.text)",
         groupedSubcommands: [
             CommandGroup(
@@ -82,14 +90,26 @@ struct Triolet: AsyncParsableCommand {
         ]
     )
 
+    /// The first two phrases are commands of release 0.2.0.
+    static var grammar: CommandGrammar {
+        CommandGrammar(
+            of: Self.self,
+            phrases: [
+                (["copy", "list"], ["job", "list", "--copies"]), (["copy", "watch"], ["job", "watch", "--copies"]),
+                (["events", "list"], ["webhook", "failed"]), (["events"], ["webhook"]),
+            ]
+        )
+    }
+
     /// Runs the command of the process's arguments.
     ///
     /// - Returns: the exit code, one of ``Failure``.
     static func execute() async -> Int32 {
+        var suggestion: String?
         do {
-            var command = try await self.asyncParseAsRoot(
-                MinIOOptions.commandFirst(Array(CommandLine.arguments.dropFirst()))
-            )
+            let resolved = try self.grammar.resolve(MinIOOptions.commandFirst(Array(CommandLine.arguments.dropFirst())))
+            suggestion = resolved.suggestion
+            var command = try await self.asyncParseAsRoot(resolved.arguments)
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
@@ -98,6 +118,7 @@ struct Triolet: AsyncParsableCommand {
             return 0
         } catch let failure as Failure {
             Terminal.printError("triolet: \(failure)")
+            if let suggestion { Terminal.printError("triolet: \(suggestion)") }
             return failure.kind.rawValue
         } catch {
             // Help and the version arrive as errors, too.
@@ -106,6 +127,7 @@ struct Triolet: AsyncParsableCommand {
             if !message.isEmpty {
                 code.isSuccess ? Terminal.print(message) : Terminal.printError(message)
             }
+            if let suggestion, code == .validationFailure { Terminal.printError("triolet: \(suggestion)") }
             if message == self.configuration.version { ProductVersion.warnIfUnoptimized() }
             return code == .validationFailure ? Failure.Kind.usage.rawValue : code.rawValue
         }

@@ -332,4 +332,4 @@ def test_the_tutorial_fails_over_in_the_middle_of_a_backup_and_goes_back(second,
         addresses["site1"] = rebuilt.endpoint(1)
         run(second, way_back[1], KEY=new_key(run(rebuilt, way_back[0]), "site1"))
         assert "2 / 2 snapshots" in run(rebuilt, way_back[2])
-        run(second, "triolet replication stop backups --yes")
+        run(second, "triolet replication delete backups --yes")

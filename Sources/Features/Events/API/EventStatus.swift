@@ -60,7 +60,7 @@ extension EventStatus {
                     StatusWarning(
                         "\(report.waiting) events \(subject) wait, " + "for up to \(report.oldestSeconds) s: "
                             + (report.error ?? "the receiver is slow"),
-                        cure: "check the receiver, then: triolet events status"
+                        cure: "check the receiver, then: triolet webhook status"
                     )
                 )
             }
@@ -68,7 +68,7 @@ extension EventStatus {
                 var warning = StatusWarning(
                     "\(report.deadLetters) events \(subject) are dead letters, and from"
                         + " \(report.deadLettersMax ?? 0) on busy keys refuse writes",
-                    cure: "triolet events resend \(report.bucket) \(report.webhook)"
+                    cure: "triolet webhook resend \(report.bucket) \(report.webhook)"
                 )
                 // One refused event of one user must not make the cluster degraded.
                 if report.usedRatio <= 0.5 { warning.isAdvice = true }

@@ -6,7 +6,7 @@ import S3Protocol
 /// Webhooks, and the events that they have not got.
 extension EventsFeature {
     package static let endpoints: [any AnyEndpoint<Self>] = [
-        Self.webhooks, Self.setWebhook, Self.deleteWebhook, Self.subscriptions, Self.deadLetters,
+        Self.webhooks, Self.setWebhook, Self.checkWebhook, Self.deleteWebhook, Self.subscriptions, Self.deadLetters,
         Self.resendDeadLetters, Self.discardDeadLetters, Self.discardEvents,
     ]
 
@@ -19,6 +19,15 @@ extension EventsFeature {
         .POST, "/v1/webhooks", access: .token,
         .init("setWebhook", "Create a webhook, or change the given fields.", query: [.onlyNew])
     ) { feature, call in try await feature.set(call.body, onlyIfNew: call.wantsOnlyNew) }
+
+    static let checkWebhook = Endpoint<EmptyBody, EmptyBody>(
+        .POST, "/v1/webhooks/{webhook}/check", access: .token,
+        .init("checkWebhook", "Send a test event; 409 unless the receiver confirms it.", statuses: [.noContent]),
+        asksOtherServer: true
+    ) { feature, call in
+        try await feature.check(webhook: call.names[0])
+        return EmptyBody()
+    }
 
     static let deleteWebhook = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/webhooks/{webhook}", access: .token,

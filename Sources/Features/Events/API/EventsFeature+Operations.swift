@@ -11,11 +11,30 @@ import StoreModel
 extension EventsFeature {
     package var operations: [S3Operation] {
         [
-            self.putBucketNotification,
+            self.putBucketNotification, self.listBucketWebhooks,
             .reading("notification", as: "BucketNotification") { _, bucket in
                 try? .xml((bucket.settings.notificationRules() ?? NotificationRules([])).document)
             },
         ]
+    }
+
+    /// Lists the webhooks to which a bucket may subscribe, for the users who may change its subscriptions.
+    private var listBucketWebhooks: S3Operation {
+        S3Operation(
+            "ListBucketWebhooks",
+            route: .bucket(.GET, "triolet-webhooks"),
+            action: "s3:PutBucketNotification",
+            authority: .bucketOwner,
+            effect: .none
+        ) { gateway, request, _ throws(S3Error) in
+            _ = try await gateway.buckets.bucket(request)
+            let names = try await gateway.buckets.allowedWebhooks(among: self.feed.webhooks, for: request)
+            return .xml(
+                XMLWriter.document("Webhooks") { writer in
+                    for name in names { writer.element("Name", name) }
+                }
+            )
+        }
     }
 
     private var putBucketNotification: S3Operation {
@@ -41,6 +60,14 @@ extension EventsFeature {
 }
 
 extension BucketOperations {
+    fileprivate func allowedWebhooks(among webhooks: WebhookDirectory, for request: GatewayRequest)
+        async throws(S3Error) -> [String]
+    {
+        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await webhooks.read().sortedByName.filter { $0.value.allows(request.bucket) }.map(\.key)
+        }
+    }
+
     /// Refuses a new subscription unless it is allowed; an old one may stay, and keep its events.
     fileprivate func checkWebhooks(
         of rules: NotificationRules,
@@ -51,9 +78,7 @@ extension BucketOperations {
         let present = (try? settings.notificationRules())?.webhooks ?? []
         let added = rules.rules.filter { !present.contains($0.webhook) }
         guard !added.isEmpty else { return }
-        let allowed = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await webhooks.read().sortedByName.filter { $0.value.allows(request.bucket) }.map(\.key)
-        }
+        let allowed = try await self.allowedWebhooks(among: webhooks, for: request)
         guard let refused = added.first(where: { !allowed.contains($0.webhook) }) else { return }
         let valid = allowed.isEmpty ? "none" : allowed.map(NotificationRule.arn).joined(separator: ", ")
         throw .invalidArgument(

@@ -63,6 +63,21 @@ extension EventsFeature {
         return response
     }
 
+    /// Sends a test event, which is neither stored nor retried.
+    func check(webhook name: String) async throws {
+        guard let webhook = try await self.feed.webhooks.read()[name] else { throw Self.absent(webhook: name) }
+        let environment = self.store.metadata.environment
+        // A test event names no region.
+        let connection = try WebhookConnection(to: webhook, region: "", time: environment.time)
+        do { try await connection.sendTestEvent(id: "test-" + Hexadecimal.text(environment.random.next())) } catch {
+            throw AdminError(.conflict, "the webhook \(name) has not confirmed the test event: \(error)")
+        }
+    }
+
+    private static func absent(webhook name: String) -> AdminError {
+        AdminError(.unknown, "no such webhook: \(name) (list all with: triolet webhook list)")
+    }
+
     /// What the deletion of a webhook would do to its subscribers; nil if it has none.
     func use(ofWebhook name: String) async throws -> String? {
         guard try await self.store.servers().webhooks[name] != nil else { return nil }
@@ -77,9 +92,7 @@ extension EventsFeature {
     func deleteWebhook(_ name: String) async throws {
         try self.checkIsNotFixed(webhook: name)
         try await self.changeWebhooks {
-            guard $0.removeValue(forKey: name) != nil else {
-                throw AdminError(.unknown, "no such webhook: \(name) (list all with: triolet webhook list)")
-            }
+            guard $0.removeValue(forKey: name) != nil else { throw Self.absent(webhook: name) }
         }
     }
 

@@ -7,7 +7,7 @@ package import Events
 ///
 /// Source: docs/reference/events.md.
 package struct EventsFeature: FeatureAPI {
-    package static var commands: [any ParsableCommand.Type] { [WebhookCommand.self, EventsCommand.self] }
+    package static var commands: [any ParsableCommand.Type] { [WebhookCommand.self] }
 
     package let feed: ChangeFeed
     let access: NodeAccess

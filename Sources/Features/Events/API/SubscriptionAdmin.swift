@@ -28,7 +28,9 @@ struct SubscriptionAdmin {
             let found = try Subscription.all(of: bucket, record: record).first(where: {
                 $0.webhook == names[1]
             })
-        else { throw AdminError(.unknown, "\(bucket) has no such subscription (list all with: triolet events status)") }
+        else {
+            throw AdminError(.unknown, "\(bucket) has no such subscription (list all with: triolet webhook status)")
+        }
         self.settings = record.settings
         self.subscription = found
     }

@@ -30,7 +30,14 @@ package final class WebhookConnection: EventSink {
     }
 
     func deliver(_ message: EventMessage) async throws(DeliveryFailure) {
-        let request = self.format.request(for: message, at: self.time.wallMicroseconds / 1_000_000)
+        try await self.post(self.format.request(for: message, at: self.time.wallMicroseconds / 1_000_000))
+    }
+
+    func sendTestEvent(id: String) async throws(DeliveryFailure) {
+        try await self.post(self.format.testRequest(id: id, at: HybridTime(microseconds: self.time.wallMicroseconds)))
+    }
+
+    private func post(_ request: (headers: [HeaderField], body: [UInt8])) async throws(DeliveryFailure) {
         var headers = HTTPHeaders(request.headers.map { ($0.name, $0.value) })
         headers.add(name: "user-agent", value: Self.userAgent)
         let status: UInt

@@ -37,8 +37,16 @@ package struct WebhookFormat: Sendable {
 
     /// The headers and the JSON of a POST; `seconds` is the time of this attempt, since 1970.
     package func request(for message: EventMessage, at seconds: UInt64) -> (headers: [HeaderField], body: [UInt8]) {
-        let body = self.body(of: message)
-        let id = message.id.description
+        self.request(self.body(of: message), id: message.id.description, at: seconds)
+    }
+
+    /// The POST of S3's test message, with an empty list of records for the receivers that expect that field.
+    func testRequest(id: String, at time: HybridTime) -> (headers: [HeaderField], body: [UInt8]) {
+        let body = #"{"Service":"Amazon S3","Event":"s3:TestEvent","Time":"\#(Self.text(of: time))","Records":[]}"#
+        return self.request(Array(body.utf8), id: id, at: time.seconds)
+    }
+
+    private func request(_ body: [UInt8], id: String, at seconds: UInt64) -> (headers: [HeaderField], body: [UInt8]) {
         var headers = [
             HeaderField("content-type", "application/json"), HeaderField("webhook-id", id),
             HeaderField("webhook-timestamp", String(seconds)),

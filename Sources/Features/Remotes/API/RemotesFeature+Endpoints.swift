@@ -4,7 +4,7 @@ import NIOHTTP1
 // swift-format-ignore
 extension RemotesFeature {
     package static let endpoints: [any AnyEndpoint<Self>] = [
-        Self.remotes, Self.addRemote, Self.deleteRemote, Self.remoteBuckets,
+        Self.remotes, Self.addRemote, Self.checkRemote, Self.deleteRemote, Self.remoteBuckets,
     ]
 
     static let remotes = Endpoint<EmptyBody, RemoteList>(
@@ -18,6 +18,15 @@ extension RemotesFeature {
         .init("addRemote", "Try the key of another store, and create or replace its entry."),
         asksOtherServer: true
     ) { feature, call in try await feature.add(call.body) }
+
+    static let checkRemote = Endpoint<EmptyBody, EmptyBody>(
+        .POST, "/v1/remotes/{remote}/check", access: .token,
+        .init("checkRemote", "Try the stored key of another store.", statuses: [.noContent]),
+        asksOtherServer: true
+    ) { feature, call in
+        try await feature.check(remote: call.names[0])
+        return EmptyBody()
+    }
 
     static let deleteRemote = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/remotes/{remote}", access: .token,

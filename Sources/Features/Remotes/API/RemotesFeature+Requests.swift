@@ -75,6 +75,11 @@ extension RemotesFeature {
         )
     }
 
+    func check(remote name: String) async throws {
+        guard let region = try await self.client(of: name).check() else { return }
+        throw RemoteError(.sourceDenied, "it demands the region \(region)")
+    }
+
     func buckets(ofRemote name: String) async throws -> RemoteBucketList {
         let client = try await self.client(of: name)
         return RemoteBucketList(buckets: try await client.buckets())

@@ -181,7 +181,7 @@ final class ReplicationAdmin {
                 throw AdminError(
                     .conflict,
                     "\(self.name) has the target \(old.target), and can have only one "
-                        + "(end that with: triolet replication stop \(self.name))"
+                        + "(end that with: triolet replication delete \(self.name))"
                 )
             }
             var new = ReplicationSettings(

@@ -92,7 +92,7 @@ extension BucketOperations {
             throw S3Error(
                 .invalidRequest,
                 "An administrator has to allow a target for this bucket first: "
-                    + "triolet replication add \(request.bucket) --to REMOTE/BUCKET --delegate"
+                    + "triolet replication set \(request.bucket) --to REMOTE/BUCKET --delegate"
             )
         }
         guard old.isDelegated else {

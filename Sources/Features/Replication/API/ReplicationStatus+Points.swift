@@ -93,7 +93,7 @@ extension ClusterReplication {
             warnings.append(
                 StatusWarning(
                     "\(report.target) has differed from \(report.bucket), " + "so older points may be wrong",
-                    cure: "check who has the target's key, then: " + "triolet replication compare \(report.bucket)"
+                    cure: "check who has the target's key, then: " + "triolet replication resync \(report.bucket)"
                 )
             )
         }

@@ -200,7 +200,7 @@ extension ClusterReplication {
                 return [
                     StatusWarning(
                         "\(report.target) was promoted, and gets no change of \(report.bucket)",
-                        cure: "move the clients there, then: " + "triolet replication stop \(report.bucket)"
+                        cure: "move the clients there, then: " + "triolet replication delete \(report.bucket)"
                     )
                 ]
             }

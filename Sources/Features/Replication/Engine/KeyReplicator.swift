@@ -368,7 +368,7 @@ final class KeyReplicator {
         guard !store.profile.hasObjectLock, !self.link.rules.dropsLocks,
             version.lock.legalHold == true || version.lock.retention?.until ?? 0 > self.link.wallTime.seconds
         else { return }
-        throw RemoteError(.differs, "the target has no object lock (allow that with: triolet replication add --yes)")
+        throw RemoteError(.differs, "the target has no object lock (allow that with: triolet replication set --yes)")
     }
 
     private func send(

@@ -20,7 +20,8 @@ struct BenchCommand: AsyncParsableCommand {
 
             Without --endpoint, requests go to node 1 of the local cluster, and the CPU time of \
             all its nodes is measured.
-            """
+            """,
+        example: "bench put:1KiB:16 get:1KiB:16"
     )
 
     private static var operations: String {
@@ -48,7 +49,10 @@ struct BenchCommand: AsyncParsableCommand {
 
     @Option(help: "Label of the results.") var label = "triolet"
 
-    @Option(help: "Bucket for the objects, created at the start and deleted at the end.") var bucket = "bench"
+    @Option(
+        help: "Bucket for the objects, created at the start and deleted at the end.",
+        transform: BucketArgument.name
+    ) var bucket: String = "bench"
 
     @Flag(help: "Keep the bucket and its objects.") var keep = false
 

@@ -10,13 +10,14 @@ struct BucketCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bucket",
         abstract: "List, create and delete buckets of any user; show their grants.",
-        subcommands: [List.self, Create.self, Info.self, Set.self, Locks.self, Delete.self]
+        verbs: [List.self, Create.self, Show.self, Set.self, Locks.self, Delete.self]
     )
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List all buckets with their sizes."
+            abstract: "List all buckets with their sizes.",
+            example: "bucket list"
         )
 
         @OptionGroup var port: AdminOption
@@ -30,10 +31,11 @@ struct BucketCommand: AsyncParsableCommand {
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create",
-            abstract: "Create a bucket, owned by the root user or another."
+            abstract: "Create a bucket, owned by the root user or another.",
+            example: "bucket create photos"
         )
 
-        @Argument(help: "Name of the bucket.") var bucket: String
+        @Argument(help: "Name of the bucket.", transform: BucketArgument.name) var bucket: String
         @Option(help: "An access key of the owner. Default: the root user.") var owner: String?
         @Flag(help: "Enable object lock and versioning; neither can be switched off again.") var objectLock = false
         @Flag(help: "Encrypt all objects of the bucket; the nodes need encryption.key_file.") var encrypt = false
@@ -47,13 +49,14 @@ struct BucketCommand: AsyncParsableCommand {
         }
     }
 
-    struct Info: AsyncParsableCommand {
+    struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "info",
-            abstract: "Show the owner, the settings and the grants of a bucket."
+            commandName: "show",
+            abstract: "Show the owner, the settings and the grants of a bucket.",
+            example: "bucket show photos"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -65,10 +68,11 @@ struct BucketCommand: AsyncParsableCommand {
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
-            abstract: "Choose how a bucket stores new content; existing objects stay as they are."
+            abstract: "Choose how a bucket stores new content; existing objects stay as they are.",
+            example: "bucket set photos --code 4+2"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @Option(help: "4+2, replicas, or default for that of the cluster.") var code: String
         @OptionGroup var port: AdminOption
 
@@ -85,10 +89,11 @@ struct BucketCommand: AsyncParsableCommand {
     struct Locks: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "locks",
-            abstract: "Count the versions and bytes that object lock protects; lists the whole bucket."
+            abstract: "Count the versions and bytes that object lock protects; lists the whole bucket.",
+            example: "bucket locks backups"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -104,10 +109,11 @@ struct BucketCommand: AsyncParsableCommand {
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "delete",
-            abstract: "Delete an empty bucket and its settings."
+            abstract: "Delete an empty bucket and its settings.",
+            example: "bucket delete photos --yes"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @Flag(help: "Confirm the deletion.") var yes = false
         @OptionGroup var port: AdminOption
 

@@ -9,7 +9,8 @@ extension ClusterCommand {
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "run",
-            abstract: "Start all nodes, and stop them at SIGTERM or Ctrl+C."
+            abstract: "Start all nodes, and stop them at SIGTERM or Ctrl+C.",
+            example: "cluster run --host 0.0.0.0"
         )
 
         @OptionGroup var location: Location

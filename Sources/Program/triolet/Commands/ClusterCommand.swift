@@ -10,7 +10,7 @@ struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
         abstract: "Run a cluster of several nodes on this machine.",
-        subcommands: [Up.self, Run.self, Down.self, Status.self, Kill.self, Restart.self, Logs.self]
+        verbs: [Up.self, Run.self, Down.self, Status.self, Kill.self, Restart.self, Logs.self]
     )
 
     struct Location: ParsableArguments {
@@ -52,7 +52,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Up: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "up",
-            abstract: "Start all nodes and wait until they are ready."
+            abstract: "Start all nodes and wait until they are ready.",
+            example: "cluster up --nodes 4"
         )
 
         @OptionGroup var location: Location
@@ -69,7 +70,11 @@ struct ClusterCommand: AsyncParsableCommand {
     }
 
     struct Down: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "down", abstract: "Stop all nodes.")
+        static let configuration = CommandConfiguration(
+            commandName: "down",
+            abstract: "Stop all nodes.",
+            example: "cluster down --erase"
+        )
 
         @OptionGroup var location: Location
 
@@ -87,7 +92,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show the state of all nodes. Exit code 3 unless all are ready."
+            abstract: "Show the state of all nodes. Exit code 3 unless all are ready.",
+            example: "cluster status"
         )
 
         @OptionGroup var location: Location
@@ -119,7 +125,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Kill: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "kill",
-            abstract: "Kill a node (SIGKILL), as a crash does."
+            abstract: "Kill a node (SIGKILL), as a crash does.",
+            example: "cluster kill 2"
         )
 
         @OptionGroup var location: Location
@@ -141,7 +148,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Restart: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "restart",
-            abstract: "Restart a node and wait until it is ready."
+            abstract: "Restart a node and wait until it is ready.",
+            example: "cluster restart 2"
         )
 
         @OptionGroup var location: Location
@@ -159,7 +167,8 @@ struct ClusterCommand: AsyncParsableCommand {
     struct Logs: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "logs",
-            abstract: "Print the last log lines of one or all nodes."
+            abstract: "Print the last log lines of one or all nodes.",
+            example: "cluster logs 2 --lines 20"
         )
 
         @OptionGroup var location: Location

@@ -7,13 +7,14 @@ struct ConfigCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config",
         abstract: "Validate the configuration of a node; list all settings.",
-        subcommands: [Check.self, Settings.self]
+        verbs: [Check.self, Settings.self]
     )
 
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "Validate the configuration and report all errors."
+            abstract: "Validate the configuration and report all errors.",
+            example: "config check --config triolet.yaml"
         )
 
         @OptionGroup var options: NodeOptions
@@ -29,7 +30,8 @@ struct ConfigCommand: AsyncParsableCommand {
     struct Settings: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "settings",
-            abstract: "Print all settings as Markdown tables."
+            abstract: "Print all settings as Markdown tables.",
+            example: "config settings"
         )
 
         func run() async throws { print(SettingsTable.markdown(), terminator: "") }

@@ -7,7 +7,8 @@ import NodeSettings
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Start four nodes; copy a file and a folder, undo a deletion, and kill a node."
+        abstract: "Start four nodes; copy a file and a folder, undo a deletion, and kill a node.",
+        example: "demo --size 1GiB --once"
     )
 
     /// Folders of real files that most machines have; the demo takes the first that exists.

@@ -15,7 +15,8 @@ struct DevCertCommand: ParsableCommand {
 
             For virtual-hosted buckets add a wildcard, as in *.s3.example.com. The default is \
             localhost, *.s3.localhost and the loopback addresses.
-            """
+            """,
+        example: "dev-cert localhost s3.example.test"
     )
 
     @Argument(help: "Host names and IP addresses of the server.") var hosts = [

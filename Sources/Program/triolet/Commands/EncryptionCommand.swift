@@ -10,7 +10,7 @@ struct EncryptionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "encryption",
         abstract: "Create and rotate the keys of encryption at rest.",
-        subcommands: [NewKey.self]
+        verbs: [NewKey.self]
     )
 
     struct NewKey: AsyncParsableCommand {
@@ -20,7 +20,8 @@ struct EncryptionCommand: AsyncParsableCommand {
             discussion: """
                 The file is created if it does not exist. Copy it to encryption.key_file on all \
                 nodes; they use the key once all have it. triolet status shows the progress.
-                """
+                """,
+            example: "encryption new-key /etc/triolet/keys"
         )
 
         @Argument(help: "The key file.") var file: String

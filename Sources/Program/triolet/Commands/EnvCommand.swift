@@ -1,15 +1,16 @@
-import S3Protocol
 import ArgumentParser
 import CommandSupport
 import FoundationEssentials
 import NodeSettings
 import S3Gateway
+import S3Protocol
 
 struct EnvCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "env",
         abstract: "Print client settings for the local cluster, or for this machine's node.",
-        discussion: "For aws, boto3 and most other clients:  eval \"$(triolet env)\""
+        discussion: "For aws, boto3 and most other clients:  eval \"$(triolet env)\"",
+        example: "env --for rclone"
     )
 
     @OptionGroup var location: ClusterCommand.Location

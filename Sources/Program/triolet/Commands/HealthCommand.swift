@@ -6,7 +6,8 @@ import OutgoingHTTP
 struct HealthCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "health",
-        abstract: "Check whether a node is ready. Exit code 3 if it is not."
+        abstract: "Check whether a node is ready. Exit code 3 if it is not.",
+        example: "health --admin http://10.0.0.1:7331 --wait"
     )
 
     @OptionGroup var node: AdminAddress
@@ -16,18 +17,19 @@ struct HealthCommand: AsyncParsableCommand {
     @Option(help: "Longest wait, in seconds.") var timeout: UInt16 = 60
 
     func run() async throws {
-        let address = try SocketName(argument: self.node.text)
+        let url = try AdminURL(self.node.text)
+        let endpoint = try url.endpoint()
         let deadline = ContinuousClock.now + .seconds(self.wait ? Int(self.timeout) : 0)
         while ContinuousClock.now < deadline,
-            (try? await HTTPEndpoint.admin(address).fetch("/health/ready"))?.status != 200
+            (try? await endpoint.fetch("/health/ready"))?.status != 200
         {
             try await Task.sleep(for: .milliseconds(100))
         }
         let answer: (status: Int, text: String)
         do {
-            answer = try await HTTPEndpoint.admin(address).fetch("/health/ready")
+            answer = try await endpoint.fetch("/health/ready")
         } catch {
-            throw Failure("no response from \(address): \(PlainError.text(error))", .degraded)
+            throw Failure("no response from \(url.address): \(PlainError.text(error))", .degraded)
         }
         Terminal.print(String(answer.text.prefix { $0 != "\n" }))
         try ExitCode.degraded(if: answer.status != 200)

@@ -11,13 +11,14 @@ struct KeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "key",
         abstract: "Create, list and delete access keys; grant access to buckets.",
-        subcommands: [Create.self, List.self, Info.self, Delete.self, Grant.self, Revoke.self]
+        verbs: [Create.self, List.self, Show.self, Delete.self, Grant.self, Revoke.self]
     )
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create",
-            abstract: "Create a key, and its user if needed. Only this output shows the secret."
+            abstract: "Create a key, and its user if needed. Only this output shows the secret.",
+            example: "key create --user alice --name laptop"
         )
 
         @Option(help: "Name of the user. Default: a new user for this key.") var user: String?
@@ -57,7 +58,8 @@ struct KeyCommand: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List all keys, including those of the node's settings."
+            abstract: "List all keys, including those of the node's settings.",
+            example: "key list"
         )
 
         @OptionGroup var port: AdminOption
@@ -68,10 +70,11 @@ struct KeyCommand: AsyncParsableCommand {
         }
     }
 
-    struct Info: AsyncParsableCommand {
+    struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "info",
-            abstract: "Show the user and the grants of a key."
+            commandName: "show",
+            abstract: "Show the user and the grants of a key.",
+            example: "key show TRIO4F7K"
         )
 
         @Argument(help: "The key: its id or a prefix of at least four characters.") var key: String
@@ -86,7 +89,8 @@ struct KeyCommand: AsyncParsableCommand {
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "delete",
-            abstract: "Delete a key. Every node refuses it within 5 seconds."
+            abstract: "Delete a key. Every node refuses it within 5 seconds.",
+            example: "key delete TRIO4F7K --yes"
         )
 
         @Argument(help: "The key: its id or a prefix of at least four characters.") var key: String
@@ -105,7 +109,8 @@ struct KeyCommand: AsyncParsableCommand {
     struct Grant: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "grant",
-            abstract: "Grant the user of a key further permissions on a bucket."
+            abstract: "Grant the user of a key further permissions on a bucket.",
+            example: "key grant TRIO4F7K photos --read --write"
         )
 
         @OptionGroup var subject: GrantSubject
@@ -125,7 +130,8 @@ struct KeyCommand: AsyncParsableCommand {
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke",
-            abstract: "Revoke granted permissions. An owner keeps all permissions."
+            abstract: "Revoke granted permissions. An owner keeps all permissions.",
+            example: "key revoke TRIO4F7K photos --write"
         )
 
         @OptionGroup var subject: GrantSubject
@@ -147,7 +153,7 @@ struct KeyCommand: AsyncParsableCommand {
 /// A key, a bucket, and permissions to grant or revoke.
 struct GrantSubject: ParsableArguments {
     @Argument(help: "The key: its id or a prefix of at least four characters.") var key: String
-    @Argument(help: "The bucket.") var bucket: String
+    @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
     @Flag(help: "List the bucket and read its objects.") var read = false
     @Flag(help: "Write and delete objects.") var write = false
 

@@ -11,13 +11,14 @@ struct LayoutCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "layout",
         abstract: "Show the nodes of the cluster; add, change, replace and remove nodes.",
-        subcommands: [Show.self, Replace.self, Add.self, Set.self, Remove.self, Forget.self]
+        verbs: [Show.self, Replace.self, Add.self, Set.self, Remove.self, Forget.self]
     )
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "show",
-            abstract: "List all nodes. Exit code 3 while a layout change is in progress."
+            abstract: "List all nodes. Exit code 3 while a layout change is in progress.",
+            example: "layout show"
         )
 
         @OptionGroup var port: AdminOption
@@ -32,7 +33,8 @@ struct LayoutCommand: AsyncParsableCommand {
     struct Replace: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "replace",
-            abstract: "Replace a member by a waiting node."
+            abstract: "Replace a member by a waiting node.",
+            example: "layout replace n2 n5"
         )
 
         @Argument(help: "The member: its name or a prefix of its id.") var old: String
@@ -49,7 +51,11 @@ struct LayoutCommand: AsyncParsableCommand {
     }
 
     struct Add: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "add", abstract: "Add a waiting node.")
+        static let configuration = CommandConfiguration(
+            commandName: "add",
+            abstract: "Add a waiting node.",
+            example: "layout add n4 --plan"
+        )
 
         @Argument(help: "The waiting node: name, prefix of its id or peer address. None lists them.") var node: String?
 
@@ -69,7 +75,8 @@ struct LayoutCommand: AsyncParsableCommand {
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
-            abstract: "Change a member in place; only the partitions that must move do so."
+            abstract: "Change a member in place; only the partitions that must move do so.",
+            example: "layout set n4 --capacity 8TiB"
         )
 
         @Argument(help: "The member: its name or a prefix of its id.") var node: String
@@ -107,7 +114,8 @@ struct LayoutCommand: AsyncParsableCommand {
     struct Forget: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "forget",
-            abstract: "Remove the row of a node that has left."
+            abstract: "Remove the row of a node that has left.",
+            example: "layout forget n2"
         )
 
         @Argument(help: "The former member: its name or a prefix of its id.") var node: String
@@ -120,7 +128,8 @@ struct LayoutCommand: AsyncParsableCommand {
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove",
-            abstract: "Remove a member; other nodes take over its partitions."
+            abstract: "Remove a member; other nodes take over its partitions.",
+            example: "layout remove n2 --yes"
         )
 
         @Argument(help: "The member: its name or a prefix of its id.") var node: String

@@ -9,11 +9,11 @@ struct QuotaCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "quota",
         abstract: "Show the sizes of buckets and users; limit them.",
-        subcommands: [List.self, Set.self, Remove.self]
+        verbs: [List.self, Set.self, Delete.self]
     )
 
     struct Subject: ParsableArguments {
-        @Option(help: "Name of a bucket; it need not exist yet.") var bucket: String?
+        @Option(help: "Name of a bucket; it need not exist yet.", transform: BucketArgument.name) var bucket: String?
 
         @Option(help: "Name of a user: all buckets that the user owns together.") var user: String?
 
@@ -27,7 +27,8 @@ struct QuotaCommand: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List sizes and quotas of all buckets and of their owners."
+            abstract: "List sizes and quotas of all buckets and of their owners.",
+            example: "quota list"
         )
 
         @OptionGroup var port: AdminOption
@@ -56,7 +57,8 @@ struct QuotaCommand: AsyncParsableCommand {
     struct Set: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
-            abstract: "Replace a quota; a limit that is not given is removed."
+            abstract: "Replace a quota; a limit that is not given is removed.",
+            example: "quota set --bucket photos --bytes 100GiB"
         )
 
         @OptionGroup var subject: Subject
@@ -94,8 +96,12 @@ struct QuotaCommand: AsyncParsableCommand {
         }
     }
 
-    struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "remove", abstract: "Remove a quota.")
+    struct Delete: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "delete",
+            abstract: "Delete a quota.",
+            example: "quota delete --bucket photos"
+        )
 
         @OptionGroup var subject: Subject
         @OptionGroup var port: AdminOption

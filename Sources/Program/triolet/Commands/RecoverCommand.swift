@@ -25,7 +25,8 @@ struct RecoverCommand: AsyncParsableCommand {
             directories into the new cluster, and ends. Then start this node as usual. The old \
             directories are not changed, and the command can be repeated. Exit code 3 if \
             objects are missing.
-            """
+            """,
+        example: "recover --from /backup/n1 --from /backup/n2"
     )
 
     /// Longest wait for the other nodes of the new cluster.

@@ -12,13 +12,14 @@ struct RepairCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "repair",
         abstract: "Restore missing replicas of chunks; show the progress.",
-        subcommands: [Start.self, Status.self, Lost.self]
+        verbs: [Start.self, Status.self, Lost.self]
     )
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "start",
-            abstract: "Start a repair round: each node checks the chunks of its share."
+            abstract: "Start a repair round: each node checks the chunks of its share.",
+            example: "repair start --wait 10m"
         )
 
         @Option(help: "Show the progress for at most this time, for example 1h.") var wait: WaitTime?
@@ -31,7 +32,8 @@ struct RepairCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show the last repair round. Exit code 3 if replicas are or may be missing."
+            abstract: "Show the last repair round. Exit code 3 if replicas are or may be missing.",
+            example: "repair status"
         )
 
         @OptionGroup var port: NodeSelection
@@ -58,7 +60,8 @@ struct RepairCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "lost",
             abstract: "List the objects and parts whose content is lost. Exit code 3 if there are any.",
-            discussion: "Content that only nodes have which are down is listed, too."
+            discussion: "Content that only nodes have which are down is listed, too.",
+            example: "repair lost"
         )
 
         @OptionGroup var port: AdminOption
@@ -94,13 +97,14 @@ struct ScrubCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scrub",
         abstract: "Verify all chunks; show the progress.",
-        subcommands: [Start.self, Status.self]
+        verbs: [Start.self, Status.self]
     )
 
     struct Start: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "start",
-            abstract: "Start a new scrub pass at full speed."
+            abstract: "Start a new scrub pass at full speed.",
+            example: "scrub start --node n1"
         )
 
         @Option(help: "Show the progress for at most this time, for example 1h.") var wait: WaitTime?
@@ -113,7 +117,8 @@ struct ScrubCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show the progress of the scrub pass."
+            abstract: "Show the progress of the scrub pass.",
+            example: "scrub status"
         )
 
         @OptionGroup var port: NodeSelection

@@ -5,7 +5,11 @@ import CommandSupport
 /// A command that requests one report from the admin port, and prints it.
 struct ReportCommand<Report: CommandReport>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        CommandConfiguration(commandName: Report.command.name, abstract: Report.command.abstract)
+        CommandConfiguration(
+            commandName: Report.command.name,
+            abstract: Report.command.abstract,
+            example: Report.command.name
+        )
     }
 
     @OptionGroup var port: AdminOption

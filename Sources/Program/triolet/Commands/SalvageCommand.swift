@@ -18,7 +18,8 @@ struct SalvageCommand: AsyncParsableCommand {
             The directories are those of stopped nodes, or copies of them: any number, of any \
             times, damaged or not. None is changed. For s3:// the key is that of AWS_ACCESS_KEY_ID \
             and AWS_SECRET_ACCESS_KEY, or of a profile.
-            """
+            """,
+        example: "salvage /backup/n1 /backup/n2 --to /mnt/rescued"
     )
 
     @Argument(help: "Data directories and disks of one cluster.") var directories: [String]

@@ -8,7 +8,7 @@ struct SecretCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "secret",
         abstract: "Rotate the cluster secret or the root user's secret key.",
-        subcommands: [Rotate.self]
+        verbs: [Rotate.self]
     )
 
     struct Rotate: AsyncParsableCommand {
@@ -19,7 +19,8 @@ struct SecretCommand: AsyncParsableCommand {
                 First, on every node, rename the secret's FILE to FILE.previous and write the new \
                 secret to FILE. This command then makes both valid. Delete FILE.previous on every \
                 node and run it again to revoke the old secret.
-                """
+                """,
+            example: "secret rotate root"
         )
 
         @Argument(help: "The secret: cluster (peer.secret_file) or root (root.secret_key_file).") var secret: String

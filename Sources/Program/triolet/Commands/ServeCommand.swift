@@ -10,7 +10,8 @@ struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
         abstract: "Run one node until SIGTERM or SIGINT.",
-        discussion: SettingsTable.help()
+        discussion: SettingsTable.help(),
+        example: "serve --config /etc/triolet/triolet.yaml"
     )
 
     @Flag(help: "Print a newly generated root key to standard output.") var printNewKey = false

@@ -17,6 +17,7 @@ struct ServerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "server",
         abstract: "Run one node with the arguments of MinIO.",
+        example: "server /data --console-address :9001",
         shouldDisplay: false
     )
 

@@ -9,13 +9,14 @@ struct SettingsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "settings",
         abstract: "Export and import keys, identities, buckets with their rules, and quotas.",
-        subcommands: [Export.self, Import.self]
+        verbs: [Export.self, Import.self]
     )
 
     struct Export: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "export",
-            abstract: "Write them to a file that only its owner can read: it has secret keys."
+            abstract: "Write them to a file that only its owner can read: it has secret keys.",
+            example: "settings export settings.json"
         )
 
         @Argument(help: "The file; an earlier export is replaced, but no other file.") var file: String
@@ -37,7 +38,8 @@ struct SettingsCommand: AsyncParsableCommand {
     struct Import: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "import",
-            abstract: "Create missing keys and buckets, and replace settings that differ."
+            abstract: "Create missing keys and buckets, and replace settings that differ.",
+            example: "settings import settings.json"
         )
 
         /// Buckets in one request, whose body has at most 2 MiB.

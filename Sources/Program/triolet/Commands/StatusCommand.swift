@@ -11,7 +11,8 @@ import NodeSettings
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show health, nodes, sizes, tasks and warnings. Exit code 3 unless health is ok."
+        abstract: "Show health, nodes, sizes, tasks and warnings. Exit code 3 unless health is ok.",
+        example: "status --watch"
     )
 
     @Flag(help: "Show it again every two seconds, until Ctrl+C.") var watch = false

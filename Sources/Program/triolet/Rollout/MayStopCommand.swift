@@ -9,7 +9,8 @@ import Platform
 struct MayStopCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "may-stop",
-        abstract: "Check whether a node may stop and leave all data available. Exit code 3 if not."
+        abstract: "Check whether a node may stop and leave all data available. Exit code 3 if not.",
+        example: "may-stop --wait"
     )
 
     @Flag(help: "Wait until it may. The other nodes then count it as down, and so take turns.") var wait = false

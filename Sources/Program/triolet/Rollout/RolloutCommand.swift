@@ -12,7 +12,7 @@ struct RolloutCommand: AsyncParsableCommand {
         commandName: "rollout",
         abstract: "Check and finish an upgrade of the Helm chart.",
         shouldDisplay: false,
-        subcommands: [Check.self, Finish.self]
+        verbs: [Check.self, Finish.self]
     )
 
     struct Pods: ParsableArguments {
@@ -39,7 +39,8 @@ struct RolloutCommand: AsyncParsableCommand {
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "Refuse fewer pods than members, and a degraded cluster."
+            abstract: "Refuse fewer pods than members, and a degraded cluster.",
+            example: "rollout check triolet-0 triolet-1 triolet-2"
         )
 
         @Flag(help: "Refuse only fewer pods than members.") var allowDegraded = false
@@ -78,7 +79,8 @@ struct RolloutCommand: AsyncParsableCommand {
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "finish",
-            abstract: "Forget removed nodes whose pods are gone, so that their names may join again."
+            abstract: "Forget removed nodes whose pods are gone, so that their names may join again.",
+            example: "rollout finish triolet-0 triolet-1 triolet-2"
         )
 
         private static let timeout = Duration.seconds(120)

@@ -7,14 +7,15 @@ struct CodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "code",
         abstract: "Show and enable erasure coding, which takes 1.5 bytes per byte instead of 3.",
-        subcommands: [Show.self, Enable.self],
-        defaultSubcommand: Show.self
+        verbs: [List.self, Enable.self],
+        defaultVerb: List.self
     )
 
-    struct Show: AsyncParsableCommand {
+    struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "show",
-            abstract: "List the enabled codes, and the losses that they survive."
+            commandName: "list",
+            abstract: "List the enabled codes, and the losses that they survive.",
+            example: "code list"
         )
 
         @OptionGroup var port: AdminOption
@@ -29,7 +30,8 @@ struct CodeCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "enable",
             abstract: "Allow buckets to use a code; it needs three nodes from then on.",
-            discussion: "No content moves. Choose the code for a bucket with triolet bucket set."
+            discussion: "No content moves. Choose the code for a bucket with triolet bucket set.",
+            example: "code enable 4+2 --default"
         )
 
         @Argument(help: "The code: 4+2.") var code: String

@@ -9,14 +9,15 @@ struct DiskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "disk",
         abstract: "List the disks of all nodes; add, drain and forget disks.",
-        subcommands: [List.self, Add.self, Drain.self, Forget.self],
-        defaultSubcommand: List.self
+        verbs: [List.self, Add.self, Drain.self, Forget.self],
+        defaultVerb: List.self
     )
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the disks of the nodes that are up. Exit code 3 if one has failed."
+            abstract: "List the disks of the nodes that are up. Exit code 3 if one has failed.",
+            example: "disk list"
         )
 
         @OptionGroup var port: AdminOption
@@ -31,7 +32,8 @@ struct DiskCommand: AsyncParsableCommand {
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Begin to use empty directories of the setting node.disks; mount them first."
+            abstract: "Begin to use empty directories of the setting node.disks; mount them first.",
+            example: "disk add /mnt/disk2 --node n1"
         )
 
         @OptionGroup var disks: Selection
@@ -42,7 +44,8 @@ struct DiskCommand: AsyncParsableCommand {
     struct Drain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "drain",
-            abstract: "Start to move all chunks of disks to the other disks of their node."
+            abstract: "Start to move all chunks of disks to the other disks of their node.",
+            example: "disk drain /mnt/disk1 --node n1"
         )
 
         @OptionGroup var disks: Selection
@@ -53,7 +56,8 @@ struct DiskCommand: AsyncParsableCommand {
     struct Forget: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "forget",
-            abstract: "Give up disks that have failed or are drained."
+            abstract: "Give up disks that have failed or are drained.",
+            example: "disk forget /mnt/disk1 --node n1"
         )
 
         @Flag(help: "Also give up a failed disk that may have the only copy of some content.") var yes = false

@@ -9,7 +9,8 @@ struct ListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls",
         abstract: "List your buckets, a folder, or one object.",
-        discussion: "A snapshot is the bucket BUCKET--NAME. Exit code 4 if the address has no key."
+        discussion: "A snapshot is the bucket BUCKET--NAME. Exit code 4 if the address has no key.",
+        example: "ls\nls s3://photos/2026"
     )
 
     private typealias Entry = ObjectPage.Entry
@@ -29,7 +30,7 @@ struct ListCommand: AsyncParsableCommand {
             let buckets = list.all("Buckets").flatMap(\.children)
             return try self.print(buckets.map { Entry(name: $0["Name"] ?? "", modified: $0["CreationDate"]) })
         }
-        let address = try S3Address(text)
+        let address = try S3Address(S3Address.isAddress(text) ? text : "s3://" + text)
         func page(_ query: [(String, String)], after token: String? = nil) async throws -> ObjectPage {
             let request = ObjectPage.request(in: address.bucket, query: query, after: token)
             let document = try await client.document(for: request, about: "\(address)")

@@ -143,14 +143,11 @@ struct CopyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cp",
         abstract: "Upload, download or copy a file, an object or a folder.",
-        discussion: """
-              triolet cp holiday.mov s3://photos/2026/
-              triolet cp --recursive s3://photos/2026 s3://photos/backup
-              triolet cp --recursive s3://photos/backup ./restored
-
-            Local files are sent and fetched in parts, and verified by their checksums.
-
-            \(jobDiscussion)
+        discussion: "Local files are sent and fetched in parts, and verified by their checksums. \(jobDiscussion)",
+        example: """
+            cp holiday.mov s3://photos/2026/
+            cp --recursive s3://photos/2026 s3://photos/backup
+            cp --recursive s3://photos/backup ./restored
             """
     )
 
@@ -169,7 +166,8 @@ struct MoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mv",
         abstract: "Move an object, a folder or a bucket; no write is lost.",
-        discussion: jobDiscussion
+        discussion: jobDiscussion,
+        example: "mv s3://photos/cat.jpg s3://archive/\nmv --recursive s3://photos/2025 s3://archive/2025"
     )
 
     @OptionGroup var options: TransferOptions
@@ -181,7 +179,8 @@ struct RemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm",
         abstract: "Delete an object, or all objects of a folder or a bucket.",
-        discussion: jobDiscussion
+        discussion: jobDiscussion,
+        example: "rm s3://photos/cat.jpg\nrm --recursive --dry-run s3://photos/2025"
     )
 
     @Argument(help: "s3://BUCKET/KEY, or a folder with --recursive.") var source: String

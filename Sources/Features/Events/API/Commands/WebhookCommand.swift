@@ -2,18 +2,43 @@ import AdminAPI
 import ArgumentParser
 import CommandSupport
 
-struct WebhookCommand: AsyncParsableCommand {
+struct WebhookCommand: NounCommand {
     static let configuration = CommandConfiguration(
         commandName: "webhook",
-        abstract: "Name receivers of events, and the buckets that may subscribe to them.",
-        subcommands: [Add.self, List.self, Delete.self]
+        abstract: "Name receivers of events; show, resend and discard what they have not got.",
+        verbs: [
+            Store.self, ListEntries<Self>.self, Status.self, ShowEntry<Self>.self, Check.self, Failed.self, Resend.self,
+            Discard.self, DeleteEntry<Self>.self,
+        ],
+        defaultVerb: Status.self
     )
 
-    struct Add: AsyncParsableCommand {
+    static let noun = (singular: "webhook", plural: "webhooks", example: "app")
+    static let loss = "forgets its secrets; events wait for the next webhook of that name"
+    static let confirmsEachDeletion = false
+    static let columns = ["webhook", "url", "buckets", "retries", "arn"]
+
+    static func rows(at port: AdminOption) async throws -> [(entry: WebhookDocument, cells: [String])] {
+        try await port.call(EventsFeature.webhooks).webhooks.map {
+            (
+                $0,
+                [
+                    $0.name, $0.url ?? "", $0.bucketText, DurationText.setting(.seconds($0.retrySeconds ?? 0)),
+                    $0.arn ?? "",
+                ]
+            )
+        }
+    }
+
+    static func delete(_ name: String, isConfirmed: Bool, at port: AdminOption) async throws {
+        _ = try await port.call(EventsFeature.deleteWebhook, of: name, query: port.query(confirming: isConfirmed))
+    }
+
+    struct Store: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "add",
+            commandName: "set",
             abstract: "Create a webhook, or change the given values of one.",
-            aliases: ["set"]
+            example: "webhook set app https://app.example/events --bucket photos"
         )
 
         @Argument(help: "The name of the webhook in subscriptions and other commands.") var name: String
@@ -40,7 +65,7 @@ struct WebhookCommand: AsyncParsableCommand {
 
         func run() async throws {
             var webhook = WebhookDocument(name: self.name, url: self.url)
-            webhook.buckets = self.bucket.isEmpty ? nil : self.bucket
+            webhook.buckets = self.bucket.isEmpty ? nil : self.bucket.map(BucketArgument.name)
             webhook.token = try self.bearerFile.map(ArgumentFile.secret)
             if self.noBearer {
                 guard webhook.token == nil else {
@@ -64,46 +89,20 @@ struct WebhookCommand: AsyncParsableCommand {
         }
     }
 
-    struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "list", abstract: "List all webhooks.")
-
-        @OptionGroup var port: AdminOption
-
-        func run() async throws {
-            let webhooks = try await self.port.call(EventsFeature.webhooks).webhooks
-            let rows = webhooks.map {
-                [
-                    $0.name, $0.url ?? "", $0.bucketText, DurationText.setting(.seconds($0.retrySeconds ?? 0)),
-                    $0.arn ?? "",
-                ]
-            }
-            try self.port.print(
-                webhooks,
-                [["webhook", "url", "buckets", "retries", "arn"]] + rows,
-                empty: "no webhooks"
-            )
-        }
-    }
-
-    struct Delete: AsyncParsableCommand {
+    struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "delete",
-            abstract: "Forget a webhook and its secrets."
+            commandName: "check",
+            abstract: "Let a node send a test event to a webhook.",
+            example: "webhook check app"
         )
 
         @Argument(help: "Its name.") var name: String
 
-        @Flag(help: "Confirm it although buckets subscribe to it.") var yes = false
-
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            _ = try await self.port.call(
-                EventsFeature.deleteWebhook,
-                of: self.name,
-                query: self.port.query(confirming: self.yes)
-            )
-            try self.port.print(["deleted": self.name], ["webhook \(self.name): deleted"])
+            _ = try await self.port.call(EventsFeature.checkWebhook, of: self.name)
+            try self.port.report("has confirmed a test event", of: "webhook", named: self.name)
         }
     }
 }

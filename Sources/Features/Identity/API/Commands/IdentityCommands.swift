@@ -5,47 +5,29 @@ import CommandSupport
 import Glibc
 import Platform
 
-/// The command for one kind of identity; all kinds share the subcommands of this file.
-protocol IdentityCommand: AsyncParsableCommand {
-    associatedtype Entry: Encodable
-
+/// The command for one kind of identity.
+protocol IdentityCommand: NounCommand {
     static var kind: IdentityKind { get }
-    /// What a deletion does, after "this".
-    static var loss: String { get }
-    static var columns: [String] { get }
 
     static func rows(in document: IdentityDocument) -> [(entry: Entry, cells: [String])]
 }
 
-struct ListIdentities<Command: IdentityCommand>: AsyncParsableCommand {
-    static var configuration: CommandConfiguration {
-        CommandConfiguration(commandName: "list", abstract: "List all \(Command.kind).")
+extension IdentityCommand {
+    static var noun: (singular: String, plural: String, example: String) {
+        let examples: [IdentityKind: String] = [
+            .users: "alice", .groups: "team", .policies: "readers", .issuers: "corp", .roles: "staff",
+        ]
+        return (Self.kind.singular, Self.kind.rawValue, examples[Self.kind] ?? "NAME")
     }
 
-    @OptionGroup var port: AdminOption
+    static var confirmsEachDeletion: Bool { true }
 
-    func run() async throws {
-        let rows = Command.rows(in: try await self.port.call(IdentityFeature.identities))
-        try self.port.print(rows.map(\.entry), [Command.columns] + rows.map(\.cells), empty: "no \(Command.kind)")
-    }
-}
-
-struct DeleteIdentity<Command: IdentityCommand>: AsyncParsableCommand {
-    static var configuration: CommandConfiguration {
-        CommandConfiguration(
-            commandName: "delete",
-            abstract: "Delete one \(Command.kind.singular). This \(Command.loss)."
-        )
+    static func rows(at port: AdminOption) async throws -> [(entry: Entry, cells: [String])] {
+        Self.rows(in: try await port.call(IdentityFeature.identities))
     }
 
-    @Argument(help: "Its name.") var name: String
-    @Flag(help: "Confirm the deletion.") var yes = false
-    @OptionGroup var port: AdminOption
-
-    func run() async throws {
-        guard self.yes else { throw Failure("this \(Command.loss) (add --yes to confirm)", .usage) }
-        _ = try await self.port.call(IdentityFeature.deleteIdentity, of: Command.kind.rawValue, self.name)
-        try self.port.report("deleted", Command.kind, named: self.name)
+    static func delete(_ name: String, isConfirmed: Bool, at port: AdminOption) async throws {
+        _ = try await port.call(IdentityFeature.deleteIdentity, of: Self.kind.rawValue, name)
     }
 }
 
@@ -53,7 +35,8 @@ struct DisableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "disable",
-            abstract: "Refuse a \(Command.kind.singular), and end its sessions and jobs for good."
+            abstract: "Refuse a \(Command.kind.singular), and end its sessions and jobs for good.",
+            example: "\(Command.noun.singular) disable \(Command.noun.example)"
         )
     }
 
@@ -72,7 +55,11 @@ struct DisableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
 
 struct EnableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
-        CommandConfiguration(commandName: "enable", abstract: "Accept a disabled \(Command.kind.singular) again.")
+        CommandConfiguration(
+            commandName: "enable",
+            abstract: "Accept a disabled \(Command.kind.singular) again.",
+            example: "\(Command.noun.singular) enable \(Command.noun.example)"
+        )
     }
 
     @Argument(help: "Its name.") var name: String
@@ -99,9 +86,8 @@ extension AdminOptions {
         try self.report(result, kind, named: name)
     }
 
-    /// Prints `user alice: disabled`.
     func report(_ result: String, _ kind: IdentityKind, named name: String) throws {
-        try self.print([kind.singular: name, "result": result], ["\(kind.singular) \(name): \(result)"])
+        try self.report(result, of: kind.singular, named: name)
     }
 }
 

@@ -8,9 +8,9 @@ struct PolicyCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "policy",
         abstract: "Manage the policies of users, groups and roles; explain a decision.",
-        subcommands: [
-            ListIdentities<Self>.self, Store.self, Show.self, Attach.self, Detach.self, Explain.self,
-            DeleteIdentity<Self>.self,
+        verbs: [
+            Store.self, ListEntries<Self>.self, Show.self, Attach.self, Detach.self, Explain.self,
+            DeleteEntry<Self>.self,
         ]
     )
     static let kind = IdentityKind.policies
@@ -36,7 +36,7 @@ struct PolicyCommand: IdentityCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
             abstract: "Create or replace a policy.",
-            aliases: ["create"]
+            example: "policy set readers readers.json"
         )
 
         @Argument(help: "Its name.") var name: String
@@ -53,7 +53,11 @@ struct PolicyCommand: IdentityCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "show", abstract: "Print the JSON of a policy.")
+        static let configuration = CommandConfiguration(
+            commandName: "show",
+            abstract: "Print the JSON of a policy.",
+            example: "policy show readers"
+        )
 
         @Argument(help: "Its name.") var name: String
         @OptionGroup var port: AdminOption
@@ -89,7 +93,8 @@ struct PolicyCommand: IdentityCommand {
     struct Attach: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "attach",
-            abstract: "Give policies to a user, group or role."
+            abstract: "Give policies to a user, group or role.",
+            example: "policy attach readers --group team"
         )
 
         @OptionGroup var attachment: Attachment
@@ -102,7 +107,8 @@ struct PolicyCommand: IdentityCommand {
     struct Detach: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "detach",
-            abstract: "Take policies from a user, group or role."
+            abstract: "Take policies from a user, group or role.",
+            example: "policy detach readers --group team"
         )
 
         @OptionGroup var attachment: Attachment
@@ -115,7 +121,8 @@ struct PolicyCommand: IdentityCommand {
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "explain",
-            abstract: "Name the statement that allows or denies a request."
+            abstract: "Name the statement that allows or denies a request.",
+            example: "policy explain alice s3:GetObject s3://photos/cat.jpg"
         )
 
         @Argument(help: "A user, an access key, role/NAME, or role/NAME/SUBJECT.") var user: String
@@ -127,7 +134,8 @@ struct PolicyCommand: IdentityCommand {
 
         func run() async throws {
             let pairs = self.context.compactMap { $0.wholeMatch(of: /(\w+:[^=]+)=(.*)/) }
-            guard let place = self.address.wholeMatch(of: /s3:\/\/([^\/]+)\/?(.*)/), pairs.count == self.context.count
+            guard let place = self.address.wholeMatch(of: /(?:s3:\/\/)?([^\/]+)\/?(.*)/),
+                pairs.count == self.context.count
             else {
                 throw Failure("expected s3://BUCKET/KEY, and --context aws:KEY=VALUE", .usage)
             }

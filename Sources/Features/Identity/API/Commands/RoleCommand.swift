@@ -8,7 +8,7 @@ struct IssuerCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "issuer",
         abstract: "Name the issuers of OpenID Connect tokens that roles may trust.",
-        subcommands: [ListIdentities<Self>.self, Store.self, Check.self, DeleteIdentity<Self>.self]
+        verbs: [Store.self, ListEntries<Self>.self, ShowEntry<Self>.self, Check.self, DeleteEntry<Self>.self]
     )
     static let kind = IdentityKind.issuers
     static let loss = "works only if no role has it"
@@ -22,7 +22,7 @@ struct IssuerCommand: IdentityCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
             abstract: "Create or replace an issuer, with all its options.",
-            aliases: ["create"]
+            example: "issuer set corp https://login.example.com"
         )
 
         @Argument(help: "Its name, with which the names of its identities begin.") var name: String
@@ -49,7 +49,8 @@ struct IssuerCommand: IdentityCommand {
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "Let a node fetch the keys of an issuer."
+            abstract: "Let a node fetch the keys of an issuer.",
+            example: "issuer check corp"
         )
 
         @Argument(help: "Its name.") var name: String
@@ -66,9 +67,10 @@ struct RoleCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "role",
         abstract: "Give policies to the holders of an issuer's tokens.",
-        subcommands: [
-            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self, EnableIdentity<Self>.self,
-            DeleteIdentity<Self>.self,
+        verbs: [
+            Store.self, ListEntries<Self>.self, ShowEntry<Self>.self, DisableIdentity<Self>.self,
+            EnableIdentity<Self>.self,
+            DeleteEntry<Self>.self,
         ]
     )
     static let kind = IdentityKind.roles
@@ -89,7 +91,7 @@ struct RoleCommand: IdentityCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
             abstract: "Create or replace a role, with all its options.",
-            aliases: ["create"]
+            example: "role set staff --issuer corp --audience triolet --claim groups=staff"
         )
 
         @Argument(help: "Its name.") var name: String

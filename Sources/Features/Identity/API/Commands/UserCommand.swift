@@ -7,9 +7,10 @@ struct UserCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "user",
         abstract: "List, disable and delete users. A user is created with its first key.",
-        subcommands: [
-            ListIdentities<Self>.self, Store.self, DisableIdentity<Self>.self, EnableIdentity<Self>.self,
-            DeleteIdentity<Self>.self,
+        verbs: [
+            Store.self, ListEntries<Self>.self, ShowEntry<Self>.self, DisableIdentity<Self>.self,
+            EnableIdentity<Self>.self,
+            DeleteEntry<Self>.self,
         ]
     )
     static let kind = IdentityKind.users
@@ -31,7 +32,7 @@ struct UserCommand: IdentityCommand {
         static let configuration = CommandConfiguration(
             commandName: "set",
             abstract: "Create a user without a key, or change one.",
-            aliases: ["create"]
+            example: "user set alice --creates-buckets false"
         )
 
         @Argument(help: "Its name.") var name: String
@@ -53,7 +54,7 @@ struct GroupCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "group",
         abstract: "Manage groups, whose members share policies.",
-        subcommands: [ListIdentities<Self>.self, Add.self, Remove.self, DeleteIdentity<Self>.self]
+        verbs: [Add.self, ListEntries<Self>.self, ShowEntry<Self>.self, Remove.self, DeleteEntry<Self>.self]
     )
     static let kind = IdentityKind.groups
     static let loss = "takes its policies from its members, also those that deny"
@@ -67,13 +68,15 @@ struct GroupCommand: IdentityCommand {
 
     struct Members: ParsableArguments {
         @Argument(help: "The group.") var group: String
-        @Argument(help: "The users.") var users: [String]
+        @Argument(help: "The users.") var users: [String] = []
     }
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "add",
-            abstract: "Add users to a group, and create that if needed."
+            abstract: "Add users to a group, and create the group if needed.",
+            example: "group add team alice bob",
+            aliases: ["create"]
         )
 
         @OptionGroup var members: Members
@@ -91,13 +94,20 @@ struct GroupCommand: IdentityCommand {
     }
 
     struct Remove: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "remove", abstract: "Remove users from a group.")
+        static let configuration = CommandConfiguration(
+            commandName: "remove",
+            abstract: "Remove users from a group.",
+            example: "group remove team bob"
+        )
 
         @OptionGroup var members: Members
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             let users = self.members.users
+            guard !users.isEmpty else {
+                throw Failure("name the users to remove (to delete the group: triolet group delete)", .usage)
+            }
             try await self.port.change(
                 .groups,
                 named: self.members.group,

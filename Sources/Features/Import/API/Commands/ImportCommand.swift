@@ -9,18 +9,20 @@ struct ImportCommand: AsyncParsableCommand {
             `triolet import old/photos` shows a plan, and copies with --yes; its options are in \
             `triolet import run --help`. Nothing is ever written to the other store.
             """,
-        subcommands: [RunImport.self, Finish.self, Status.self, Cancel.self, Abandon.self],
-        defaultSubcommand: RunImport.self
+        verbs: [RunImport.self, Finish.self, Status.self, Cancel.self, Abandon.self],
+        defaultVerb: RunImport.self
     )
 
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "finish",
             abstract: "Copy the last changes, and end a move; no run follows.",
-            discussion: "Stop the writers of the other store first. It refuses while keys fail."
+            discussion: "Stop the writers of the other store first. It refuses while keys fail.",
+            example: "import finish photos"
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET; with --all the remote.") var bucket: String
+        @Argument(help: "The bucket here, or REMOTE/BUCKET; with --all the remote.", transform: BucketArgument.name)
+        var bucket: String
 
         @Flag(help: "All open moves from the remote, one after the other.") var all = false
 
@@ -57,10 +59,11 @@ struct ImportCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
             abstract: "List all moves, or show the progress or the report of one.",
-            discussion: "Exit code 3 if the last run of an open move has failed, or keys of it have."
+            discussion: "Exit code 3 if the last run of an open move has failed, or keys of it have.",
+            example: "import status photos --watch"
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET.") var bucket: String?
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.", transform: BucketArgument.name) var bucket: String?
 
         @Flag(help: "Wait for the end of its run, and fail if that does.") var watch = false
 
@@ -89,10 +92,11 @@ struct ImportCommand: AsyncParsableCommand {
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "cancel",
-            abstract: "Stop the run of a move; what has arrived stays, and another run goes on."
+            abstract: "Stop the run of a move; what has arrived stays, and another run goes on.",
+            example: "import cancel photos"
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET.") var bucket: String
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.", transform: BucketArgument.name) var bucket: String
 
         @OptionGroup var port: AdminOption
 
@@ -109,10 +113,11 @@ struct ImportCommand: AsyncParsableCommand {
     struct Abandon: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "abandon",
-            abstract: "End a move without asking its source; the bucket keeps what has arrived."
+            abstract: "End a move without asking its source; the bucket keeps what has arrived.",
+            example: "import abandon photos --yes"
         )
 
-        @Argument(help: "The bucket here, or REMOTE/BUCKET.") var bucket: String
+        @Argument(help: "The bucket here, or REMOTE/BUCKET.", transform: BucketArgument.name) var bucket: String
 
         @Flag(help: "Confirm that the rest is never imported.") var yes = false
 

@@ -6,12 +6,14 @@ struct RunImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
         abstract: "Show the plan of a move, and copy what differs. The word run may be left out.",
-        discussion: "The job of a bucket goes on if this command ends."
+        discussion: "The job of a bucket goes on if this command ends.",
+        example: "import run old/photos --dry-run\nimport run old --all --users --yes"
     )
 
     @Argument(help: "REMOTE/BUCKET; only REMOTE with --all, or for its users alone.") var source: String
 
-    @Argument(help: "The bucket here, which is new or empty. Default: the same name.") var target: String?
+    @Argument(help: "The bucket here, which is new or empty. Default: the same name.", transform: BucketArgument.name)
+    var target: String?
 
     @Flag(help: "All buckets of the remote, one after the other.") var all = false
 

@@ -8,7 +8,7 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
             commandName: "job",
             abstract: "Show and cancel jobs, and show single copies in progress.",
             discussion: "Jobs are read from the S3 port: a user sees its own, and root all.",
-            subcommands: [List.self, Watch.self, Cancel.self]
+            verbs: [List.self, Watch.self, Cancel.self]
         )
     }
 
@@ -25,7 +25,8 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "list",
-                abstract: "List active jobs, and the last ended ones."
+                abstract: "List active jobs, and the last ended ones.",
+                example: "job list"
             )
         }
 
@@ -42,7 +43,8 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "watch",
-                abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown."
+                abstract: "Follow a job until it ends. Exit code 1 if it fails, 4 if it is unknown.",
+                example: "job watch 5f3a"
             )
         }
 
@@ -67,7 +69,8 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
                 commandName: "cancel",
-                abstract: "Stop a job, and wait until it has ended. What it has done stays."
+                abstract: "Stop a job, and wait until it has ended. What it has done stays.",
+                example: "job cancel 5f3a"
             )
         }
 

@@ -2,17 +2,33 @@ import AdminAPI
 import ArgumentParser
 import CommandSupport
 
-struct RemoteCommand: AsyncParsableCommand {
+struct RemoteCommand: NounCommand {
     static let configuration = CommandConfiguration(
         commandName: "remote",
         abstract: "Name other S3 stores, for imports and for replication.",
-        subcommands: [Add.self, List.self, Delete.self]
+        verbs: [Store.self, ListEntries<Self>.self, ShowEntry<Self>.self, Check.self, DeleteEntry<Self>.self]
     )
 
-    struct Add: AsyncParsableCommand {
+    static let noun = (singular: "remote", plural: "remotes", example: "old")
+    static let loss = "forgets its key; buckets that use it go on with the next remote of that name"
+    static let confirmsEachDeletion = false
+    static let columns = ["remote", "url", "region", "access key"]
+
+    static func rows(at port: AdminOption) async throws -> [(entry: RemoteDocument, cells: [String])] {
+        try await port.call(RemotesFeature.remotes).remotes.map {
+            ($0, [$0.name, $0.url, $0.region ?? "", $0.accessKey])
+        }
+    }
+
+    static func delete(_ name: String, isConfirmed: Bool, at port: AdminOption) async throws {
+        _ = try await port.call(RemotesFeature.deleteRemote, of: name, query: port.query(confirming: isConfirmed))
+    }
+
+    struct Store: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "add",
-            abstract: "Try the key of a store, and keep it under a name; this replaces an old key."
+            commandName: "set",
+            abstract: "Try the key of a store, and keep it under a name; this replaces an old key.",
+            example: "remote set old https://minio:9000 --access-key KEY --secret-file secret"
         )
 
         @Argument(help: "The name of the store in other commands.") var name: String
@@ -39,37 +55,20 @@ struct RemoteCommand: AsyncParsableCommand {
         }
     }
 
-    struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "list", abstract: "List all remotes.")
-
-        @OptionGroup var port: AdminOption
-
-        func run() async throws {
-            let remotes = try await self.port.call(RemotesFeature.remotes).remotes
-            let rows = remotes.map { [$0.name, $0.url, $0.region ?? "", $0.accessKey] }
-            try self.port.print(remotes, [["remote", "url", "region", "access key"]] + rows, empty: "no remotes")
-        }
-    }
-
-    struct Delete: AsyncParsableCommand {
+    struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "delete",
-            abstract: "Forget a remote and its key; what uses it fails until it is added again."
+            commandName: "check",
+            abstract: "Let a node try the key of a remote.",
+            example: "remote check old"
         )
 
         @Argument(help: "Its name.") var name: String
 
-        @Flag(help: "Confirm it although buckets use it; they go on with the next remote of this name.") var yes = false
-
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            _ = try await self.port.call(
-                RemotesFeature.deleteRemote,
-                of: self.name,
-                query: self.port.query(confirming: self.yes)
-            )
-            try self.port.print(["deleted": self.name], ["remote \(self.name): deleted"])
+            _ = try await self.port.call(RemotesFeature.checkRemote, of: self.name)
+            try self.port.report("accepts the key", of: "remote", named: self.name)
         }
     }
 }

@@ -11,7 +11,8 @@ extension ReplicationCommand {
             discussion: """
                 It shows its plan first. It needs no source, and only a quorum of this cluster. \
                 The replication ends for good; for a drill, fork a point instead.
-                """
+                """,
+            example: "replication promote photos --yes"
         )
 
         @OptionGroup var selection: Selection

@@ -4,13 +4,14 @@ import CommandSupport
 
 /// The commands that set a replication up, at its source and at its target.
 extension ReplicationCommand {
-    struct Add: AsyncParsableCommand {
+    struct Store: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "add",
-            abstract: "Send a bucket's objects, and then every change, to another S3 store."
+            commandName: "set",
+            abstract: "Send a bucket's objects, and then every change, to another S3 store.",
+            example: "replication set photos --to site2/photos --deletions"
         )
 
-        @Argument(help: "The bucket here.") var bucket: String
+        @Argument(help: "The bucket here.", transform: BucketArgument.name) var bucket: String
 
         @Option(help: "The target, which has to exist: REMOTE/BUCKET, or REMOTE/BUCKET/FOLDER.") var to: String
 
@@ -94,7 +95,8 @@ extension ReplicationCommand {
     struct Accept: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "accept",
-            abstract: "At the target: prepare a bucket, and print a key that can only replicate."
+            abstract: "At the target: prepare a bucket, and print a key that can only replicate.",
+            example: "replication accept photos --versions"
         )
 
         @OptionGroup var selection: Selection
@@ -133,8 +135,8 @@ extension ReplicationCommand {
             let key = accepted.key.map {
                 [
                     "access key:  \($0.key.id)", "secret key:  \($0.secretKey)",
-                    "The secret is not shown again. At the source: triolet remote add, then"
-                        + " triolet replication add",
+                    "The secret is not shown again. At the source: triolet remote set, then"
+                        + " triolet replication set",
                 ]
             }
             let kept = accepted.kept.map {
@@ -151,7 +153,8 @@ extension ReplicationCommand {
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke",
-            abstract: "At the target: take no more replicas. All stay; to fail over, use promote."
+            abstract: "At the target: take no more replicas. All stay; to fail over, use promote.",
+            example: "replication revoke photos"
         )
 
         @OptionGroup var selection: Selection

@@ -7,15 +7,15 @@ struct ReplicationCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replication",
         abstract: "Send buckets to another S3 store, or take replicas; show the lag.",
-        subcommands: [
-            Status.self, Add.self, Failed.self, Skip.self, Release.self, Compare.self, Pause.self, Resume.self,
-            Stop.self, Accept.self, Revoke.self, Promote.self,
+        verbs: [
+            Status.self, Store.self, Failed.self, Skip.self, Release.self, Resync.self, Pause.self, Resume.self,
+            Delete.self, Accept.self, Revoke.self, Promote.self,
         ],
-        defaultSubcommand: Status.self
+        defaultVerb: Status.self
     )
 
     struct Selection: ParsableArguments {
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
 
         @OptionGroup var port: AdminOption
 
@@ -27,10 +27,11 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "Show what the targets lack. Exit code 3 after an error, or if keys fail."
+            abstract: "Show what the targets lack. Exit code 3 after an error, or if keys fail.",
+            example: "replication status photos --wait"
         )
 
-        @Argument(help: "Only this bucket.") var bucket: String?
+        @Argument(help: "Only this bucket.", transform: BucketArgument.name) var bucket: String?
 
         @Flag(help: "Return when the target, or a recovery point there, has every earlier write.") var wait = false
 
@@ -102,7 +103,8 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Failed: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "failed",
-            abstract: "List the keys that cannot be sent, such as conflicts."
+            abstract: "List the keys that cannot be sent, such as conflicts.",
+            example: "replication failed photos"
         )
 
         @OptionGroup var selection: Selection
@@ -127,7 +129,8 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Skip: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "skip",
-            abstract: "Give up what has failed at a key, so that its later versions are sent."
+            abstract: "Give up what has failed at a key, so that its later versions are sent.",
+            example: "replication skip photos cat.jpg --yes"
         )
 
         @OptionGroup var selection: Selection
@@ -151,7 +154,8 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Release: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "release",
-            abstract: "Let deletions pass the writes that have failed up to now."
+            abstract: "Let deletions pass the writes that have failed up to now.",
+            example: "replication release photos --yes"
         )
 
         @OptionGroup var selection: Selection
@@ -169,10 +173,12 @@ struct ReplicationCommand: AsyncParsableCommand {
         }
     }
 
-    struct Compare: AsyncParsableCommand {
+    struct Resync: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "compare",
-            abstract: "Start a comparison that sends what is missing or stale at the target."
+            commandName: "resync",
+            abstract: "Start a comparison that sends what is missing or stale at the target.",
+            example: "replication resync photos",
+            aliases: ["compare"]
         )
 
         @OptionGroup var selection: Selection
@@ -181,7 +187,11 @@ struct ReplicationCommand: AsyncParsableCommand {
     }
 
     struct Pause: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "pause", abstract: "Send nothing; changes wait.")
+        static let configuration = CommandConfiguration(
+            commandName: "pause",
+            abstract: "Send nothing; changes wait.",
+            example: "replication pause photos"
+        )
 
         @OptionGroup var selection: Selection
 
@@ -191,7 +201,8 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resume",
-            abstract: "Send again. Not after a failover: clients use the target then."
+            abstract: "Send again. Not after a failover: clients use the target then.",
+            example: "replication resume photos"
         )
 
         @OptionGroup var selection: Selection
@@ -199,10 +210,12 @@ struct ReplicationCommand: AsyncParsableCommand {
         func run() async throws { try await self.selection.call(ReplicationFeature.resumeReplication) }
     }
 
-    struct Stop: AsyncParsableCommand {
+    struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "stop",
-            abstract: "Forget the target, and what waits for it; its objects stay."
+            commandName: "delete",
+            abstract: "Forget the target, and what waits for it; its objects stay.",
+            example: "replication delete photos",
+            aliases: ["stop"]
         )
 
         @OptionGroup var selection: Selection
@@ -269,7 +282,7 @@ extension ReplicationReport {
         guard self.state != .promoted else {
             return [
                 "the target was promoted, so nothing is sent "
-                    + "(end this with: triolet replication stop \(self.bucket))"
+                    + "(end this with: triolet replication delete \(self.bucket))"
             ]
         }
         return [

@@ -9,10 +9,11 @@ struct RollbackCommand: AsyncParsableCommand {
         discussion: """
             It shows its plan first. Stop the clients of these keys: their writes are refused \
             meanwhile. The job goes on if this command ends.
-            """
+            """,
+        example: "snapshot rollback photos monday --prefix 2026/ --dry-run"
     )
 
-    @Argument(help: "The bucket.") var bucket: String
+    @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
     @Argument(help: "The name or version of the snapshot.") var snapshot: String
     @Option(help: "Only the keys of this folder.") var prefix: String?
     @Option(help: "Only this key.") var key: String?

@@ -6,16 +6,17 @@ struct SnapshotCommand: AsyncParsableCommand {
         commandName: "snapshot",
         abstract: "Keep a whole bucket as it is now, and roll it back.",
         discussion: "Any S3 client reads a snapshot as the bucket BUCKET--NAME.",
-        subcommands: [Create.self, List.self, Delete.self, Schedule.self, RollbackCommand.self, Cancel.self]
+        verbs: [Create.self, List.self, Delete.self, Schedule.self, RollbackCommand.self, Cancel.self]
     )
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create",
-            abstract: "Create a snapshot that no access key can delete; it needs all nodes."
+            abstract: "Create a snapshot that no access key can delete; it needs all nodes.",
+            example: "snapshot create photos --name monday"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @Option(help: "Lower-case letters, digits and hyphens. Default: it has only its version.") var name: String?
         @OptionGroup var port: AdminOption
 
@@ -35,10 +36,11 @@ struct SnapshotCommand: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the snapshots of a bucket, oldest first, and show its schedule."
+            abstract: "List the snapshots of a bucket, oldest first, and show its schedule.",
+            example: "snapshot list photos"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -58,10 +60,11 @@ struct SnapshotCommand: AsyncParsableCommand {
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "delete",
-            abstract: "Delete a snapshot, and the content that only it has."
+            abstract: "Delete a snapshot, and the content that only it has.",
+            example: "snapshot delete photos monday --yes"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @Argument(help: "The name or version of the snapshot.") var snapshot: String
         @Flag(help: "Confirm the deletion.") var yes = false
         @OptionGroup var port: AdminOption
@@ -78,10 +81,11 @@ struct SnapshotCommand: AsyncParsableCommand {
     struct Schedule: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "schedule",
-            abstract: "Create snapshots regularly, and delete the old ones among them."
+            abstract: "Create snapshots regularly, and delete the old ones among them.",
+            example: "snapshot schedule photos --every 1h --keep-last 24"
         )
 
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
         @Option(help: "The interval, for example 15m or 24h.") var every: String?
         @Option(help: "Keep the n most recent snapshots.") var keepLast = 0
         @Option(help: "Keep the newest snapshot of each of the last n hours.") var keepHourly = 0
@@ -117,10 +121,11 @@ struct SnapshotCommand: AsyncParsableCommand {
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "cancel",
-            abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays."
+            abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays.",
+            example: "snapshot cancel photos"
         )
 
-        @Argument(help: "The bucket that is written.") var bucket: String
+        @Argument(help: "The bucket that is written.", transform: BucketArgument.name) var bucket: String
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -134,17 +139,18 @@ struct ForkCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fork",
         abstract: "Create a writable copy of a bucket that shares its content.",
-        subcommands: [Create.self]
+        verbs: [Create.self]
     )
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "create",
-            abstract: "Create a bucket with the objects of another; it has the same owner."
+            abstract: "Create a bucket with the objects of another; it has the same owner.",
+            example: "fork create photos experiment"
         )
 
-        @Argument(help: "The bucket that is forked.") var source: String
-        @Argument(help: "The new bucket.") var target: String
+        @Argument(help: "The bucket that is forked.", transform: BucketArgument.name) var source: String
+        @Argument(help: "The new bucket.", transform: BucketArgument.name) var target: String
         @Option(help: "The name or version of a snapshot. Default: the present state.") var snapshot: String?
         @OptionGroup var port: AdminOption
 

@@ -2,17 +2,12 @@ import AdminAPI
 import ArgumentParser
 import CommandSupport
 
-struct EventsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "events",
-        abstract: "Show subscriptions; list, resend and discard their dead letters.",
-        subcommands: [Status.self, List.self, Resend.self, Discard.self],
-        defaultSubcommand: Status.self
-    )
+/// The verbs for the events that a webhook has not got.
+extension WebhookCommand {
 
     /// One subscription.
     struct Selection: ParsableArguments {
-        @Argument(help: "The bucket.") var bucket: String
+        @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
 
         @Argument(help: "The webhook to which it subscribes.") var webhook: String
 
@@ -44,7 +39,8 @@ struct EventsCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
             abstract: "Show each subscription, with its undelivered events.",
-            discussion: "Exit code 3 if one has dead letters, or its last delivery has failed."
+            discussion: "Exit code 3 if one has dead letters, or its last delivery has failed.",
+            example: "webhook status"
         )
 
         @OptionGroup var port: AdminOption
@@ -66,10 +62,11 @@ struct EventsCommand: AsyncParsableCommand {
         }
     }
 
-    struct List: AsyncParsableCommand {
+    struct Failed: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "list",
-            abstract: "List the dead letters of a subscription."
+            commandName: "failed",
+            abstract: "List the dead letters of a subscription.",
+            example: "webhook failed photos app"
         )
 
         @OptionGroup var selection: Selection
@@ -89,7 +86,8 @@ struct EventsCommand: AsyncParsableCommand {
     struct Resend: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resend",
-            abstract: "Send the dead letters again, and remove those that the receiver confirms."
+            abstract: "Send the dead letters again, and remove those that the receiver confirms.",
+            example: "webhook resend photos app"
         )
 
         @OptionGroup var selection: Selection
@@ -102,7 +100,8 @@ struct EventsCommand: AsyncParsableCommand {
     struct Discard: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "discard",
-            abstract: "Delete the dead letters of a subscription for good."
+            abstract: "Delete the dead letters of a subscription for good.",
+            example: "webhook discard photos app --yes"
         )
 
         @OptionGroup var selection: Selection
