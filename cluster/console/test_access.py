@@ -48,6 +48,31 @@ def test_a_policy_reaches_a_user_through_a_group(admin, cluster):
     assert request(admin.origin + "/api/session", token=token)[0] == 401
 
 
+def test_a_new_user_is_offered_a_key_and_a_new_policy_begins_from_a_template(admin, cluster):
+    for bucket in "of-template", "not-of-template":
+        cluster.command("bucket", "create", bucket)
+    admin.open("access")
+    admin.click("Add policy")
+    admin.fill(Name="homes")
+    admin.choose(Template="A folder for each user", **{"For the bucket": "of-template"})
+    admin.click("Save")
+    expect(admin.page.get_by_label("Edit policy homes", exact=True)).to_be_visible()
+    admin.click("Add user")
+    admin.fill(Name="newcomer")
+    admin.check("homes")
+    admin.click("Save")
+    admin.sees("It needs a key")
+    admin.click("Create")
+    admin.sees("Store the secret key now")
+    user = Key(
+        cluster, *(admin.top.get_by_label(part, exact=True).inner_text() for part in ("Access key", "Secret key"))
+    )
+    user.s3.put_object(Bucket="of-template", Key="newcomer/a")
+    assert user.s3.list_objects_v2(Bucket="of-template", Prefix="newcomer/")["KeyCount"] == 1
+    assert code(user.s3.put_object, Bucket="of-template", Key="other/a") == "AccessDenied"
+    assert code(user.s3.put_object, Bucket="not-of-template", Key="newcomer/a") == "AccessDenied"
+
+
 def test_chromium_signs_in_through_a_provider(admin, tabs, cluster, provider):
     def continue_as(subject):
         tab.click("Continue with mock as staff")

@@ -1,6 +1,7 @@
 """The page Import; the cluster is its own source."""
 
 from lib.browser import root_key
+from playwright.sync_api import expect
 
 
 def test_a_bucket_moves_in_after_its_plan(admin, cluster):
@@ -8,13 +9,17 @@ def test_a_bucket_moves_in_after_its_plan(admin, cluster):
     s3.create_bucket(Bucket="leaving")
     for key in "stays", "<b>vanishes":
         s3.put_object(Bucket="leaving", Key=key, Body="text")
-    admin.open("imports")
+    admin.open("remotes")
     admin.click("Add remote")
     admin.fill(Name="old", URL=cluster.endpoint(2), **{"Access key": access_key, "Secret key": secret_key})
     admin.click("Save")
-    admin.click("Import a bucket: old")
-    admin.top.get_by_label("Bucket there").select_option("leaving")
-    admin.fill(**{"Bucket here": "arriving"})
+    admin.click("Try: old")
+    admin.sees("accepts the key")
+    admin.open("imports")
+    admin.click("Import a bucket")
+    admin.choose(Remote="old")
+    expect(admin.top.locator("datalist option[value=leaving]")).to_have_count(1)
+    admin.fill(**{"Bucket there": "leaving", "Bucket here": "arriving"})
     admin.top.get_by_label("Live").check()
     admin.click("Show the plan")
     admin.sees("LIVE: stop all writers")

@@ -1,5 +1,7 @@
 """The page Replication."""
 
+import re
+
 from lib.cluster import code, wait_until
 from lib.moves import add_remote
 from lib.sites import accept
@@ -13,14 +15,17 @@ def test_a_replication_shows_its_conflicts_and_its_lag(admin, cluster):
     remote = add_remote(cluster, cluster.endpoint(1), accept(cluster, "received"))
     admin.open("replication")
     admin.click("Replicate a bucket")
-    admin.fill(Bucket="sent", Target=f"{remote}/received")
-    admin.page.get_by_label("Deletions", exact=True).select_option("yes")
+    admin.choose(Bucket="sent", Remote=remote, Deletions="yes")
+    admin.fill(**{"Bucket there": "received"})
     admin.click("Replicate")
     admin.sees("does not survive overwrites")
+    assert "--" not in admin.top.inner_text()
     admin.click("Close")
+    admin.open("settings", bucket="sent")
     admin.click("Show: sent")
     admin.sees("<b>both")
     admin.click("Try again")
+    admin.open("replication")
     admin.sees("source-of-received")
     s3.put_object(Bucket="sent", Key="old")
     s3.delete_object(Bucket="sent", Key="old")
@@ -34,6 +39,7 @@ def test_a_replication_shows_its_conflicts_and_its_lag(admin, cluster):
     admin.sees("paused")
     s3.put_object(Bucket="sent", Key="late", Body=bytes(777))
     admin.sees("777")
+    assert not re.search(r"[ (]--[a-z]", admin.page.inner_text("body"))
     admin.click("Stop: sent")
     admin.click("Stop")
     admin.sees("not sent yet: 2")

@@ -95,6 +95,10 @@ class Console:
         for label, value in values.items():
             self.top.get_by_label(label, exact=True).fill(value)
 
+    def choose(self, **values):
+        for label, value in values.items():
+            self.top.get_by_label(label, exact=True).select_option(value)
+
     def check(self, label):
         self.top.get_by_label(label, exact=True).check()
 

@@ -136,7 +136,8 @@ class Receiver:
             file.seek(self.offset)
             for line in file.read().split(b"\n")[:-1]:
                 arrival, head, body = line.decode().split("\0")
-                self.read.append(Event(float(arrival), head, body))
+                if "s3:TestEvent" not in body:
+                    self.read.append(Event(float(arrival), head, body))
                 self.offset += len(line) + 1
         return self.read
 

@@ -82,6 +82,9 @@ static const struct {
     {"snapshots.js", (const unsigned char[]){
 #embed "../../Features/Snapshots/Web/snapshots.js"
     , 0}},
+    {"remotes.js", (const unsigned char[]){
+#embed "../../Features/Remotes/Web/remotes.js"
+    , 0}},
     {"jobs.js", (const unsigned char[]){
 #embed "../../Features/Jobs/Web/jobs.js"
     , 0}},

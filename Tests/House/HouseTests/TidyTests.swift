@@ -62,6 +62,25 @@ struct TidyTests {
         }
     }
 
+    @Test("A message that the console may show names a flag only in parentheses, which the console leaves out")
+    func flags() throws {
+        // Only S3 clients get the messages of the first three files, and the cures of the last one are whole commands.
+        let others = ["MinIOExtensions", "GatewayRequest", "ReplicationFeature+Operations", "StatusReport+Cluster"]
+        let folders = [
+            "Core", "Cluster", "API/S3Gateway", "API/AdminAPI", "API/AdminCore", "Features", "Program/Administration",
+        ]
+        for file in try folders.flatMap({ try SourceFile.all(in: "Sources/" + $0) })
+        where !file.path.has("/Commands/") && !others.contains(where: { file.path.hasSuffix("/\($0).swift") }) {
+            for (index, line) in file.lines.enumerated() where line.has("--") && line.has("\"") && !line.has("//") {
+                let text = line.replacing(/\\\([^()]*\)/, with: "").replacing(
+                    /\((?:[^()"]* )?--[a-z][^()"]*\)/,
+                    with: ""
+                )
+                #expect(!text.contains(/[ "]--[a-z]/), "\(file.path):\(index + 1)")
+            }
+        }
+    }
+
     @Test("Nothing is public, and no error ends the process")
     func access() throws {
         let files = try SourceFile.all(in: "Sources")

@@ -143,3 +143,6 @@ export function xml(pairs) {
 export async function findBucket(name) {
     return (await call("GET", "/api/buckets")).buckets.find((bucket) => bucket.name === name) ?? { name };
 }
+
+/** The names of all buckets of the cluster; it needs the admin token. */
+export const allBuckets = async () => (await call("GET", "/v1/buckets")).buckets.map((bucket) => bucket.name);

@@ -5,18 +5,22 @@ import { call, session, TOKEN } from "./api.js";
 import { browse } from "./browse.js";
 import { buckets } from "./buckets.js";
 import { button, failure, h, heading, href, name, notice, show, stack } from "./dom.js";
-import { events } from "./events.js";
+import { bucketDeliveries, events } from "./events.js";
 import { imports } from "./imports.js";
 import { jobs } from "./jobs.js";
 import { keys } from "./keys.js";
 import { nodes } from "./nodes.js";
 import { object } from "./object.js";
 import { overview } from "./overview.js";
-import { replication } from "./replication.js";
+import { remotes } from "./remotes.js";
+import { bucketReplication, replication } from "./replication.js";
 import { settings } from "./settings.js";
 import { finishSignIn, signIn } from "./signin.js";
 import { snapshot } from "./snapshots.js";
 import { cancelUploads } from "./uploads.js";
+
+/** What features add to the settings of a bucket. */
+const BUCKET_CARDS = [["Delivery of events", bucketDeliveries], ["Replication", bucketReplication]];
 
 /** The pages. Those with `within` have no link in the header, and mark that of another page. */
 const PAGES = {
@@ -24,11 +28,12 @@ const PAGES = {
     buckets: { title: "Buckets", render: buckets },
     browse: { title: "Browse", render: browse, within: "buckets" },
     object: { title: "Object", render: object, within: "buckets" },
-    settings: { title: "Bucket settings", render: settings, within: "buckets" },
+    settings: { title: "Bucket settings", render: (page) => settings(page, BUCKET_CARDS), within: "buckets" },
     snapshot: { title: "Snapshot", render: snapshot, within: "buckets" },
     keys: { title: "Keys", render: keys, needsAdmin: true },
     access: { title: "Access", render: access, needsAdmin: true },
     nodes: { title: "Nodes", render: nodes, needsAdmin: true },
+    remotes: { title: "Remotes", render: remotes, needsAdmin: true },
     imports: { title: "Import", render: imports, needsAdmin: true },
     events: { title: "Events", render: events, needsAdmin: true },
     replication: { title: "Replication", render: replication, needsAdmin: true },
@@ -58,10 +63,10 @@ class Page {
         if (!this.signal.aborted) return route();
     }
 
-    /** Runs `step` now and then repeatedly, while the page is visible. While it fails, the page says that it is outdated. */
-    async poll(milliseconds, step) {
+    /** Runs `step` now and then repeatedly, while the page is visible. While it fails, `place` says that it is outdated. */
+    async poll(milliseconds, step, place = this.element) {
         const warning = stack();
-        this.element.prepend(warning);
+        place.prepend(warning);
         const run = async (isFirst) => {
             if (this.signal.aborted) return;
             const overdue = setTimeout(

@@ -107,10 +107,13 @@ export function facts(pairs) {
 
 let fieldCount = 0;
 
-/** A labelled input; `options` are pairs of value and text, and make it a choice. `rows` make it a text area. */
-export function field(label, { hint, options, ...properties }) {
+/**
+ * A labelled input; `options` are pairs of value and text, and make it a choice. `rows` make it a text area.
+ * `suggestions` are offered in a list, and any other text is allowed, too.
+ */
+export function field(label, { hint, options, suggestions, ...properties }) {
     const id = `field-${++fieldCount}`;
-    const common = { id, "aria-describedby": hint && `${id}-hint`, ...properties };
+    const common = { id, "aria-describedby": hint && `${id}-hint`, list: suggestions && `${id}-list`, ...properties };
     const control = options
         ? h(
             "select",
@@ -125,12 +128,25 @@ export function field(label, { hint, options, ...properties }) {
         null,
         h("label", { for: id }, label),
         control,
+        suggestions && h("datalist", { id: `${id}-list` }, suggestions.map((value) => h("option", { value }))),
         hint && h("small", { id: `${id}-hint` }, hint),
     );
 }
 
 export const checkbox = (label, properties) =>
     h("label.row", null, h("input", { type: "checkbox", ...properties }), label);
+
+/** The options of a `field` whose values are their own texts. */
+export const named = (names) => names.map((text) => [text, text]);
+
+/** A box for each of `names`; `chosen` returns the names that are ticked. */
+export function choices(label, names, ticked = []) {
+    const box = (text) => checkbox(name(text), { name: `${label}/${text}`, checked: ticked.includes(text) });
+    return h("div.field", { role: "group", "aria-label": label }, h("strong", null, label), row(names.map(box)));
+}
+
+export const chosen = (label, values) =>
+    Object.keys(values).filter((key) => key.startsWith(`${label}/`)).map((key) => key.slice(label.length + 1));
 
 /** A form that passes its values to `submit`, and shows an error of it above `buttons`. */
 export function form(children, buttons, submit) {

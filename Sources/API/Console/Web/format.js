@@ -20,7 +20,13 @@ export function parseBytes(text) {
 export const number = (value) => Number(value).toLocaleString("en", { maximumFractionDigits: 1 });
 export const count = (value, noun) => `${number(value)} ${noun}${Number(value) === 1 ? "" : "s"}`;
 export const percent = (share) => `${Math.round(share * 100)}\u00a0%`;
-export const sentence = (text) => text[0].toUpperCase() + text.slice(1) + (/[.?]$/.test(text) ? "" : ".");
+/** A message of the node without the flags of the command line, which the node names only in parentheses. */
+export const withoutFlags = (text) => text.replace(/ ?\((?:[^()]* )?--[a-z][^()]*\)/g, "");
+
+export function sentence(message) {
+    const text = withoutFlags(message);
+    return text[0].toUpperCase() + text.slice(1) + (/[.?]$/.test(text) ? "" : ".");
+}
 
 export function duration(seconds) {
     if (seconds < 1) return `${number(seconds * 1000)}\u00a0ms`;

@@ -24,12 +24,14 @@ import { time } from "./format.js";
 const PERMISSIONS = ["read", "write", "backup", "owner"];
 const address = (key) => `/v1/keys/${encodeURIComponent(key.id)}`;
 
-async function create(page) {
+/** Creates a key, and shows its secret. With `user` the dialog offers that user its first key. */
+export async function createKey(page, user) {
     let created;
     const fields = [
         field("User", {
             name: "user",
             required: true,
+            value: user,
             hint: "A new name creates a user. A key has the rights of its user.",
         }),
         field("Label", { name: "name", hint: "Optional: what the key is for." }),
@@ -43,7 +45,10 @@ async function create(page) {
             expires: expires ? new Date(expires) / 1000 : undefined,
             policy: policy.trim() || undefined,
         });
-    if (!await dialog("Create a key", fields, { action: "Create", submit })) return;
+    const offer = user && muted("The user exists now. It needs a key to sign in, and to connect a client.");
+    if (!await dialog("Create a key", [offer, fields], { action: "Create", submit, dismissal: user && "Not now" })) {
+        return;
+    }
     await dialog("The new key", [
         notice("warn", "Store the secret key now. It is not shown again."),
         copyable("Access key", created.key.id),
@@ -110,7 +115,7 @@ async function grants(key) {
 }
 
 export async function keys(page) {
-    const title = heading("Keys", button("Create key", () => create(page), { style: "primary" }));
+    const title = heading("Keys", button("Create key", () => createKey(page), { style: "primary" }));
     page.show(title);
     const line = (key) => [
         [

@@ -2,7 +2,7 @@
 
 import { call } from "./api.js";
 import { card, h, href, muted, notice, progress, stack, update } from "./dom.js";
-import { bytes, count, duration, number, percent, sentence, time } from "./format.js";
+import { bytes, count, duration, number, percent, sentence, time, withoutFlags } from "./format.js";
 import { plot } from "./plot.js";
 import { ring } from "./ring.js";
 
@@ -88,8 +88,8 @@ function warnings(status) {
                 h(
                     "div",
                     null,
-                    h("p", null, h("strong", null, warning.text)),
-                    muted("Cure: ", h("code", null, warning.cure)),
+                    h("p", null, h("strong", null, withoutFlags(warning.text))),
+                    muted("Cure: ", h("code", null, warning.cure.replace(/ --[a-z].*/, " …"))),
                 )
             ),
         );

@@ -1,6 +1,6 @@
 // The settings of a bucket: versioning, snapshots, object lock, encryption, quota, lifecycle, CORS, events and policy.
 
-import { call, findBucket, s3, s3Document, session, text, xml } from "./api.js";
+import { call, children, findBucket, s3, s3Document, session, text, xml } from "./api.js";
 import { setVersioning, usedBytes } from "./buckets.js";
 import {
     badge,
@@ -17,6 +17,7 @@ import {
     href,
     muted,
     name,
+    named,
     notice,
     path,
     show,
@@ -249,12 +250,8 @@ const EVENTS = {
         all(rule, "Event").join(", "),
         name(all(rule, "Name").map((end, index) => `${end} “${all(rule, "Value")[index]}”`).join(", ") || "all"),
     ],
-    fields: () => [
-        field("Webhook", {
-            name: "webhook",
-            required: true,
-            hint: "A name that an administrator has allowed for this bucket.",
-        }),
+    fields: async (bucket) => [
+        webhookField(await s3Document("GET", bucket.name, "", { "triolet-webhooks": "" })),
         h(
             "div.row",
             null,
@@ -275,6 +272,12 @@ const EVENTS = {
     ],
 };
 
+function webhookField(list) {
+    const names = children(list, "Name").map((element) => element.textContent);
+    if (!names.length) throw new Error("No webhook allows this bucket. An administrator adds one on the page Events.");
+    return field("Webhook", { name: "webhook", options: named(names) });
+}
+
 /** A document that is a list of rules. Adding or removing one leaves the others as they are. */
 async function rules(page, bucket, type) {
     const shown = await read(bucket, type.kind);
@@ -284,7 +287,9 @@ async function rules(page, bucket, type) {
         write(bucket, type.kind, shown, list.length ? `<${type.root}>${list.join("")}</${type.root}>` : type.empty);
     async function add() {
         const submit = (values) => save([...sources, xml([[type.element, type.rule(values)]])]);
-        if (await dialog(`${type.title}: add a rule`, type.fields(), { action: "Add", submit })) page.reload();
+        if (await dialog(`${type.title}: add a rule`, await type.fields(bucket), { action: "Add", submit })) {
+            page.reload();
+        }
     }
     async function remove(index) {
         const submit = () => save(sources.toSpliced(index, 1));
@@ -367,7 +372,8 @@ function deletion(bucket) {
     );
 }
 
-export async function settings(page) {
+/** `further` are the cards of features: pairs of a title, and a function that takes the page and the bucket. */
+export async function settings(page, further) {
     const bucket = await findBucket(page.parameters.bucket ?? "");
     // A key may have the right to read some of the settings only.
     const section = (title, content) => content.catch((error) => card(title, failure(error)));
@@ -379,6 +385,7 @@ export async function settings(page) {
         section("Lifecycle", rules(page, bucket, LIFECYCLE)),
         section("CORS", rules(page, bucket, CORS)),
         section("Events", rules(page, bucket, EVENTS)),
+        ...further.map(([title, render]) => section(title, render(page, bucket))),
         section("Policy", policy(page, bucket)),
     ]);
     show(

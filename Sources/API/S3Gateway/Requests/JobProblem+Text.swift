@@ -66,7 +66,7 @@ extension JobProblem {
             (
                 "OpaqueETagsFound",
                 "Objects with OpaqueETag may be damaged at the source, so the move is not finished:"
-                    + " check them, then pass --accept-opaque-etags."
+                    + " check them, and then accept them in the finish (--accept-opaque-etags)."
             )
         case .keysFailed: ("KeysFailed", "Keys have failed, so the move is not finished.")
         }

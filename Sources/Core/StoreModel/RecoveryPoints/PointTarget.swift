@@ -61,8 +61,8 @@ package struct PointTarget: Hashable, Sendable, BinaryRecord {
 
     /// Why a source that was recovered, or set up again, sends nothing.
     package static func recoveredMessage(for bucket: String) -> String {
-        "the target may have newer data than this source; to replace that, run at the target: "
-            + "triolet replication accept \(bucket) --again"
+        "the target may have newer data than this source; to replace that, accept the source again at the target"
+            + " (triolet replication accept \(bucket) --again)"
     }
 
     package var state = State.binding

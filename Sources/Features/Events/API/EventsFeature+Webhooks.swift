@@ -7,6 +7,7 @@ import Events
 import MetadataClient
 import ObjectStore
 import OutgoingHTTP
+import Runtime
 import S3Gateway
 package import StoreModel
 

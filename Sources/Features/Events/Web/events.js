@@ -1,17 +1,20 @@
 // The page Events: webhooks, and the events that they have not got.
 
-import { call } from "./api.js";
+import { allBuckets, call, session } from "./api.js";
 import {
     badge,
     button,
     card,
     checkbox,
+    choices,
+    chosen,
     copyable,
     dialog,
     field,
     heading,
     muted,
     name,
+    notice,
     row,
     stack,
     table,
@@ -25,23 +28,29 @@ const LETTERS_SHOWN = 50;
 async function edit(old) {
     const optional = old ? "Empty keeps the present value." : "Optional.";
     let stored;
+    const existing = await allBuckets();
     await dialog(old ? `Change ${old.name}` : "Add a webhook", [
         !old && field("Name", { name: "name", required: true }),
         field("URL", { name: "url", required: !old, hint: old ? optional : "As the nodes reach it." }),
-        field("Buckets", {
+        choices("Buckets that may subscribe", existing, old?.buckets),
+        field("Other buckets", {
             name: "buckets",
-            required: true,
-            value: old?.buckets.join(" "),
-            hint: "Those that may subscribe, such as photos logs-*, or * for all.",
+            value: old?.buckets.filter((bucket) => !existing.includes(bucket)).join(" "),
+            hint: "Optional: later buckets or prefixes, such as logs-*, or * for all.",
         }),
         field("Bearer token", { name: "token", type: "password", hint: optional }),
         old && checkbox("Remove the present token; a new URL never gets it", { name: "drops" }),
-        field("Certificates", { name: "authorities", rows: 3, hint: `A private authority, as PEM. ${optional}` }),
+        field("CA certificates", { name: "authorities", rows: 3, hint: `For a private CA, as PEM. ${optional}` }),
     ], {
         action: "Save",
         async submit(values) {
-            const given = Object.fromEntries(Object.entries(values).filter(([, value]) => value));
-            const buckets = values.buckets.split(/[\s,]+/).filter(Boolean);
+            const given = Object.fromEntries(
+                Object.entries(values).filter(([key, value]) => value && !key.includes("/")),
+            );
+            const buckets = [
+                ...chosen("Buckets that may subscribe", values),
+                ...values.buckets.split(/[\s,]+/).filter(Boolean),
+            ];
             if (given.drops) given.token ??= "";
             delete given.drops;
             stored = await call("POST", `/v1/webhooks?only_new=${!old}`, { name: old?.name, ...given, buckets });
@@ -56,6 +65,10 @@ async function edit(old) {
 
 function webhookLine(webhook) {
     const action = (text, work) => button(text, () => work(webhook), { label: `${text} ${webhook.name}` });
+    async function check() {
+        await call("POST", `/v1/webhooks/${encodeURIComponent(webhook.name)}/check`);
+        await dialog(webhook.name, notice("good", "The receiver has confirmed a test event."));
+    }
     const forget = () =>
         dialog(
             `Delete ${webhook.name}`,
@@ -70,7 +83,7 @@ function webhookLine(webhook) {
         name(webhook.name),
         name(webhook.url),
         webhook.buckets.join(", "),
-        row(action("Change", edit), action("Delete", forget)),
+        row(action("Try", check), action("Change", edit), action("Delete", forget)),
     ];
 }
 
@@ -128,10 +141,20 @@ function subscriptionLine(report) {
     ];
 }
 
+const subscriptionTable = (reports) =>
+    table(["Bucket|name", "Webhook|name", "Waiting", "Given up", ""], reports.map(subscriptionLine));
+
+/** The card of a bucket's settings with the events that wait; only administrators see it. */
+export async function bucketDeliveries(_page, bucket) {
+    if (!session.admin) return null;
+    const own = (await call("GET", "/v1/events")).subscriptions.filter((report) => report.bucket === bucket.name);
+    return own.length > 0 && card("Delivery of events", subscriptionTable(own));
+}
+
 export async function events(page) {
     const receivers = stack();
     const backlogs = stack();
-    page.show(heading("Events", button("Add webhook", edit, { style: "primary" })), receivers, backlogs);
+    page.show(heading("Events", button("Add webhook", () => edit(), { style: "primary" })), receivers, backlogs);
     await page.poll(2000, async () => {
         const { webhooks } = await call("GET", "/v1/webhooks");
         update(
@@ -144,10 +167,10 @@ export async function events(page) {
             ),
         );
         const { subscriptions } = await call("GET", "/v1/events");
-        const columns = ["Bucket|name", "Webhook|name", "Waiting", "Given up", ""];
+
         update(
             backlogs,
-            subscriptions.length > 0 && card("Subscriptions", table(columns, subscriptions.map(subscriptionLine))),
+            subscriptions.length > 0 && card("Subscriptions", subscriptionTable(subscriptions)),
         );
     });
 }

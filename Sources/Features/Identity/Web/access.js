@@ -1,11 +1,13 @@
 // The page Access: users, groups, policies, issuers and roles.
 
-import { call } from "./api.js";
+import { allBuckets, call } from "./api.js";
 import {
     badge,
     button,
     card,
     checkbox,
+    choices,
+    chosen,
     dialog,
     field,
     form,
@@ -13,25 +15,67 @@ import {
     heading,
     muted,
     name,
+    named,
     notice,
     row,
     show,
     table,
 } from "./dom.js";
+import { createKey } from "./keys.js";
 
 const split = (text, separator = /\s+/) => text.split(separator).map((part) => part.trim()).filter(Boolean);
 const listed = (names) => name(names.join(", "));
 const titled = (entry) => [name(entry.name), " ", entry.disabled && badge("disabled", "warn")];
 
-/** A box for each of `entries`; `chosen` returns the names of those that are ticked. */
-function choices(label, entries, ticked = []) {
-    const box = (entry) =>
-        checkbox(name(entry.name), { name: `${label}/${entry.name}`, checked: ticked.includes(entry.name) });
-    return h("div.field", { role: "group", "aria-label": label }, h("strong", null, label), row(entries.map(box)));
-}
+const names = (entries) => entries.map((entry) => entry.name);
 
-const chosen = (label, values) =>
-    Object.keys(values).filter((key) => key.startsWith(`${label}/`)).map((key) => key.slice(label.length + 1));
+const allow = (Action, ...Resource) => ({ Effect: "Allow", Action, Resource });
+const READS = ["s3:GetObject", "s3:GetObjectTagging", "s3:GetObjectVersion", "s3:GetObjectVersionTagging"];
+const WRITES = [
+    "s3:PutObject",
+    "s3:PutObjectTagging",
+    "s3:DeleteObject",
+    "s3:AbortMultipartUpload",
+    "s3:ListMultipartUploadParts",
+];
+const LISTS = ["s3:ListBucket", "s3:GetBucketLocation"];
+
+/** The statements with which a new policy begins, for the ARN of a bucket. */
+const TEMPLATES = {
+    "Read a bucket": (arn) => [allow(LISTS, arn), allow(READS, `${arn}/*`)],
+    "Read and write a bucket": (
+        arn,
+    ) => [allow([...LISTS, "s3:ListBucketMultipartUploads"], arn), allow([...READS, ...WRITES], `${arn}/*`)],
+    "Only upload to a bucket": (arn) => [allow(["s3:PutObject", "s3:AbortMultipartUpload"], `${arn}/*`)],
+    "A folder for each user": (arn) => [
+        { ...allow(["s3:ListBucket"], arn), Condition: { StringLike: { "s3:prefix": "${aws:username}/*" } } },
+        allow([...READS, ...WRITES], arn + "/${aws:username}/*"),
+    ],
+};
+
+/** The fields of a policy. A new one begins from a template, which replaces the document whenever it is chosen. */
+function policyFields(policy, all) {
+    const editor = field("Document", {
+        name: "document",
+        rows: 14,
+        required: true,
+        value: policy.document,
+        readonly: policy.built_in,
+    });
+    if (policy.name) return editor;
+    const template = field("Template", { options: named(Object.keys(TEMPLATES)), onchange: apply });
+    const bucket = field("For the bucket", {
+        options: named(all.buckets.length ? all.buckets : ["BUCKET"]),
+        onchange: apply,
+    });
+    function apply() {
+        const [kind, target] = [template, bucket].map((choice) => choice.querySelector("select").value);
+        const Statement = TEMPLATES[kind](`arn:aws:s3:::${target}`);
+        editor.querySelector("textarea").value = JSON.stringify({ Version: "2012-10-17", Statement }, null, 2);
+    }
+    apply();
+    return [row(template, bucket), editor];
+}
 
 /** For each kind: its table, the fields of its dialog, the entry that their values give, and what a deletion does. */
 const KINDS = {
@@ -47,7 +91,7 @@ const KINDS = {
             listed(all.groups.filter((group) => group.members.includes(user.name)).map((group) => group.name)),
         ],
         fields: (user, all) => [
-            choices("Policies", all.policies, user.policies),
+            choices("Policies", names(all.policies), user.policies),
             checkbox("May create buckets without a policy", { name: "creates", checked: user.creates_buckets ?? true }),
         ],
         entry: (values) => ({ policies: chosen("Policies", values), creates_buckets: "creates" in values }),
@@ -60,7 +104,10 @@ const KINDS = {
         fields: (
             group,
             all,
-        ) => [choices("Members", all.users, group.members), choices("Policies", all.policies, group.policies)],
+        ) => [
+            choices("Members", names(all.users), group.members),
+            choices("Policies", names(all.policies), group.policies),
+        ],
         entry: (values) => ({ members: chosen("Members", values), policies: chosen("Policies", values) }),
         loss: "Its members lose its policies, also those that deny.",
     },
@@ -68,17 +115,7 @@ const KINDS = {
         noun: "policy",
         columns: ["Policy|name"],
         cells: (policy) => [[titled(policy), policy.built_in && badge("built in"), policy.minio && badge("MinIO")]],
-        fields: (
-            policy,
-        ) => [
-            field("Document", {
-                name: "document",
-                rows: 14,
-                required: true,
-                value: policy.document,
-                readonly: policy.built_in,
-            }),
-        ],
+        fields: policyFields,
         entry: (values, old) => ({ document: values.document, minio: old.minio }),
         loss: "This works only if it is attached nowhere.",
     },
@@ -131,7 +168,7 @@ const KINDS = {
                 required: true,
                 value: role.issuer,
                 hint: !all.issuers.length && "Add an issuer first.",
-                options: all.issuers.map(({ name }) => [name, name]),
+                options: named(names(all.issuers)),
             }),
             field("Audience", {
                 name: "audience",
@@ -146,7 +183,7 @@ const KINDS = {
                 value: role.claims?.join("\n"),
                 hint: "One CLAIM=PATTERN in each line. A change ends the role’s sessions.",
             }),
-            choices("Policies", all.policies, role.policies),
+            choices("Policies", names(all.policies), role.policies),
             field("Console", {
                 name: "console",
                 value: role.console,
@@ -171,17 +208,19 @@ function section(page, kind, all) {
     const address = (old) => `/v1/identities/${kind}/${encodeURIComponent(old.name)}`;
     const ask = async (...question) => await dialog(...question) && page.reload();
 
-    function edit(old = {}) {
+    async function edit(old = {}) {
+        let created;
         function submit(values) {
+            created = values.name;
             return call("PUT", `/v1/identities?only_new=${!old.name}`, {
                 [kind]: [{ name: old.name ?? values.name, ...entry(values, old) }],
             });
         }
         const content = [!old.name && field("Name", { name: "name", required: true }), fields(old, all)];
-        return ask(old.name ? [`The ${noun} `, name(old.name)] : `New ${noun}`, content, {
-            action: !old.built_in && "Save",
-            submit,
-        });
+        const title = old.name ? [`The ${noun} `, name(old.name)] : `New ${noun}`;
+        if (!await dialog(title, content, { action: !old.built_in && "Save", submit })) return;
+        if (kind === "users" && created) await createKey(page, created);
+        page.reload();
     }
     function actions(old) {
         const labelled = (text, run, style) => button(text, run, { style, label: `${text} ${noun} ${old.name}` });
@@ -213,11 +252,11 @@ function section(page, kind, all) {
     );
 }
 
-function explanation() {
+function explanation(all) {
     const fields = row(
-        field("User, key or role/NAME", { name: "user", required: true }),
+        field("User, key or role/NAME", { name: "user", required: true, suggestions: names(all.users) }),
         field("Action", { name: "action", required: true, value: "s3:GetObject" }),
-        field("Bucket", { name: "bucket", required: true }),
+        field("Bucket", { name: "bucket", required: true, suggestions: all.buckets }),
         field("Object", { name: "key" }),
     );
     async function submit(values, outcome) {
@@ -229,6 +268,7 @@ function explanation() {
 
 export async function access(page) {
     page.show(heading("Access"));
-    const all = await call("GET", "/v1/identities");
-    page.show(heading("Access"), Object.keys(KINDS).map((kind) => section(page, kind, all)), explanation());
+    const [identities, buckets] = await Promise.all([call("GET", "/v1/identities"), allBuckets().catch(() => [])]);
+    const all = { ...identities, buckets };
+    page.show(heading("Access"), Object.keys(KINDS).map((kind) => section(page, kind, all)), explanation(all));
 }

@@ -21,10 +21,11 @@ struct ImportPlanner: Sendable {
         + " not one of another store."
     private static let omissionWarning =
         "MinIO's lists omit a/b while an object a exists or has versions. To finish, name the"
-        + " keys of its drives with --keys FILE, or pass --trust-lists (docs/reference/import.md)."
+        + " keys of its drives in a file (--keys FILE), or trust its lists (--trust-lists)."
+        + " See docs/reference/import.md."
     private static let disorder =
-        "The source does not list its keys in order, so lists cannot be merged: import without"
-        + " --live, and switch the clients after the finish."
+        "The source does not list its keys in order, so lists cannot be merged: do not import"
+        + " live (--live), and switch the clients after the finish."
     private static let liveWarning =
         "LIVE: stop all writers of the source first, and keep it reachable at its address until the"
         + " finish. Refused keys get 503. Versioning, snapshots, renames and jobs wait."
@@ -94,7 +95,7 @@ struct ImportPlanner: Sendable {
             if includesVersions {
                 plan.warnings.append("Until all versions of a key are here, readers get an old one, also if deleted.")
             } else {
-                plan.losses.append("Old versions, also locked ones: they need --versions in the first run.")
+                plan.losses.append("Old versions, also locked ones: only the first run can include them (--versions).")
             }
         }
         plan.losses.append("Owners, access lists, quotas, open uploads, and storage classes that are not here.")
@@ -123,7 +124,7 @@ struct ImportPlanner: Sendable {
             throw AdminError(
                 .conflict,
                 "the source's lifecycle rules have changed, and the old ones would now act:"
-                    + " replace them here, or pass --accept-loss"
+                    + " replace them here, or accept the loss (--accept-loss)"
             )
         }
         return plan.losses
@@ -169,7 +170,7 @@ struct ImportPlanner: Sendable {
             let user = roster.user(settings.access.owner)
             plan.obstacles.append(
                 "The bucket belongs to \(user.name.unlessEmpty ?? user.id), who could read all:"
-                    + " name that user with --owner, or choose another bucket."
+                    + " name that user as the owner (--owner), or choose another bucket."
             )
         }
         if !hasBegun, theirs.versioning != .never, !settings.hasObjectLock {
@@ -198,7 +199,7 @@ struct ImportPlanner: Sendable {
             if settings.versioning != .never {
                 plan.obstacles.append(
                     "A live move is only for buckets without versions, there and here:"
-                        + " import without --live, and switch the clients after the finish."
+                        + " do not import live (--live), and switch the clients after the finish."
                 )
             } else if try await !self.source.listsInOrder() {
                 plan.obstacles.append(Self.disorder)
@@ -247,7 +248,7 @@ struct ImportPlanner: Sendable {
         }
         if "\(upstream)" != "\(wanted)" { return "The bucket moves in from \(upstream)." }
         if self.request.live == true, !upstream.isLive {
-            return "The move has begun without --live: that needs a new bucket."
+            return "The import has not begun live (--live): that needs a new bucket."
         }
         return wanted.includesVersions && !upstream.includesVersions
             ? "The move has begun without old versions: those need a new bucket." : nil

@@ -14,6 +14,7 @@ import {
     heading,
     muted,
     name,
+    named,
     notice,
     progress,
     row,
@@ -22,7 +23,8 @@ import {
     table,
     update,
 } from "./dom.js";
-import { bytes, count, duration, number, parseBytes, time } from "./format.js";
+import { bytes, count, duration, number, parseBytes, time, withoutFlags } from "./format.js";
+import { remoteBucketFields, remoteNames } from "./remotes.js";
 
 const KEYS_PER_REQUEST = 500;
 const ACTIVE = ["counting", "running", "waiting", "sealing", "stalled"];
@@ -30,37 +32,40 @@ const ACTIVE = ["counting", "running", "waiting", "sealing", "stalled"];
 const bandwidth = () =>
     field("Bandwidth", { name: "rate", hint: "Optional: at most this much a second, such as 50 MB." });
 const problems = (list) =>
-    list.length > 0 && table(["Key|name", "Problem"], list.map((found) => [name(found.key), found.message]));
+    list.length > 0 &&
+    table(["Key|name", "Problem"], list.map((found) => [name(found.key), withoutFlags(found.message)]));
 
 /** The warnings of a plan, and what it does not take over. */
 const remarks = (plan) => [
-    plan.warnings.map((text) => notice("warn", name(text))),
+    plan.warnings.map((text) => notice("warn", name(withoutFlags(text)))),
     plan.losses.length > 0 &&
-    [h("strong", null, "Not taken over"), h("ul", null, plan.losses.map((text) => h("li", null, name(text))))],
+    [
+        h("strong", null, "Not taken over"),
+        h("ul", null, plan.losses.map((text) => h("li", null, name(withoutFlags(text))))),
+    ],
 ];
 
 /** Starts a run and shows its warnings, except those that the user has just `confirmed` in a plan. */
 async function start(bucket, run, confirmed = []) {
     const { warnings } = await call("POST", `/v1/imports/${encodeURIComponent(bucket)}/run`, run);
     const unseen = warnings.filter((text) => !confirmed.includes(text));
-    if (unseen.length) dialog(`Warnings about ${bucket}`, unseen.map((text) => notice("warn", name(text))));
+    if (unseen.length) {
+        dialog(
+            `Warnings about ${bucket}`,
+            unseen.map((text) => notice("warn", name(withoutFlags(text)))),
+        );
+    }
 }
 
-function addRemote() {
-    return dialog("Add a remote", [
-        field("Name", { name: "name", required: true }),
-        field("URL", { name: "url", required: true, hint: "As the nodes reach it: https://minio.example:9000" }),
-        field("Access key", { name: "access_key", required: true }),
-        field("Secret key", { name: "secret_key", type: "password", required: true }),
-        field("Region", { name: "region", hint: "Optional." }),
-        field("Certificates", { name: "authorities", rows: 3, hint: "Optional: a private authority, as PEM." }),
-    ], {
-        action: "Save",
-        submit: (values) => call("POST", "/v1/remotes", { ...values, region: values.region || null }),
-    });
-}
-
-async function importUsers(remote) {
+async function importUsers() {
+    const names = await remoteNames();
+    let remote;
+    const isChosen = names.length &&
+        await dialog("Import the users of a MinIO", field("Remote", { name: "remote", options: named(names) }), {
+            action: "Show the plan",
+            submit: (values) => remote = values.remote,
+        });
+    if (!isChosen) return;
     const plan = await call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: true });
     const created = ["Users", "Keys", "Groups", "Policies"].map((
         kind,
@@ -71,25 +76,20 @@ async function importUsers(remote) {
     });
 }
 
-async function importBucket(remote) {
-    // A key that is limited to single buckets cannot list them.
-    const listed = await call("GET", `/v1/remotes/${encodeURIComponent(remote)}/buckets`).catch(() => null);
+async function importBucket() {
+    const [names, { users }] = await Promise.all([remoteNames(), call("GET", "/v1/identities")]);
     let chosen;
-    const isChosen = await dialog(`Import from ${remote}`, [
-        field("Bucket there", {
-            name: "source",
-            required: true,
-            options: listed?.buckets.map((bucket) => [bucket, bucket]),
-        }),
+    const isChosen = names.length && await dialog("Import a bucket", [
+        remoteBucketFields(names, "Bucket there"),
         field("Bucket here", { name: "target", hint: "New or empty. By default it has the same name." }),
-        field("Owner", { name: "owner", hint: "A user. By default root owns the bucket." }),
+        field("Owner", { name: "owner", options: [["", "root"], ...named(users.map((user) => user.name))] }),
         checkbox("Old versions, too", { name: "versions" }),
         checkbox("Live: clients switch before the copy", { name: "live" }),
     ], { action: "Show the plan", submit: (values) => chosen = values });
     if (isChosen) {
-        await confirmPlan(chosen.target || chosen.source, {
-            remote,
-            source: chosen.source,
+        await confirmPlan(chosen.target || chosen.there, {
+            remote: chosen.remote,
+            source: chosen.there,
             owner: chosen.owner || null,
             versions: "versions" in chosen,
             live: "live" in chosen,
@@ -117,12 +117,12 @@ async function confirmPlan(bucket, request) {
         call("POST", `/v1/imports/${encodeURIComponent(bucket)}/plan`, { ...request, after }, reading.signal);
     async function read() {
         const plan = await readPage();
-        if (plan.obstacles.length) throw new Error(plan.obstacles.join(" "));
+        if (plan.obstacles.length) throw new Error(withoutFlags(plan.obstacles.join(" ")));
         while (true) {
             show(shown, planFacts(plan), problems(plan.problems), remarks(plan));
             if (!plan.next) return plan;
             const page = await readPage(plan.next);
-            if (page.obstacles.length) throw new Error(page.obstacles.join(" "));
+            if (page.obstacles.length) throw new Error(withoutFlags(page.obstacles.join(" ")));
             for (const sum of ["keys", "bytes", "inspected", "refused"]) plan[sum] += page[sum];
             plan.problems = [...plan.problems, ...page.problems].slice(0, 20);
             plan.warnings = [...new Set([...plan.warnings, ...page.warnings])];
@@ -225,7 +225,7 @@ const result = (run) =>
 async function report(bucket) {
     const { run } = await call("GET", `/v1/imports/${encodeURIComponent(bucket)}`);
     await dialog(`Report of ${bucket}`, [
-        run.failure && notice("bad", name(run.failure)),
+        run.failure && notice("bad", name(withoutFlags(run.failure))),
         facts([
             ["Keys", result(run)],
             ["Copied", `${bytes(run.copied_bytes)} in ${duration(run.seconds)}`],
@@ -245,9 +245,13 @@ async function report(bucket) {
 function runState(run) {
     if (run.state === "stalled") return badge("stalled: the cluster cannot store its progress", "warn");
     if (run.state === "sealing") {
-        return [badge("the source is no longer used; waiting for all nodes", "warn"), " ", name(run.failure ?? "")];
+        return [
+            badge("the source is no longer used; waiting for all nodes", "warn"),
+            " ",
+            name(withoutFlags(run.failure ?? "")),
+        ];
     }
-    if (run.state === "waiting") return [badge("waiting for the source", "warn"), " ", name(run.failure)];
+    if (run.state === "waiting") return [badge("waiting for the source", "warn"), " ", name(withoutFlags(run.failure))];
     if (!ACTIVE.includes(run.state)) {
         return [
             badge(`${run.mode} ${run.state}`, run.state === "failed" || run.failed_keys ? "bad" : "plain"),
@@ -278,43 +282,26 @@ function moveLine({ bucket, source, state, live, run }) {
     ];
 }
 
-function remoteLine(remote) {
-    const action = (text, work) => button(text, () => work(remote.name), { label: `${text}: ${remote.name}` });
-    const forget = () =>
-        dialog(`Delete ${remote.name}`, muted("Open moves fail, and go on with any store that gets this name."), {
-            action: "Delete",
-            isDangerous: true,
-            submit: () => call("DELETE", `/v1/remotes/${encodeURIComponent(remote.name)}`),
-        });
-    return [
-        name(remote.name),
-        name(remote.url),
-        row(action("Import a bucket", importBucket), action("Import users", importUsers), action("Delete", forget)),
-    ];
-}
-
 export async function imports(page) {
-    const stores = stack();
-    const moves = stack();
-    page.show(heading("Import", button("Add remote", addRemote, { style: "primary" })), stores, moves);
+    const list = stack();
+    page.show(
+        heading(
+            "Import",
+            button("Import users", importUsers),
+            button("Import a bucket", importBucket, { style: "primary" }),
+        ),
+        list,
+    );
     await page.poll(1000, async () => {
-        const [{ remotes }, { imports }] = await Promise.all([call("GET", "/v1/remotes"), call("GET", "/v1/imports")]);
+        const { imports } = await call("GET", "/v1/imports");
         update(
-            stores,
+            list,
             card(
-                "Remotes",
-                remotes.length
-                    ? table(["Remote|name", "URL|name wide", ""], remotes.map(remoteLine))
-                    : muted("Add another S3 store to move its buckets here. Nothing is ever written to it."),
+                "Imports",
+                imports.length
+                    ? table(["Bucket|name", "Source|name wide", "State|fit", "Last run", ""], imports.map(moveLine))
+                    : muted("An import copies a bucket from another S3 store, and never writes there."),
             ),
-        );
-        update(
-            moves,
-            imports.length > 0 &&
-                card(
-                    "Moves",
-                    table(["Bucket|name", "Source|name wide", "Move|fit", "Last run", ""], imports.map(moveLine)),
-                ),
         );
     });
 }

@@ -170,7 +170,7 @@ final class ReplicationAdmin {
         if scope == .originals, settings.replication?.scope != .originals {
             risks.append(
                 "\(self.name) takes replicas, and does not send those on; after a failover, first "
-                    + "run: triolet replication promote \(self.name) --current"
+                    + "promote it as it is (triolet replication promote \(self.name) --current)"
             )
         }
         if !risks.isEmpty { try await confirm(risks.joined(separator: "; ")) }

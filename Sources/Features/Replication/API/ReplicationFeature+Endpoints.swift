@@ -61,7 +61,7 @@ extension ReplicationFeature {
             guard keys == 0 else { return "keys that are not sent yet: \(keys)" }
             if report.state == .promoted { return nil }
             if report.points != nil {
-                return "the target keeps its points, and a later start needs: accept --again"
+                return "the target keeps its points, and has to accept a later start (accept --again)"
             }
             return report.doubted.map { _ in "the target may have lost objects" }
         }

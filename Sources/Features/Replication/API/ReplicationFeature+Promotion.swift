@@ -70,7 +70,7 @@ extension ReplicationFeature {
             canKeepUndo && request.undo != false
             ? "What has arrived since then is kept in a snapshot."
             : "What has arrived since then is lost"
-                + (request.undo == false ? "." : ", since a snapshot needs all nodes: add --no-undo.")
+                + (request.undo == false ? "." : ", since a snapshot needs all nodes: promote without one (--no-undo).")
         let locks =
             "No lock is rolled back: restored keys get new versions without the point's locks, and "
             + "a legal hold that was lifted since stays lifted. Old versions keep their retention."
@@ -117,7 +117,7 @@ extension ReplicationFeature {
         guard let point = points.first(where: { $0.generation == held }) ?? points.last else {
             throw AdminError(
                 .conflict,
-                "\(bucket.name) has no recovery point; --current takes it as it is, "
+                "\(bucket.name) has no recovery point; it can be promoted as it is (--current), "
                     + "and it may then be damaged, not just behind"
             )
         }

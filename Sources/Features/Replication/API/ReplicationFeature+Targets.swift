@@ -88,7 +88,7 @@ extension ReplicationFeature {
         guard requested != nil || present != nil || !roster.hasUser(named: name) else {
             throw AdminError(
                 .conflict,
-                "the user \(name) exists: accept its keys with --user \(name), or name a new user"
+                "the user \(name) exists: name it to accept its keys (--user \(name)), or name a new user"
             )
         }
         return user

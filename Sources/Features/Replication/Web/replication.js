@@ -1,6 +1,6 @@
 // The page Replication: the targets of buckets, and what they lack.
 
-import { call } from "./api.js";
+import { allBuckets, call, children, s3Document, session, text } from "./api.js";
 import {
     badge,
     button,
@@ -11,13 +11,15 @@ import {
     heading,
     muted,
     name,
+    named,
     notice,
     row,
     stack,
     table,
     update,
 } from "./dom.js";
-import { bytes, count, duration, parseBytes, sentence } from "./format.js";
+import { bytes, count, duration, parseBytes, sentence, withoutFlags } from "./format.js";
+import { remoteBucketFields, remoteNames } from "./remotes.js";
 
 const KEYS_SHOWN = 50;
 
@@ -37,15 +39,17 @@ function lag(report) {
 const pointAge = (points) =>
     points.age_seconds == null ? "no recovery point yet" : `newest recovery point: ${duration(points.age_seconds)} old`;
 
-async function start() {
+/** Gives a bucket a target; without `bucket` the user chooses one. */
+async function start(bucket) {
+    const buckets = bucket ? [bucket] : await allBuckets();
+    if (!buckets.length) throw new Error("There is no bucket yet. Create one on the page Buckets.");
+    const remotes = await remoteNames();
+    if (!remotes.length) return;
     let warnings = [];
     await dialog("Replicate a bucket", [
-        field("Bucket", { name: "bucket", required: true }),
-        field("Target", {
-            name: "target",
-            required: true,
-            hint: "REMOTE/BUCKET, such as site2/photos. The page Import adds remotes.",
-        }),
+        field("Bucket", { name: "bucket", options: named(buckets) }),
+        remoteBucketFields(remotes, "Bucket there"),
+        field("Folder there", { name: "folder", hint: "Optional: it stands before each key." }),
         field("Deletions", {
             name: "deletions",
             required: true,
@@ -58,7 +62,7 @@ async function start() {
         action: "Replicate",
         async submit(values) {
             const request = {
-                target: values.target,
+                target: [values.remote, values.there, values.folder].filter(Boolean).join("/"),
                 deletions: values.deletions === "yes",
                 bytes_per_second: parseBytes(values.rate),
                 delegated: "delegated" in values,
@@ -66,7 +70,7 @@ async function start() {
             ({ warnings } = await call("PUT", `/v1/replication/${encodeURIComponent(values.bucket)}`, request));
         },
     });
-    if (warnings.length) await dialog("The target has limits", warnings.map((text) => notice("warn", `${text}.`)));
+    if (warnings.length) await dialog("The target has limits", warnings.map((text) => notice("warn", sentence(text))));
 }
 
 function line(report) {
@@ -106,12 +110,12 @@ function line(report) {
             lag(report),
             muted(`contact: ${age(report.contact)}, compared: ${age(report.compared)}`),
             muted(report.points ? pointAge(report.points) : "no recovery points: the replica may be damaged"),
-            (report.error ?? report.points?.obstacle) && muted(report.error ?? report.points.obstacle),
+            (report.error ?? report.points?.obstacle) && muted(withoutFlags(report.error ?? report.points.obstacle)),
         ],
         row(
             report.failed > 0 && action("Show", showFailed),
             report.held > 0 && action("Release", () => call("POST", `/v1/replication/${bucket}/release`)),
-            report.state === "active" && action("Compare", compare),
+            report.state === "active" && action("Resync", compare),
             report.state === "paused"
                 ? action("Resume", resume)
                 : action("Pause", () => call("POST", `/v1/replication/${bucket}/pause`)),
@@ -145,9 +149,44 @@ function targetLine({ bucket, user, points: target }) {
     ];
 }
 
+const sourceTable = (reports) => table(["Bucket|name", "Target|name", "State", "Lag|name", ""], reports.map(line));
+const targetTable = (reports) =>
+    table(["Bucket|name", "From the user|name", "State|name", ""], reports.map(targetLine));
+
+/** The card of a bucket's settings. An owner sees the rules, and an administrator the target and the lag. */
+export async function bucketReplication(page, bucket) {
+    const none = muted("This bucket is sent to no other store.");
+    if (!session.admin) {
+        if (!bucket.documents?.includes("replication")) return bucket.owned && card("Replication", none);
+        const rules = children(await s3Document("GET", bucket.name, "", { replication: "" }), "Rule");
+        const cells = (
+            rule,
+        ) => [
+            name(text(children(rule, "Destination")[0], "Bucket")),
+            name(rule.querySelector("Prefix")?.textContent || "all"),
+            text(rule, "Status"),
+        ];
+        return card("Replication", table(["Target|name", "Keys|name", "State"], rules.map(cells)));
+    }
+    const content = stack();
+    const section = card("Replication", content);
+    await page.poll(2000, async () => {
+        const { replications, targets } = await call("GET", "/v1/replication");
+        const [sent, taken] = [replications, targets].map((list) =>
+            list.filter((report) => report.bucket === bucket.name)
+        );
+        update(
+            content,
+            sent.length ? sourceTable(sent) : [none, row(button("Replicate this bucket", () => start(bucket.name)))],
+            taken.length > 0 && targetTable(taken),
+        );
+    }, section);
+    return section;
+}
+
 export async function replication(page) {
     const list = stack();
-    page.show(heading("Replication", button("Replicate a bucket", start, { style: "primary" })), list);
+    page.show(heading("Replication", button("Replicate a bucket", () => start(), { style: "primary" })), list);
     await page.poll(2000, async () => {
         const { replications, targets } = await call("GET", "/v1/replication");
         update(
@@ -155,12 +194,12 @@ export async function replication(page) {
             card(
                 "Buckets",
                 replications.length
-                    ? table(["Bucket|name", "Target|name", "State", "Lag|name", ""], replications.map(line))
+                    ? sourceTable(replications)
                     : muted("No bucket has a target. A cluster in one building is no backup."),
             ),
             targets.length > 0 && card(
                 "Buckets that take replicas",
-                table(["Bucket|name", "From the user|name", "State|name", ""], targets.map(targetLine)),
+                targetTable(targets),
             ),
         );
     });

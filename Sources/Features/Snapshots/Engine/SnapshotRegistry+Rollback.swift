@@ -115,7 +115,10 @@ extension SnapshotRegistry {
             )
         } catch {
             guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else { throw error }
-            throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
+            throw ClusterError(
+                error.code,
+                "\(error.detail); without a snapshot for undoing it, this can go on (--no-undo)"
+            )
         }
     }
 

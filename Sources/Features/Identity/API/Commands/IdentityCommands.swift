@@ -7,6 +7,8 @@ import Platform
 
 /// The command for one kind of identity.
 protocol IdentityCommand: NounCommand {
+    associatedtype Entry
+
     static var kind: IdentityKind { get }
 
     static func rows(in document: IdentityDocument) -> [(entry: Entry, cells: [String])]

@@ -71,7 +71,7 @@ extension SnapshotRegistry {
             guard error.code == .storageFull else { throw error }
             throw ClusterError(
                 .snapshotConflict,
-                "the cluster is full: delete other points or add disks; or promote with --current, "
+                "the cluster is full: delete other points or add disks; or promote the bucket as it is (--current), "
                     + "delete objects, and run: triolet snapshot rollback"
             )
         }
@@ -81,7 +81,10 @@ extension SnapshotRegistry {
             try bucket.checkHasRoom(for: undo)
             try await self.buckets.checkAllNodesAnswer(for: bucket, name: name)
         } catch {
-            throw ClusterError(error.code, "\(error.detail); --no-undo needs no new snapshot")
+            throw ClusterError(
+                error.code,
+                "\(error.detail); without a snapshot for undoing it, this can go on (--no-undo)"
+            )
         }
     }
 
