@@ -231,11 +231,11 @@ class Site:
             run("ip", *words.split())
         for name in ("tls", "next-tls"):
             run(BINARY, "dev-cert", "s3.example", "--directory", directory / name)
-        (directory / "authorities").write_text(
+        (directory / "ca_certificates").write_text(
             "".join((directory / name / "ca.pem").read_text() for name in ("tls", "next-tls"))
         )
         servers = "".join(f"    server s{number} {NETWORK}.{number}:7330\n" for number in range(1, 7))
-        (directory / "haproxy.cfg").write_text(HAPROXY.format(authorities=directory / "authorities") + servers)
+        (directory / "haproxy.cfg").write_text(HAPROXY.format(authorities=directory / "ca_certificates") + servers)
         self.members = [Machine(self, number, zone) for number, zone in enumerate("ABC", 1)]
         self.clients = Clients(self.secrets["root"])
 

@@ -1,4 +1,4 @@
-"""Three nodes with further disks, each started by `triolet serve`, for the benchmarks of disks."""
+"""Three nodes with data disks, each started by `triolet serve`, for the benchmarks of disks."""
 
 import json
 import re

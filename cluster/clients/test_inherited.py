@@ -1,4 +1,4 @@
-"""Policies judge the tags, access list and storage class that a copy or a rename really gives its target."""
+"""Policies judge the tags, ACL and storage class that a copy or a rename really gives its target."""
 
 import json
 import uuid

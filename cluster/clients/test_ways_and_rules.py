@@ -63,7 +63,7 @@ def deny(actions, *condition):
 
 
 def allow_reading(*statements):
-    """Bob may list, write and delete, but reads only by these statements or by an access list."""
+    """Bob may list, write and delete, but reads only by these statements or by an ACL."""
     return lambda scene: scene.set_policy(("Allow", ["s3:List*", "s3:Put*", "s3:Delete*"]), *statements)
 
 
@@ -251,14 +251,14 @@ WRITE_RULES = [
         properties={"Tagging": "class=evil"},
     ),
     Rule(
-        "policy: demands the access list that the object has",
+        "policy: demands the ACL that the object has",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
         {OK: f"{REQUESTS} completion rename"},
         [*ABOVE_POLICIES, ("job", DENIED, NO_GRANTS[2])],
         properties=FOR_OWNER,
     ),
     Rule(
-        "policy: denies a public access list",
+        "policy: denies a public ACL",
         [deny("s3:PutObject", {"StringEquals": {"s3:x-amz-acl": "public-read"}})],
         {DENIED: f"{REQUESTS} completion rename"},
         [*ABOVE_POLICIES, ("job", OK, NO_GRANTS[2])],
@@ -359,9 +359,9 @@ WRITE_RULES = [
         documents=("replication",),
     ),
     Rule(
-        "open move: a run keeps what was written here",
+        "open import: a run keeps what was written here",
         [],
-        {"kept": f"{REQUESTS} completion rename job fork", "MoveIsOpen": "rollback"},
+        {"kept": f"{REQUESTS} completion rename job fork", "ImportIsOpen": "rollback"},
         [("import", "replaced", "a run follows the source for what an earlier run has brought")],
         begin=Scene.run_import,
         observe=state_after_a_run,
@@ -495,7 +495,7 @@ READ_RULES = [
         documents=("replication",),
     ),
     Rule(
-        "open move",
+        "open import",
         [],
         {},
         [NO_FORK, (f"{BUCKET} {SNAPSHOT}", OK, "what is here can be read at once")],
@@ -516,7 +516,7 @@ for rules in WRITE_RULES, READ_RULES:
 
 WRITE_RULES += [
     Rule(
-        "user's policy: demands the access list that the object has",
+        "user's policy: demands the ACL that the object has",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
         {OK: f"{REQUESTS} completion"},
         [*ABOVE_POLICIES, ("rename job", DENIED, "the source belongs to the bucket's owner, and so has no such grant")],
@@ -564,7 +564,7 @@ READ_RULES += [
         **source,
     )
     for holder in ("key", "session")
-    for right, source in [("ownership", {"writer": "bob"}), ("an access list", {"properties": PUBLIC})]
+    for right, source in [("ownership", {"writer": "bob"}), ("an ACL", {"properties": PUBLIC})]
 ]
 
 # What the sources have, and the tables need not have.
@@ -573,7 +573,7 @@ NO_RULES = {
     "cors": "only browsers enforce it",
     "lifecycle": "it acts on stored versions, whichever way has written them",
     "tagging": "the tags of a bucket decide nothing",
-    "comparison": "it only says how far a replication has come",
+    "resync": "it only says how far a replication has come",
     "acceptedSource": "it gives one user the right to write replicas: replication/test_target.py",
     "pointTarget": "it refuses every way alike, inside the change: replication/test_points.py",
     "rounds": "it only says how far a replication has come",

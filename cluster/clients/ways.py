@@ -20,7 +20,7 @@ CUSTOMER = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "c" * 32}
 COMMAND_REFUSALS = {
     "free disk space": "StorageFull",
     "quota of the target is used up": "QuotaExceeded",
-    "finish that import": "MoveIsOpen",
+    "finish that import": "ImportIsOpen",
     "NeedsCustomerKey": "NeedsCustomerKey",
 }
 

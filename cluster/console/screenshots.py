@@ -25,7 +25,7 @@ DOCUMENTED = {
 PAGES = {
     "overview": ({}, "nodes up"),
     "buckets": ({}, "rclone|Created"),
-    "keys": ({}, "all rights"),
+    "keys": ({}, "all permissions"),
     "events": ({}, "Webhooks"),
     "remotes": ({}, "Other S3 stores"),
     "imports": ({}, "Imports"),

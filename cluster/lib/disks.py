@@ -1,4 +1,4 @@
-"""Clusters whose nodes have further disks, and what tests need to know about stripes."""
+"""Clusters whose nodes have data disks, and what tests need to know about stripes."""
 
 import contextlib
 import json
@@ -17,7 +17,7 @@ def start_again(cluster, *nodes):
 
 @contextlib.contextmanager
 def with_disks(directory, count, environment, image_size=None, adding=(1, 2, 3)):
-    """Three nodes with `count` further disks each: folders, or ext4 on loop devices of `image_size`, such as "1G".
+    """Three nodes with `count` data disks each: folders, or ext4 on loop devices of `image_size`, such as "1G".
 
     The disks of the nodes in `adding` are in service."""
     with contextlib.ExitStack() as stack:
@@ -52,7 +52,7 @@ def with_disks(directory, count, environment, image_size=None, adding=(1, 2, 3))
 
 
 def disk_list(cluster, node):
-    """The reports of `triolet disk` about the further disks of a node."""
+    """The reports of `triolet disk` about the data disks of a node."""
     reports = map(json.loads, cluster.command("disk", "--json", node=node, check=False).stdout.splitlines())
     return [report for report in reports if report["node"] == f"n{node}" and report.get("number") != 0]
 

@@ -224,7 +224,7 @@ class Move:
         return self.report(self.source, "--yes", *arguments, **options)
 
     def begin_live(self, *arguments):
-        """Begins a live move, and cancels its run before that has copied anything."""
+        """Begins a live import, and cancels its run before that has copied anything."""
         gate = threading.Event()
         self.tap.tamper = lambda answer: answer.method == "GET" and "?" not in answer.path and gate.wait(30)
         self.run("--live", "--no-wait", *arguments)
@@ -277,7 +277,7 @@ class Move:
         assert history(self.new, self.bucket) == history(self.old, self.bucket)
 
     def assert_merged_lists(self, queries):
-        """Fills both sides of a live move, and compares its lists with those of an ordinary bucket."""
+        """Fills both sides of a live import, and compares its lists with those of an ordinary bucket."""
         draw, twin = random.Random(1), unique("twin")
         folders, ends = ["a/", "a-b/", "c/", "c.d/", "\u00e9 +/"], ["", "x", "a0", "c!", ".e"]
         keys = sorted(

@@ -13,7 +13,7 @@ SETTINGS = QUICK | {"TRIOLET_TUNING_DISK_RESERVE": "16MiB"}
 
 @pytest.fixture
 def coded(tmp_path):
-    """Three nodes with one further disk each, and an empty coded bucket."""
+    """Three nodes with one data disk each, and an empty coded bucket."""
     with with_disks(tmp_path, 1, SETTINGS) as cluster:
         cluster.command("code", "enable", "4+2", "--default")
         cluster.s3(1).create_bucket(Bucket="coded")

@@ -20,7 +20,7 @@ package struct BucketGrants: Equatable, Sendable {
 
     /// Why grants cannot be changed.
     package enum Refusal: Error, Hashable, Sendable {
-        /// The policy cannot be parsed.
+        /// The bucket's policy cannot be parsed.
         case unreadable
         /// Another statement has the `Sid` of a grant.
         case foreign(sid: String)
@@ -32,7 +32,9 @@ package struct BucketGrants: Equatable, Sendable {
     fileprivate struct Template {
         let sid: String
         let actions: [String]
-        /// Actions that grants of release 0.2.0 lack, until the next change rewrites the statement.
+        /// Actions that this statement lacks if release 0.2.0 has written it.
+        ///
+        /// The next change of grants adds them.
         var addedActions: [String] = []
         var condition: JSONValue?
     }
@@ -42,7 +44,9 @@ package struct BucketGrants: Equatable, Sendable {
     private var frame: [String: JSONValue]
     private var statements: [JSONValue]
 
-    /// - Throws: `unreadable`.
+    /// Reads the grants from a bucket's policy.
+    ///
+    /// - Throws: `unreadable` if the policy cannot be parsed.
     package init(policy: [UInt8]?, of bucket: BucketName) throws(Refusal) {
         let own = "arn:aws:s3:::\(bucket)"
         self.resources = .list([.text(own), .text("\(own)/*")])
@@ -60,9 +64,9 @@ package struct BucketGrants: Equatable, Sendable {
         self.frame = frame
     }
 
-    /// The policy with the grants; nil if it has no statement left.
+    /// Returns the bucket's policy with the grants; nil if no statement is left.
     ///
-    /// - Throws: `tooLong`, and `unreadable` if it would be rejected as a PutBucketPolicy.
+    /// - Throws: `tooLong`; `unreadable` if PutBucketPolicy would reject the policy.
     package func policy(of bucket: BucketName) throws(Refusal) -> [UInt8]? {
         guard !self.statements.isEmpty else { return nil }
         var frame = self.frame
@@ -88,12 +92,16 @@ package struct BucketGrants: Equatable, Sendable {
         return Set(all.joined()).sorted()
     }
 
-    /// - Throws: `foreign`.
+    /// Gives a user these permissions.
+    ///
+    /// - Throws: `foreign` if someone has edited the statement of a permission.
     package mutating func grant(_ permissions: [Permission], to user: String) throws(Refusal) {
         try self.change(permissions) { $0.insert(user) }
     }
 
-    /// - Throws: `foreign`.
+    /// Takes these permissions from a user.
+    ///
+    /// - Throws: `foreign` if someone has edited the statement of a permission.
     package mutating func revoke(_ permissions: [Permission], of user: String) throws(Refusal) {
         try self.change(permissions) { $0.remove(user) }
     }
@@ -184,7 +192,9 @@ extension BucketGrants.Template {
             "PutObjectRetention", "DeleteObjectVersion",
         ]
     )
-    /// Without its condition the action that sets a legal hold would also end one.
+    /// One action both sets and ends a legal hold.
+    ///
+    /// The statement's condition allows only setting one.
     static let holds = Self(
         sid: "TrioletBackupHolds",
         actions: ["PutObjectLegalHold"],

@@ -3,12 +3,13 @@ import S3Protocol
 extension BucketPolicy.Statement {
     /// Rejects statements that can never match, as S3 does.
     ///
-    /// Evaluated as it is, such a mistake stays unnoticed: a `Deny` that denies nothing. Source: S3 User Guide, "Amazon
-    /// S3 condition keys" ("Not all conditions make sense for all actions").
+    /// Otherwise such a mistake would stay unnoticed, for example a `Deny` that denies nothing. Source: S3 User Guide,
+    /// "Amazon S3 condition keys" ("Not all conditions make sense for all actions").
     func check() throws(S3Error) {
         try self.checkQuantifiers()
         let kinds = [PolicyAction.Resource.bucket, .object].filter(self.mayMatch)
-        // Keys with the same actions pass or fail together, and there are few such groups.
+        // Condition keys that apply to the same actions pass or fail this check together, so each such group is checked
+        // only once.
         var groups: Set<Set<String>> = []
         let keys = self.conditions.map(\.key).filter {
             !$0.actions.isEmpty && groups.insert($0.actions).inserted

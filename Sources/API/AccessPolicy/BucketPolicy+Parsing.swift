@@ -23,6 +23,8 @@ extension BucketPolicy {
         try self.init(parsing: bytes, of: .bucket(bucket))
     }
 
+    /// Parses a policy by the rules for the kind of its holder.
+    ///
     /// - Throws: `MalformedPolicy`.
     init(parsing bytes: [UInt8], of holder: Holder) throws(S3Error) {
         guard bytes.count <= Self.bytesMax else {
@@ -40,7 +42,9 @@ extension BucketPolicy {
         }
     }
 
-    /// Parses the stored policy of a bucket; one that is invalid denies everything.
+    /// Parses the stored policy of a bucket.
+    ///
+    /// An invalid policy denies everything.
     package init(stored bytes: [UInt8], bucket: String) {
         self = (try? Self(parsing: bytes, bucket: bucket)) ?? .denial
     }
@@ -78,12 +82,14 @@ private struct PolicyDocument {
         }
     }
 
-    /// Version 2012-10-17 introduced variables; without `Version` 2008-10-17 applies.
+    /// Whether `${…}` in the policy is a variable.
+    ///
+    /// Version 2012-10-17 introduced variables, and a policy without `Version` has version 2008-10-17.
     var hasVariables: Bool { self.elements["Version"] == .text("2012-10-17") }
 
     func check() throws(S3Error) {
         try self.elements.check(valid: ["Version", "Id", "ID", "Statement"])
-        // MinIO writes `ID`.
+        // MinIO spells the element `ID`, so both spellings are accepted.
         for name in ["Id", "ID"] { _ = try self.elements.text(name) }
         let version = try self.elements.text("Version")
         guard (version ?? "").isEmpty || self.hasVariables || version == "2008-10-17" else {
@@ -104,7 +110,7 @@ extension BucketPolicy.Statement {
         "Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition",
     ]
 
-    /// Denies every request.
+    /// A statement that denies every request.
     fileprivate static let denial = Self(
         isAllowing: false,
         principals: .all,
@@ -148,6 +154,6 @@ extension BucketPolicy.Statement {
 }
 
 extension BucketPolicy.PatternSet {
-    /// The negation of no pattern: everything.
+    /// A set that matches every value: it is the negation of the empty set.
     static let everything = Self(patterns: [], isNegated: true)
 }

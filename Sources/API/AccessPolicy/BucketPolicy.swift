@@ -6,7 +6,9 @@ import S3Protocol
 package struct BucketPolicy: Hashable, Sendable {
     package enum Decision: Hashable, Sendable {
         case allowed
-        /// Regardless of ACLs and other statements.
+        /// A Deny statement matches.
+        ///
+        /// The request is refused regardless of ACLs and other statements.
         case denied
         /// No statement matches.
         case silent
@@ -14,11 +16,13 @@ package struct BucketPolicy: Hashable, Sendable {
 
     /// The request that a policy is evaluated for.
     package struct DecisionRequest: Sendable {
-        /// Nil for a request without a signature.
+        /// The sender; nil for a request without a signature.
         let principal: Principal?
         /// The action's name in policies: `s3:GetObject`.
         package var action: String
-        /// Further actions that the request includes, such as `s3:PutObjectAcl`, and for which it may be denied.
+        /// Further actions that the request includes, such as `s3:PutObjectAcl`.
+        ///
+        /// A Deny of any of them refuses the request.
         var furtherActions: [String] = []
         /// The ARN of the bucket or object: `arn:aws:s3:::photos/cat.jpg`.
         let resource: String
@@ -42,14 +46,14 @@ package struct BucketPolicy: Hashable, Sendable {
         var actionName: String { String(self.action.lowercased().dropFirst("s3:".count)) }
     }
 
-    /// A user, by the identifiers that policies can have.
+    /// The sender of a request, with all identifiers by which a policy can name it.
     package struct Principal: Hashable, Sendable {
         let canonicalID: String
         let name: String
         let account: String
         /// The name of the role that a web identity has assumed.
         var role: String?
-        /// The name of the role that a user has named in AssumeRole.
+        /// The role that a user has named in AssumeRole; such a role only narrows the user's permissions.
         var narrowingRole: String?
 
         package init(
@@ -71,23 +75,25 @@ package struct BucketPolicy: Hashable, Sendable {
     package struct Statement: Hashable, Sendable {
         package var isAllowing: Bool
         var principals: PolicyPrincipals
-        /// In lower case.
+        /// The statement's `Action` or `NotAction`, in lower case.
         package var actions: PatternSet
         package var resources: PatternSet
         var conditions: [PolicyCondition]
-        /// The `Sid`; it may be empty.
+        /// The statement's `Sid`, which may be empty.
         package var id = ""
     }
 
-    /// Value of `Action` or `Resource`: one pattern has to match, or none if it is negated.
+    /// The value of `Action` or `Resource`.
+    ///
+    /// It matches if one of its patterns does; as `NotAction` or `NotResource` it matches if none does.
     package struct PatternSet: Hashable, Sendable {
         package var patterns: [PolicyPattern]
         package var isNegated: Bool
 
         /// Whether the element matches a value of the request.
         ///
-        /// A pattern with a variable that has no value in the request matches nothing. Whether its negation matches is
-        /// undefined in S3: here it does in a `Deny` statement only.
+        /// A pattern whose variable has no value in the request matches nothing. S3 does not define whether the
+        /// negation of that pattern matches; here the negation matches only in a `Deny` statement.
         func contains(
             _ text: [Wildcard.Element],
             in context: PolicyContext,
@@ -115,7 +121,7 @@ package struct BucketPolicy: Hashable, Sendable {
         Self.decision(of: self.statements, on: request, &budget)
     }
 
-    /// The same for the statements of any number of policies.
+    /// Evaluates the statements of any number of policies together: an explicit denial takes precedence.
     package static func decision(
         of statements: some Collection<Statement>,
         on request: DecisionRequest,
@@ -160,10 +166,10 @@ package struct BucketPolicy: Hashable, Sendable {
             }
     }
 
-    /// Whether a decision may depend on tags that the object has or that the request gives it.
+    /// Whether a decision may depend on tags: those of the object, or those that the request sets.
     package var dependsOnTags: Bool { self.statements.contains(where: \.dependsOnTags) }
 
-    /// Whether a statement has a condition on such a key.
+    /// Whether a statement has a condition on a key for which `matches` returns true.
     package func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
         self.statements.contains { $0.conditions.contains { matches($0.key) } }
     }

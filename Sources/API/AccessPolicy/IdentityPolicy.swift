@@ -3,8 +3,10 @@ package import StoreModel
 
 /// A parsed policy of a user, group, role, key or session.
 package final class IdentityPolicy: Sendable {
-    /// What the sessions and service accounts of root have in place of its exemption.
-    package static let ofRoot = IdentityPolicy(.readWrite, origin: "the rights of root")
+    /// The policy that root's sessions and service accounts get.
+    ///
+    /// Root itself is exempt from policies, but they are not.
+    package static let ofRoot = IdentityPolicy(.readWrite, origin: "the permissions of root")
 
     /// Names the policy in explanations: `the policy readonly`.
     package let origin: String
@@ -12,7 +14,9 @@ package final class IdentityPolicy: Sendable {
     package let parsed: BucketPolicy
     let conditionKeys: Set<PolicyConditionKey>
 
-    /// A policy that is invalid denies everything.
+    /// Parses a stored policy.
+    ///
+    /// An invalid policy denies everything.
     package init(_ stored: StoredPolicy, origin: String) {
         self.origin = origin
         self.stored = stored
@@ -20,7 +24,9 @@ package final class IdentityPolicy: Sendable {
         self.conditionKeys = Set(self.parsed.statements.flatMap(\.conditions).map(\.key))
     }
 
-    /// One policy with the statements of all; its text serves only for comparisons.
+    /// Combines the statements of several policies into one policy.
+    ///
+    /// The text of the result is not valid JSON, and serves only for comparisons.
     package init(uniting policies: [IdentityPolicy], origin: String) {
         self.origin = origin
         self.stored = StoredPolicy(
@@ -33,7 +39,7 @@ package final class IdentityPolicy: Sendable {
 }
 
 extension StoredPolicy {
-    /// - Throws: `MalformedPolicy`, whose message names the statement and the valid values.
+    /// Throws `MalformedPolicy` if the policy is invalid; the message names the statement and the valid values.
     package func check() throws(S3Error) { _ = try self.parsed() }
 
     fileprivate func parsed() throws(S3Error) -> BucketPolicy {
@@ -41,14 +47,20 @@ extension StoredPolicy {
     }
 }
 
-/// The policies that a sender brings to every bucket.
+/// The identity policies of a sender, which apply to the sender's requests in every bucket.
 ///
 /// Source: IAM User Guide, "Policy evaluation logic" and "Session policies".
 package struct IdentityRules: Sendable {
-    /// The policies of the user and its groups, or of the role: an Allow of any one permits.
+    /// The policies of the user and the user's groups, or of the role.
+    ///
+    /// An Allow in any of these policies permits a request.
     package var policies: [IdentityPolicy]
-    /// The policies of the key and the session: they permit nothing, and each has to allow.
+    /// The policies of the access key and of the session.
+    ///
+    /// These policies only restrict: a request needs an Allow from each of them as well.
     package var boundaries: [IdentityPolicy]
+    /// Whether the user may create buckets without a policy that allows it.
+    ///
     /// See `UserRecord.createsBuckets`.
     package var createsBuckets: Bool
 
@@ -68,7 +80,8 @@ package struct IdentityRules: Sendable {
     package func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         self.boundaries.allSatisfy { boundary in
             guard boundary.parsed.decision(on: request, &budget) == .allowed else { return false }
-            // Tags can open an object to others, so they need their own Allow, except in MinIO.
+            // Setting tags can open an object to other users, so it needs its own Allow. Policies with MinIO's meaning
+            // are the exception.
             var tagging = request
             tagging.action = "s3:PutObjectTagging"
             return !request.furtherActions.contains(tagging.action) || boundary.stored.isWidened
@@ -85,7 +98,9 @@ package struct IdentityRules: Sendable {
         return BucketPolicy.decision(of: self.policies.lazy.flatMap { $0.parsed.statements }, on: request, &budget)
     }
 
-    /// Whether a Deny statement matches, for the actions that need no Allow.
+    /// Whether a Deny statement matches the request.
+    ///
+    /// Callers use this for actions that need no Allow.
     package func hasDenial(of request: BucketPolicy.DecisionRequest) -> Bool {
         var budget = PolicyBudget()
         return (self.policies + self.boundaries).contains {

@@ -2,7 +2,7 @@ import FoundationEssentials
 import S3Protocol
 
 extension JSONValue {
-    /// The text without whitespace; nil if a name is repeated.
+    /// The value as JSON text without whitespace; nil if an object has two members of the same name.
     package var encoded: [UInt8]? {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

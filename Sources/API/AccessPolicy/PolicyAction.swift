@@ -7,11 +7,13 @@ package struct PolicyAction: Hashable, Sendable {
         case bucket, object
     }
 
-    /// In lower case, without `s3:`.
+    /// The action's name in lower case, without `s3:`.
     let name: String
     package let resource: Resource
 
-    /// The actions that a pattern matches; `pattern` in lower case, with `s3:` or `*`.
+    /// Returns the actions that a pattern matches.
+    ///
+    /// The pattern is in lower case, and begins with `s3:` or is `*`.
     package static func matching(_ pattern: String) -> [PolicyAction] {
         let elements = Wildcard.elements(pattern)
         return zip(Self.all, Self.texts).filter { Wildcard.matches(elements, $1) }.map(\.0)

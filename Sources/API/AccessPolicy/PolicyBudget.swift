@@ -2,9 +2,9 @@ package import S3Protocol
 
 /// The work that evaluating a policy may still do, in steps of about one compared character.
 ///
-/// A sender chooses both the policy of its bucket and the values of its request, and matching costs their lengths
-/// multiplied. A decision that runs out of steps denies the request.
-/// Source: docs/reference/limits.md, "Work of one request".
+/// A sender chooses both the policy of its bucket and the values of its request, and the cost of matching is the
+/// product of their lengths. A decision that runs out of steps denies the request. Source: docs/reference/limits.md,
+/// "Work of one request".
 package struct PolicyBudget: Sendable {
     /// Steps for one decision.
     package static let decisionSteps = 1 << 20
@@ -18,14 +18,16 @@ package struct PolicyBudget: Sendable {
             + "simplify the policy."
     )
 
-    /// Negative once more was needed than there was.
+    /// The steps that are left; negative once the budget is exceeded.
     package private(set) var steps: Int
 
     package init(steps: Int = Self.decisionSteps) { self.steps = steps }
 
     package var isExceeded: Bool { self.steps < 0 }
 
-    /// - Returns: false if the budget is exceeded; the result of the evaluation is void then.
+    /// Subtracts steps from the budget.
+    ///
+    /// - Returns: false if the budget is exceeded; the caller must then discard the result of the evaluation.
     mutating func spend(_ steps: Int) -> Bool {
         self.steps -= steps
         return !self.isExceeded

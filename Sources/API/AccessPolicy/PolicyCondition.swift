@@ -49,8 +49,9 @@ struct PolicyCondition: Hashable, Sendable {
             ? found.contains(where: holds) : found.allSatisfy(holds)
     }
 
-    /// For each value of the condition, whether the text matches it; nil if a variable of the value has none in this
-    /// request.
+    /// Returns, for each value of the condition, whether the text matches that value.
+    ///
+    /// An entry is nil if the value contains a variable that is undefined in this request.
     private func matches(_ text: String, context: PolicyContext, budget: inout PolicyBudget) -> [Bool?] {
         guard budget.spend(8 * (text.utf8.count + self.values.count)) else { return [] }
         switch self.comparison.kind {
@@ -129,7 +130,7 @@ struct PolicyCondition: Hashable, Sendable {
         return self.values.allSatisfy { value in
             switch value {
             case .pattern(let pattern): pattern.isFixed
-            // Wider ranges count as public.
+            // A range of addresses makes a statement public if its prefix is shorter than these lengths.
             case .address(let range): range.bits >= (range.bytes.count == 4 ? 8 : 32)
             default: false
             }
@@ -138,7 +139,9 @@ struct PolicyCondition: Hashable, Sendable {
 }
 
 extension PolicyCondition {
-    /// - Throws: `MalformedPolicy` if S3 rejects it, or if its result could differ from that of S3.
+    /// Parses a condition from its operator's name, its key and its values.
+    ///
+    /// - Throws: `MalformedPolicy` if S3 rejects the condition, or if its result here could differ from that of S3.
     init(_ name: String, _ key: String, _ values: [String], hasVariables: Bool) throws(S3Error) {
         guard let comparison = PolicyOperator(name) else {
             throw .malformedPolicy("Invalid Condition type : \(name) (valid: \(PolicyOperator.valid))")
@@ -157,13 +160,13 @@ extension PolicyCondition {
         self.values = parsed
     }
 
-    /// A decimal number.
+    /// Parses a decimal number; returns nil for any other text.
     fileprivate static func number(_ text: String) -> Double? {
         guard text.utf8.allSatisfy({ (0x2B...0x39).contains($0) && $0 != 0x2C && $0 != 0x2F }) else { return nil }
         return Double(text)
     }
 
-    /// ISO 8601 in UTC, or seconds since 1970.
+    /// Parses a date in ISO 8601 and UTC, or in seconds since 1970.
     fileprivate static func date(_ text: String) -> CalendarTime? {
         guard text.isASCII else { return nil }
         return CalendarTime(iso8601: text) ?? Int64(text).map(CalendarTime.init(seconds:))

@@ -7,27 +7,31 @@ import S3Protocol
 /// Source: IAM User Guide, "AWS global condition context keys"; Service Authorization Reference, "Actions, resources,
 /// and condition keys for Amazon S3".
 package struct PolicyConditionKey: Hashable, Sendable {
-    /// Prefix before the key of a tag that the object has.
+    /// The prefix of the condition keys for the object's present tags; the tag's key follows it.
     static let existingTag = "s3:existingobjecttag/"
-    /// Prefix before the key of a tag that the request sets.
+    /// The prefix of the condition keys for the tags that the request sets; the tag's key follows it.
     static let requestTag = "s3:requestobjecttag/"
     /// The only key that may have several values in one request.
     static let requestTagKeys = "s3:requestobjecttagkeys"
     package static let copySource = "s3:x-amz-copy-source"
     package static let versionID = "s3:versionid"
-    /// The algorithm of a new object, and the prefix of all other keys on its encryption.
+    /// The condition key for the encryption algorithm of a new object.
+    ///
+    /// All other condition keys about encryption begin with this text.
     package static let encryption = "s3:" + EncryptionHeaders.algorithm
     package static let keyID = "s3:" + EncryptionHeaders.keyID
     package static let customerAlgorithm = "s3:" + EncryptionHeaders.customer + "algorithm"
 
-    /// In lower case.
+    /// The condition key's name in lower case.
     package let name: String
-    /// The actions whose requests may have the key, as in ``applies(to:)``; empty for all.
+    /// The actions whose requests may have the key, in lower case and without `s3:`.
+    ///
+    /// An empty set stands for all actions.
     let actions: Set<String>
     /// Whether the value depends on the object's tags, which are read after the bucket's policy.
     package let dependsOnTags: Bool
 
-    /// - Returns: nil for an unknown key.
+    /// Looks up a condition key by its name; returns nil for an unknown key.
     package init?(_ name: String) {
         let name = name.lowercased()
         let family = Self.family(of: name)
@@ -44,7 +48,7 @@ package struct PolicyConditionKey: Hashable, Sendable {
         self.actions.isEmpty || self.actions.contains(action)
     }
 
-    /// A value of a policy, in the one spelling that the context has for this key.
+    /// Converts a value from a policy into the spelling that the request context uses for this key.
     func normalized(_ value: String) -> String {
         switch self.name {
         case Self.copySource: value.hasPrefix("/") ? String(value.dropFirst()) : value
@@ -54,25 +58,27 @@ package struct PolicyConditionKey: Hashable, Sendable {
     }
 
     /// Whether the key describes the access control list of a new object.
-    var isOfAccessList: Bool {
+    var isOfACL: Bool {
         self.name == "s3:x-amz-acl" || self.name.hasPrefix("s3:x-amz-grant-")
     }
 
     /// Whether the key describes the encryption of a new object.
     package var isOfEncryption: Bool { self.name.hasPrefix(Self.encryption) }
 
-    /// Names of all keys of the same service as `name`, for errors.
+    /// Lists the valid condition keys with the same service prefix as `name`, for an error message.
     static func valid(like name: String) -> String {
         let prefix = name.lowercased().hasPrefix("s3:") ? "s3:" : "aws:"
         return Self.names.flatMap(\.keys).filter { $0.hasPrefix(prefix) }.sorted().joined(separator: ", ")
     }
 
-    /// The name without the key of a tag.
+    /// Returns the name of a condition key without the tag key that may end it.
     private static func family(of name: String) -> String {
         name.firstIndex(of: "/").map { String(name[...$0]) } ?? name
     }
 
-    /// Actions by keys, all in lower case; an empty set stands for all actions.
+    /// The actions to which each condition key applies, all in lower case.
+    ///
+    /// An empty set stands for all actions.
     private static let actions: [String: Set<String>] = {
         var actions: [String: Set<String>] = [:]
         for (keys, some) in Self.names {
@@ -92,7 +98,7 @@ package struct PolicyConditionKey: Hashable, Sendable {
             ], []
         ),
         (
-            // Never in a request here.
+            // These keys exist only in AWS. Policies may name them, but no request here has a value for them.
             [
                 "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent", "aws:PrincipalOrgID", "aws:PrincipalTag/",
                 "aws:SourceAccount", "aws:SourceArn", "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce",

@@ -2,15 +2,16 @@ package import StoreModel
 
 /// Request context of a policy evaluation: the values of condition keys.
 package struct PolicyContext: Hashable, Sendable {
-    /// By names in lower case: condition keys are not case-sensitive.
+    /// The values of each condition key, by the key's name in lower case: condition keys are not case-sensitive.
     private var values: [ExactText: [String]] = [:]
 
-    /// What the new object inherits from a source or an upload that has not been read yet.
+    /// The properties whose values are not known yet, because the new object inherits them from a copy source or an
+    /// upload that has not been read.
     package var pending: Set<Inheritance> = []
 
     /// A property that a copy or a rename takes from its source, or a part from its upload.
     package enum Inheritance: Hashable, Sendable {
-        case tags, accessList, storageClass, websiteRedirect, encryption, lock
+        case tags, acl, storageClass, websiteRedirect, encryption, lock
     }
 
     package init() {}
@@ -20,7 +21,7 @@ package struct PolicyContext: Hashable, Sendable {
         self.pending.contains { inherited in
             switch inherited {
             case .tags: key.dependsOnTags
-            case .accessList: key.isOfAccessList
+            case .acl: key.isOfACL
             case .storageClass: key.name == "s3:x-amz-storage-class"
             case .websiteRedirect: key.name == "s3:x-amz-website-redirect-location"
             case .encryption: key.isOfEncryption
@@ -35,7 +36,7 @@ package struct PolicyContext: Hashable, Sendable {
         set { self.values[ExactText(key.lowercased())] = newValue }
     }
 
-    /// The same context with one value for a key, or with none.
+    /// Returns this context with the key set to one value, or with the key removed if `value` is nil.
     package func with(_ key: String, _ value: String?) -> PolicyContext {
         var context = self
         context[key] = value.map { [$0] }
@@ -56,7 +57,9 @@ package struct PolicyContext: Hashable, Sendable {
         self.add(tags, prefix: PolicyConditionKey.requestTag)
     }
 
-    /// Tags whose keys differ only in case are values of one condition key.
+    /// Adds tags as condition keys.
+    ///
+    /// Tags whose keys differ only in case become several values of one condition key.
     private mutating func add(_ tags: [Tag], prefix: String) {
         for tag in tags { self[prefix + tag.key, default: []].append(tag.value) }
     }

@@ -4,17 +4,22 @@ import S3Protocol
 ///
 /// Source: docs/operate/policies.md, "The language".
 extension PolicyElements {
-    /// Services whose actions a policy may name; of these only `sts:AssumeRole` is ever requested.
+    /// The other services whose actions a policy may name.
+    ///
+    /// The only such action that a request can have is `sts:AssumeRole`.
     private static let otherServices = ["admin:", "iam:", "kms:", "sts:"]
 
-    /// The actions that no bucket policy has: those of the service, of snapshots, and of MinIO.
+    /// The actions that only identity policies may name: actions on the whole service, on snapshots, and MinIO's own
+    /// actions.
     private static let furtherActions = [
         "ListAllMyBuckets", "CreateSnapshot", "ListSnapshots", "DeleteSnapshot", "ForceDeleteBucket", "HeadBucket",
         "ListenBucketNotification", "ListenNotification", "DeleteBucketCors", "PutObjectFanOut",
         "ResetBucketReplicationState",
     ].map { Wildcard.characters("s3:" + $0.lowercased()) }
 
-    /// Accepts the principal `*`, which changes nothing, and which many published examples have.
+    /// Rejects a `Principal` in an identity policy, except `*`.
+    ///
+    /// That value changes nothing, and many published examples have it.
     func checkNoPrincipal() throws(S3Error) {
         guard self["Principal"] != nil || self["NotPrincipal"] != nil, try self.principals() != .all else { return }
         throw .malformedPolicy("This policy applies to its holder: remove the Principal.")
@@ -34,7 +39,9 @@ extension PolicyElements {
         }
     }
 
-    /// The resources of a statement; those of other services are not evaluated.
+    /// Parses the resources of a statement.
+    ///
+    /// Resources of other services are accepted, but never match.
     func identityResources(
         for actions: BucketPolicy.PatternSet,
         hasVariables: Bool
@@ -69,9 +76,9 @@ extension BucketPolicy.Statement {
         "s3:deleteobjecttagging": "s3:deleteobjectversiontagging",
     ]
 
-    /// Gives an Allow or a Deny the meaning that it has in MinIO.
+    /// Widens an Allow or a Deny to the meaning that it has in MinIO.
     ///
-    /// There an action also covers old versions, and `BUCKET/*` also names the bucket itself.
+    /// In MinIO an action also covers old versions, and `BUCKET/*` also names the bucket itself.
     mutating func widenAsMinIO(hasVariables: Bool) throws(S3Error) {
         let patterns = self.actions.patterns.map { Wildcard.elements($0.text) }
         for (action, included) in Self.includedInMinIO
@@ -80,7 +87,8 @@ extension BucketPolicy.Statement {
         }
         for text in self.resources.patterns.map(\.text) where text.hasSuffix("/*") {
             let bucket = text.dropLast(2)
-            // With an inner wildcard the shorter pattern would match further objects.
+            // If the bucket's part has an inner wildcard, the pattern without `/*` would match further objects, so it
+            // is not added.
             guard !bucket.contains(where: "/?".contains), !bucket.dropLast().contains("*") else { continue }
             self.resources.patterns.append(try PolicyPattern(String(bucket), hasVariables: hasVariables))
         }

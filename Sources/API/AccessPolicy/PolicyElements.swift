@@ -5,7 +5,9 @@ import StoreModel
 struct PolicyElements {
     private var values: [String: JSONValue]
 
-    /// `name` describes the value in errors.
+    /// Reads the members of a JSON object.
+    ///
+    /// Error messages call the object by `name`.
     init(_ value: JSONValue, _ name: String) throws(S3Error) {
         guard case .object(let values) = value else {
             throw .malformedPolicy("invalid value \(value) for \(name) (valid: a JSON object)")
@@ -15,9 +17,10 @@ struct PolicyElements {
 
     subscript(name: String) -> JSONValue? { self.values[name] }
 
-    /// The elements without those that Go writes for the unused fields of a struct.
+    /// The elements without the empty fields that Go programs write for unused members of a struct.
     ///
-    /// These are a null id or condition, and `null` or an empty list beside its negation.
+    /// Such a field is a null id or condition, or an element that is `null` or an empty list while its negation is
+    /// present.
     var withoutEmptyFields: PolicyElements {
         var elements = self
         elements.values = self.values.filter { name, value in
@@ -75,6 +78,8 @@ struct PolicyElements {
         }
     }
 
+    /// Parses the resources of a statement in a bucket policy.
+    ///
     /// - Throws: `MalformedPolicy`, also for resources of other buckets.
     func resources(of bucket: String, hasVariables: Bool) throws(S3Error) -> BucketPolicy.PatternSet {
         let own = "arn:aws:s3:::\(bucket)"

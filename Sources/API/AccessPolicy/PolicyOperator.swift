@@ -9,7 +9,7 @@ struct PolicyOperator: Hashable, Sendable {
         case number(Order)
         case date(Order)
         case bool, address
-        /// Whether the request lacks the key.
+        /// The operator `Null`, which tests whether the request lacks the key.
         case null
     }
 
@@ -29,19 +29,20 @@ struct PolicyOperator: Hashable, Sendable {
 
     /// How several values in the request are combined.
     enum Quantifier: Hashable, Sendable {
-        /// For single-valued keys.
+        /// No quantifier: the key has a single value.
         case one
         case all, any
     }
 
     let kind: Kind
-    /// Whether the condition holds if no value of the policy matches.
+    /// Whether the operator is negated, as `StringNotEquals` is: the condition then holds if no value of the policy
+    /// matches.
     let isNegated: Bool
     let quantifier: Quantifier
     /// Whether the condition holds if the request lacks the key.
     let ifExists: Bool
 
-    /// - Returns: nil for an unknown operator.
+    /// Parses an operator's name; returns nil for an unknown operator.
     init?(_ name: String) {
         var rest = name[...]
         func drop(prefix: String) -> Bool {

@@ -7,13 +7,15 @@ import S3Protocol
 package struct PolicyPattern: Hashable, Sendable {
     private enum Part: Hashable, Sendable {
         case elements([Wildcard.Element])
-        /// The name of a condition key, and the value for requests without it.
+        /// A policy variable: the name of a condition key, and the default value for requests that lack the key.
         case variable(String, fallback: String?)
     }
 
     package let text: String
     private var parts: [Part] = []
 
+    /// Parses the text of a pattern.
+    ///
     /// - Throws: `MalformedPolicy` for an unknown variable.
     init(_ text: String, hasWildcards: Bool = true, hasVariables: Bool) throws(S3Error) {
         self.text = text
@@ -32,7 +34,8 @@ package struct PolicyPattern: Hashable, Sendable {
         self.parts.append(elements(rest))
     }
 
-    /// Parses `aws:username`, `aws:username, 'none'`, or one of `*`, `?` and `$`, which stand for themselves.
+    /// Parses the text inside `${…}`: a key such as `aws:username`, a key with a default such as `aws:username,
+    /// 'none'`, or one of the escaped characters `*`, `?` and `$`.
     private static func variable(_ text: Substring) throws(S3Error) -> Part {
         if let scalar = text.unicodeScalars.first, ["*", "?", "$"].contains(text) {
             return .elements([.exactly(scalar)])
@@ -63,8 +66,9 @@ package struct PolicyPattern: Hashable, Sendable {
     /// Whether the pattern has neither wildcards nor variables, as S3 defines a fixed value.
     var isFixed: Bool { !self.text.contains { "*?".contains($0) } && !self.text.contains("${") }
 
-    /// The pattern with its variables replaced; nil if one of them has no value in the request, or if the budget is
-    /// exceeded.
+    /// Returns the pattern with its variables replaced by their values.
+    ///
+    /// The result is nil if a variable has no value in the request, or if the budget is exceeded.
     func elements(in context: PolicyContext, _ budget: inout PolicyBudget) -> [Wildcard.Element]? {
         guard budget.spend(8) else { return nil }
         if self.parts.count == 1, case .elements(let all) = self.parts[0] { return all }

@@ -9,16 +9,20 @@ struct PolicyPrincipals: Hashable, Sendable {
         case everyone
         /// All users of an account.
         case account(String)
-        /// A user by name or canonical id; of any account if that is nil.
+        /// A user, by name or canonical id.
+        ///
+        /// If `account` is nil, the user may be in any account.
         case user(String, account: String?)
         case canonicalUser(String)
-        /// The web identities in a role; with `session` only the one that has this name.
+        /// The web identities that have assumed a role; with `session`, only the identity with that session name.
         ///
-        /// The account is that of all roles, or that of the identity's issuer.
+        /// `account` is either the account that all roles belong to, or the account of the identity's issuer.
         case role(String, account: String, session: String? = nil)
-        /// A service of AWS or a user of GetFederationToken, which send no requests to this server.
+        /// A principal that sends no requests to this server: a service of AWS, or a user of GetFederationToken.
         case absent
-        /// Users of an identity provider of AWS: none here, but the public in S3.
+        /// The users of an identity provider of AWS.
+        ///
+        /// They match no sender here, but S3 counts them as the public.
         case federated
     }
 
@@ -37,7 +41,7 @@ struct PolicyPrincipals: Hashable, Sendable {
     }
 
     private func contains(_ principal: BucketPolicy.Principal?) -> Bool {
-        // An account in `NotPrincipal` does not exempt its users: each has to be named.
+        // Naming an account in `NotPrincipal` does not exempt the account's users: each user has to be named.
         self.names.contains { name in
             if self.isNegated, case .account = name { return false }
             return name.matches(principal)
@@ -69,7 +73,7 @@ extension PolicyPrincipals.Name {
         }
     }
 
-    /// Parses a value of `AWS`; nil if it is invalid.
+    /// Parses a value of the principal type `AWS`; returns nil if the value is invalid.
     fileprivate init?(aws text: String) {
         if text == "*" {
             self = .everyone
@@ -80,7 +84,9 @@ extension PolicyPrincipals.Name {
         }
     }
 
-    /// Parses `arn:aws:iam::123456789012:user/alice`, and the same with `root`, a role or a session.
+    /// Parses an ARN such as `arn:aws:iam::123456789012:user/alice`.
+    ///
+    /// The ARN may also name `root`, a role or a session.
     private init?(arn parts: [Substring]) {
         guard parts.count == 6, parts[0] == "arn", parts[1] == "aws", parts[3].isEmpty, !parts[5].contains("*"),
             !parts[5].contains("?")
@@ -92,7 +98,7 @@ extension PolicyPrincipals.Name {
         case ("iam", "user", 2) where hasAccount || parts[4].isEmpty:
             self = .user(String(resource[1]), account: hasAccount ? String(parts[4]) : nil)
         case ("iam", "role", 2) where hasAccount:
-            // As in `RoleArn`, a path before the name does not count.
+            // A path before the name is ignored, as it is in the parameter `RoleArn`.
             let name = resource[1].split(separator: "/").last ?? ""
             self = .role(String(name), account: String(parts[4]))
         case ("sts", "assumed-role", 2) where hasAccount:
@@ -101,7 +107,7 @@ extension PolicyPrincipals.Name {
             }
             guard let role = names.first else { return nil }
             self = .role(role, account: String(parts[4]), session: names.dropFirst().first)
-        // An origin access identity.
+        // An origin access identity of CloudFront sends no requests to this server.
         case ("iam", "user", 2) where parts[4] == "cloudfront": self = .absent
         case ("sts", "federated-user", 2) where hasAccount: self = .absent
         default: return nil

@@ -1,9 +1,11 @@
-/// Judges a statement for all objects of a bucket at once, without knowing them.
+/// Judges a statement for all objects of a bucket at once, without knowing the objects.
 ///
-/// In both functions the resource of `request` is the bucket. Each errs only in the direction that its name allows,
-/// also if the budget is exceeded.
+/// In both functions the resource of `request` is the bucket. When in doubt, or when the budget is exceeded,
+/// `mayMatchAnObject` returns true and `matchesAllObjects` returns false.
 extension BucketPolicy.Statement {
-    /// False only if the statement matches no object; conditions on objects count as true.
+    /// Whether the statement may match any object of the bucket.
+    ///
+    /// Conditions that depend on the object count as true.
     package func mayMatchAnObject(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         let start = Wildcard.characters(request.resource + "/")
         let mayMatch =
@@ -17,7 +19,7 @@ extension BucketPolicy.Statement {
         return mayMatch || budget.isExceeded
     }
 
-    /// True only if the statement matches every object.
+    /// Whether the statement certainly matches every object of the bucket.
     package func matchesAllObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         let start = Wildcard.characters(request.resource + "/")
         return self.matchesApartFromObjects(request, &budget) && self.conditions.allSatisfy(\.key.actions.isEmpty)
@@ -28,7 +30,8 @@ extension BucketPolicy.Statement {
             } && !budget.isExceeded
     }
 
-    /// Whether principal and action match, and the conditions on keys that every action has.
+    /// Whether the statement matches in all parts that do not depend on the object: the principal, the action, and the
+    /// conditions on keys that every action has.
     private func matchesApartFromObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool
     {
         let action = Wildcard.characters(request.action.lowercased())

@@ -2,11 +2,11 @@
 package enum Wildcard {
     /// One element of a pattern, or one character of a text.
     package struct Element: Hashable, Sendable {
-        /// A Unicode scalar, or a number above all of them.
+        /// The code point of a Unicode scalar; a wildcard has a number above all code points.
         private let value: UInt32
 
         static let one = Element(value: .max - 1)
-        /// Any number of characters.
+        /// The wildcard `*`, which matches any number of characters.
         static let any = Element(value: .max)
 
         static func exactly(_ scalar: Unicode.Scalar) -> Element { Element(value: scalar.value) }
@@ -17,19 +17,19 @@ package enum Wildcard {
         }
     }
 
-    /// The elements of a pattern.
+    /// Converts the text of a pattern into elements; `*` and `?` become wildcards.
     package static func elements(_ text: some StringProtocol) -> [Element] {
         text.unicodeScalars.map { $0 == "*" ? .any : $0 == "?" ? .one : .exactly($0) }
     }
 
-    /// The characters of a text, in which `*` and `?` stand for themselves.
+    /// Converts a text into elements; `*` and `?` stay ordinary characters.
     package static func characters(_ text: some StringProtocol) -> [Element] {
         text.unicodeScalars.map(Element.exactly)
     }
 
     /// Whether the pattern matches the whole text; false if the budget is exceeded.
     ///
-    /// - Complexity: both lengths multiplied.
+    /// - Complexity: O(pattern length × text length).
     package static func matches(_ pattern: [Element], _ text: [Element], _ budget: inout PolicyBudget) -> Bool {
         var index = 0
         var at = 0
@@ -55,7 +55,9 @@ package enum Wildcard {
         return pattern[index...].allSatisfy { $0 == .any && budget.spend(1) }
     }
 
-    /// Whether the pattern matches a short text that the sender has not chosen.
+    /// Whether the pattern matches a text, without a budget.
+    ///
+    /// The text must be short, and not chosen by the sender.
     package static func matches(_ pattern: [Element], _ text: [Element]) -> Bool {
         var budget = PolicyBudget(steps: .max)
         return Self.matches(pattern, text, &budget)

@@ -5,6 +5,8 @@ package import S3Gateway
 ///
 /// `FeatureAPIs` lists all features. Recipe: CONTRIBUTING.md, "A feature".
 package protocol FeatureAPI: EndpointOwner {
+    /// The S3 operations of the feature.
+    ///
     /// The node reads this property once, when it builds its `OperationTable`.
     var operations: [S3Operation] { get }
 }

@@ -3,9 +3,10 @@ package import AdminAPI
 import S3Protocol
 package import StoreModel
 
-/// Applies the requests of administrators to the record of keys and identities; pure.
+/// Applies the requests of administrators to the record of access keys and identities; pure.
 ///
-/// `AccessKeysChange` afterwards refuses a record that refers to something absent.
+/// The editor does not check references. `AccessKeysChange` afterwards refuses a record that names, for example, a
+/// policy that does not exist.
 package struct IdentityEditor {
     package var keys: [AccessKey]
     package var identities: Identities
@@ -37,11 +38,11 @@ extension AdminError {
     }
 
     /// Checks the fields that remotes and webhooks have in common.
-    package static func checkServer(named name: String, authorities: String) throws(AdminError) {
+    package static func checkServer(named name: String, caCertificates: String) throws(AdminError) {
         try require(KeyRoster.isNewName(name), "name (valid: 1 to 64 letters, digits and +=,.@_-)")
         try require(
-            authorities.utf8.count <= 32 << 10 && !authorities.contains("PRIVATE KEY"),
-            "authorities (valid: 32 KiB of certificates as PEM, and no private key)"
+            caCertificates.utf8.count <= 32 << 10 && !caCertificates.contains("PRIVATE KEY"),
+            "CA certificates (valid: 32 KiB of certificates as PEM, and no private key)"
         )
     }
 }
@@ -55,11 +56,13 @@ extension StoredPolicy {
     }
 }
 
-/// A kind of identity, as paths name it.
+/// A kind of identity, such as users or groups.
+///
+/// The raw value is the kind's name in the paths of the admin API.
 package enum IdentityKind: String, Sendable, CaseIterable {
     case policies, users, groups, issuers, roles
 
-    /// The name of one entry, and of its command.
+    /// The singular of the kind's name, which is also the name of its command.
     package var singular: String { self == .policies ? "policy" : String(self.rawValue.dropLast()) }
 }
 

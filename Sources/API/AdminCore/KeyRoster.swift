@@ -4,9 +4,9 @@ import Cryptography
 import S3Gateway
 package import StoreModel
 
-/// All valid access keys of a node: those of its settings and those of the cluster.
+/// All access keys that a node accepts: the keys in the node's settings and the keys that the cluster stores.
 ///
-/// Resolves names and validates new keys.
+/// The roster resolves names and validates new keys.
 package struct KeyRoster {
     /// A user of the users file, with the ids of its keys.
     package typealias FileUser = (user: KeyReport.User, keys: [String])
@@ -16,13 +16,17 @@ package struct KeyRoster {
         package let users: [FileUser]
     }
 
-    /// Shortest valid prefix of an id.
+    /// The fewest characters by which an access key id may be abbreviated.
     private static let prefixMin = 4
 
     private let settings: Settings
-    /// The root key, then those of the users file, then those of the cluster, each sorted by id.
+    /// All keys: first the root key, then the keys of the users file, then the keys that the cluster stores.
+    ///
+    /// Each group is sorted by id.
     package let keys: [KeyReport]
-    /// The users of the users file, root, and the users of the cluster; one may occur twice.
+    /// All users: the users of the users file, root, and the users that the cluster stores.
+    ///
+    /// A user may occur twice.
     package let users: [KeyReport.User]
 
     package init(_ settings: Settings, _ record: AccessKeysRecord) {
@@ -46,16 +50,17 @@ package struct KeyRoster {
         KeyReport.User(id: settings.rootKey, name: "root", account: "000000000000")
     }
 
-    /// The user with an id as records store it; empty means root.
+    /// Returns the user that has this id in stored records; the empty id means root.
     package func user(_ recordID: String) -> KeyReport.User {
         if recordID.isEmpty { return Self.root(self.settings) }
         let known = self.users.first { $0.id == recordID }
         return known ?? KeyReport.User(id: recordID, name: "", account: "")
     }
 
-    /// The id under which records store the user with this name or canonical id.
+    /// Returns the id under which records store the user with this name or canonical id.
     ///
-    /// An id of the default form need not be known: the last key of its user may be deleted.
+    /// A canonical id of the default form is accepted even if no user has it, because the last key of that user may
+    /// have been deleted.
     package func recordID(ofUser name: String) throws(AdminError) -> String {
         if name == "root" || name == self.settings.rootKey { return "" }
         if let user = self.users.first(where: { $0.name == name || $0.id == name }) {
@@ -136,7 +141,9 @@ package struct KeyRoster {
 
     package func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }
 
-    /// The user with a name, or a new one; never root.
+    /// Returns the user that has this name, or a new user if the name is unknown.
+    ///
+    /// The result is never root.
     package func user(named name: String) throws(AdminError) -> KeyUser {
         guard name != "root" else {
             throw AdminError(.invalid, "no policy, group or status applies to root")
@@ -154,6 +161,8 @@ package struct KeyRoster {
         return KeyUser(id: made.id, name: name, account: made.account)
     }
 
+    /// Whether a name is valid for a new user.
+    ///
     /// Source: AWS Identity and Access Management, CreateUser.
     package static func isNewName(_ name: String) -> Bool {
         KeyUser.isName(name) && name != "anonymous" && name != "." && name != ".."
@@ -167,7 +176,7 @@ package struct KeyRoster {
 }
 
 extension KeyReport {
-    /// Whether it is the root key, or one of root's service accounts.
+    /// Whether the key is the root key, or one of root's service accounts.
     var isOfRoot: Bool { self.source == .root || self.user == User(KeyUser.root) }
 
     init(_ key: AccessKey) {

@@ -4,9 +4,10 @@ import MetadataClient
 import ObjectStore
 import StoreModel
 
-/// What object lock protects now in a part of a bucket: `GET /v1/buckets/BUCKET/locks`.
+/// The versions that object lock currently protects in one part of a bucket: the response to `GET
+/// /v1/buckets/BUCKET/locks`.
 ///
-/// Locks end as time passes, so no counter has these sizes: each request lists versions.
+/// Locks expire as time passes, so no counter can keep these sizes. Each request lists the versions instead.
 package struct LockReport: Codable, Sendable {
     package struct Size: Codable, Sendable {
         package var versions: UInt64 = 0
@@ -57,7 +58,7 @@ package struct LockReport: Codable, Sendable {
 }
 
 extension NodeAccess {
-    /// Pages of 1,000 versions that one request lists.
+    /// The most pages, of 1,000 versions each, that one request lists.
     private static let lockPagesMax = 20
 
     package func locks(in bucket: String, after: String?) async throws -> LockReport {
@@ -78,7 +79,7 @@ extension NodeAccess {
 }
 
 extension ListVersionsRequest.Marker {
-    /// The key and the version in hexadecimal, with a dash between them.
+    /// The position as a continuation token: the key and the version in hexadecimal, with a dash between them.
     fileprivate var token: String {
         Hexadecimal.text(self.name) + "-" + Hexadecimal.text(Array((self.version?.description ?? "").utf8))
     }

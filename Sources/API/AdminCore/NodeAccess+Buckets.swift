@@ -8,7 +8,9 @@ import S3Gateway
 package import StoreModel
 
 extension NodeAccess {
-    /// Attempts to change grants while others change the bucket's policy.
+    /// The most attempts to change grants.
+    ///
+    /// An attempt fails if another request changes the bucket's policy at the same time.
     private static let attemptsMax = 10
 
     package func buckets() async throws -> BucketList {
@@ -41,7 +43,7 @@ extension NodeAccess {
             let found = try await self.roster().key(key)
             owner = found.isOfRoot ? "" : found.user.id
         }
-        var settings = BucketSettings(access: AccessList(owner: owner))
+        var settings = BucketSettings(access: ACL(owner: owner))
         if request.objectLock == true { settings.enableObjectLock() }
         if request.encrypt == true {
             try await self.store.checkEncryption(.managed)
@@ -102,7 +104,7 @@ extension NodeAccess {
         return name
     }
 
-    /// Grants by user.
+    /// Returns the permissions that a bucket's policy grants to each user.
     package static func grants(of bucket: BucketSummary, _ roster: KeyRoster) -> [GrantReport] {
         // A policy that is not valid grants nothing.
         guard let grants = try? BucketGrants(policy: bucket.settings[.policy], of: bucket.name) else { return [] }

@@ -8,7 +8,9 @@ package import StoreModel
 import Synchronization
 
 extension NodeAccess {
-    /// Changes keys and identities atomically; all nodes that answer apply the change at once.
+    /// Changes access keys and identities atomically.
+    ///
+    /// Every node that can be reached applies the change at once.
     ///
     /// - Returns: the record before the change.
     @discardableResult
@@ -16,7 +18,8 @@ extension NodeAccess {
         -> AccessKeysRecord
     {
         let old: AccessKeysRecord
-        // The edit runs again after a conflict. This has the last one that has changed something.
+        // The edit runs again after each conflict. This variable keeps the last run that changed something, for the
+        // audit log.
         let proposed = LastEdit<AccessKeysRecord>()
         do {
             old = try await self.store.changeAccessKeys { record in
@@ -40,9 +43,12 @@ extension NodeAccess {
         return old
     }
 
-    /// Changes the remotes or the webhooks atomically; all nodes that answer apply the change at once.
+    /// Changes the remotes or the webhooks atomically.
     ///
-    /// The audit log gets a line `kind/name` for each entry that has changed, with the fields of its `document`.
+    /// Every node that can be reached applies the change at once.
+    ///
+    /// The audit log gets a line `kind/name` for each entry that has changed, with the fields that `document` returns
+    /// for the entry.
     package func changeServers<Entry: Hashable & Sendable>(
         _ table: any WritableKeyPath<ServersRecord, [String: Entry]> & Sendable,
         kind: String,
@@ -104,7 +110,7 @@ extension AdminError {
 }
 
 extension AuditEvent.Change {
-    /// One change for each entry in which two tables differ, in the order of the names.
+    /// Compares two tables, and returns one change for each entry that differs, sorted by name.
     package static func all<Entry: Equatable>(
         of kind: String,
         from before: [String: Entry],

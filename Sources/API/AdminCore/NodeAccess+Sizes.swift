@@ -12,7 +12,9 @@ package struct ClusterSizes: Sendable {
 
         package var used: QuotaLedger.Amount { QuotaLedger.Amount(self.usage) }
 
-        /// The used share of the nearer limit; nil without a quota.
+        /// The fraction of the quota that is used: the larger of the fractions for bytes and for objects.
+        ///
+        /// It is nil without a quota.
         package var usedRatio: Double? {
             [(self.used.bytes, self.report.quota.bytes), (self.used.objects, self.report.quota.objects)].compactMap {
                 used,
@@ -22,11 +24,12 @@ package struct ClusterSizes: Sendable {
         }
     }
 
-    /// Buckets, then users.
+    /// The usage of each bucket, followed by the usage of each user.
     package var accounts: [Account] = []
     package var total = Usage.zero
 
-    /// Logical bytes without content of their own.
+    /// The bytes that copies by reference have saved: the objects' total size minus the size of the content that is
+    /// stored for them.
     package var savedBytes: Int64 {
         max(0, self.total.bytes &+ self.total.oldBytes &- self.total.ownedBytes)
     }
@@ -54,7 +57,9 @@ extension NodeAccess {
         return sizes
     }
 
-    /// The sizes of all buckets by name; empty if they are not available.
+    /// Returns the sizes of all buckets by name.
+    ///
+    /// The result is empty if the sizes cannot be read.
     func bucketSizes() async -> [String: UsageReport] {
         var sizes: [String: UsageReport] = [:]
         for report in (try? await self.sizes())?.accounts.map(\.report) ?? [] {
@@ -63,9 +68,9 @@ extension NodeAccess {
         return sizes
     }
 
-    /// Sets the quota of a bucket, which need not exist yet, or of a user.
+    /// Sets the quota of a user, or of a bucket, which need not exist yet.
     ///
-    /// With `isUserKnown` a user is named by a canonical id, which is not looked up.
+    /// With `isUserKnown` the request names a user by canonical id, and that id is not looked up.
     package func set(_ quota: QuotaReport, isUserKnown: Bool = false) async throws {
         guard quota.buckets == nil || quota.bucket == nil else {
             throw AdminError(.invalid, "only the quota of a user can limit buckets")
@@ -101,7 +106,9 @@ extension UsageReport {
 }
 
 extension QuotaReport {
-    /// A user is named as in records.
+    /// Converts a stored quota.
+    ///
+    /// A user is named by the id that records have for the user.
     package init(_ quota: Quota) {
         self.init(bytes: quota.bytes, objects: quota.objects, buckets: quota.buckets)
         switch quota.subject {

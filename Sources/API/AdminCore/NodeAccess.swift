@@ -19,7 +19,9 @@ package struct NodeAccess: Sendable {
     package let auditLog: AuditLog
     /// Describes the difference between two records, without secrets, for the audit log.
     let describeChanges: ChangeDescriber
-    /// Asks all nodes to drop their caches of keys and identities; it returns within a second.
+    /// Asks all nodes to drop their caches of keys and identities.
+    ///
+    /// The call returns within a second.
     let announceChange: @Sendable () async -> Void
 
     /// `fileUsers` are the users of this node's users file.
@@ -54,7 +56,9 @@ package struct NodeAccess: Sendable {
         return key
     }
 
-    /// `isOfMinIO` gives the key's policy MinIO's meaning, and needs an existing user or root.
+    /// Creates an access key.
+    ///
+    /// With `isOfMinIO` the key's policy gets MinIO's meaning, and the key must belong to root or to an existing user.
     package func createKey(_ request: KeyRequest, isOfMinIO: Bool = false) async throws -> NewKey {
         let roster = try await self.roster()
         var key = try roster.newKey(
@@ -72,7 +76,8 @@ package struct NodeAccess: Sendable {
         let user = key.user.name
         let needsUser = isOfMinIO || roster.hasUser(named: user)
         try await self.change { editor in
-            // A user that was deleted meanwhile must not return without its restrictions.
+            // If the user was deleted meanwhile, creating the key must not create the user again, now without policies
+            // that restrict it.
             guard !needsUser || editor.roster.hasUser(named: user) else {
                 throw AdminError.absent(user, of: .users)
             }

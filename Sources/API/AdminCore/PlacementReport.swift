@@ -10,13 +10,13 @@ package struct PlacementReport: Codable, Sendable {
         let zone: String
         /// Whether the node is a replica of the object's metadata.
         let metadata: Bool
-        /// How many of the chunks belong on the node.
+        /// How many of the object's chunks the layout places on this node.
         let chunks: Int
     }
 
-    /// Chunks of the object, counted up to 65,536; 0 if its content is stored with its metadata.
+    /// The number of the object's chunks, counted up to 65,536; 0 if the content is stored with the metadata.
     let chunks: Int
-    /// Sorted by name.
+    /// The nodes that have a part of the object, sorted by name.
     let nodes: [Node]
 }
 

@@ -5,12 +5,14 @@ import Platform
 ///
 /// Source: AWS SDKs and Tools Reference Guide, "Shared config and credentials files".
 struct AWSProfile {
-    /// The settings of a section; one that is indented below `s3 =` has the name `s3.NAME`.
+    /// The settings of one section, by name.
+    ///
+    /// A setting that is indented below `s3 =` has the name `s3.NAME`.
     private typealias Section = [String: String]
 
     private var values: Section
 
-    /// - Returns: nil if neither text has the profile.
+    /// Parses a profile from the texts of the two files; returns nil if neither text has the profile.
     init?(named name: String, config: String, credentials: String) {
         let sections = Self.sections(of: config)
         let own = sections["profile \(name)"] ?? (name == "default" ? sections[name] : nil)
@@ -21,7 +23,9 @@ struct AWSProfile {
         self.values["endpoint_url"] = services?["s3.endpoint_url"] ?? self["endpoint_url"] ?? self["s3.endpoint_url"]
     }
 
-    /// Reads the files that the environment names; a missing file is an empty one.
+    /// Reads a profile from the files that the environment names.
+    ///
+    /// A missing file counts as empty.
     init?(named name: String, environment: [String: String]) {
         func text(of file: String, variable: String) -> String {
             let path = environment[variable] ?? environment["HOME"].map { "\($0)/.aws/\(file)" }

@@ -18,7 +18,7 @@ package struct AdminAddress: ParsableArguments {
         }
     }
 
-    /// As host:port, or as a URL.
+    /// The address of the admin port, as host:port or as a URL.
     package var text: String {
         self.admin ?? CommandContext.localNodes?.adminAddress(directory: self.directory) ?? Self.standard
     }

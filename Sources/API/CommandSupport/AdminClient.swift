@@ -12,16 +12,19 @@ package struct AdminClient {
     package static let tokenFileHelp: ArgumentHelp =
         "File whose first line is the admin token. Default: the token in this node's settings."
 
-    /// An export of the settings is the longest response.
+    /// The longest response that is accepted, in bytes.
+    ///
+    /// It is sized for an export of the settings.
     private static let responseBytesMax = 256 << 20
 
     private let url: AdminURL
     let token: String?
-    /// Why the token in this node's settings cannot be read.
+    /// The reason why the admin token in the settings of this machine's node cannot be read; nil if there is no such
+    /// problem.
     private var tokenError: String?
-    /// Longest time without a byte of the response.
+    /// The longest time that the client waits for the next byte of a response.
     ///
-    /// For most requests the node waits for other nodes first.
+    /// The time is generous, because for most requests the node first waits for other nodes.
     var idleTimeout = TimeAmount.seconds(30)
 
     /// - Parameters:
@@ -54,7 +57,8 @@ package struct AdminClient {
     ) async throws(Failure) -> Response {
         var headers = HTTPHeaders()
         if let token { headers.add(name: "Authorization", value: "Bearer " + token) }
-        // Required for every change, also without a body (docs/reference/admin-api.md).
+        // The admin port requires this content type for every change, even if the request has no body
+        // (docs/reference/admin-api.md).
         if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
         let response: Response
         do {
@@ -115,6 +119,8 @@ package struct AdminURL: Equatable {
         self.isSecure = url?.isSecure == true
     }
 
+    /// Creates the HTTP client for this address.
+    ///
     /// With TLS the client trusts the CA certificates of the system.
     package func endpoint(idleTimeout: TimeAmount = .seconds(10)) throws -> HTTPEndpoint {
         var client = HTTPEndpoint.admin(self.address, idleTimeout: idleTimeout)

@@ -12,7 +12,7 @@ package protocol AdminOptions {
     var json: Bool { get }
 }
 
-/// The admin port as an option, for commands that have other arguments.
+/// The option `--admin`, for commands whose positional arguments are something other than the address.
 package struct AdminOption: ParsableArguments, AdminOptions {
     @OptionGroup var node: AdminAddress
 
@@ -35,14 +35,16 @@ extension AdminOptions {
         try await self.send(EmptyBody(), to: endpoint, at: endpoint.target(of: names) + query).response
     }
 
-    /// The query with which `--yes` accepts the loss that the server would otherwise ask about.
+    /// Returns the query string that `--yes` adds to a request.
+    ///
+    /// With it the server carries out a deletion that it would otherwise refuse because data is lost.
     package func query(confirming yes: Bool) -> String {
         yes ? "?\(OperationDescription.Parameter.confirmName)=true" : ""
     }
 
-    /// Calls an endpoint with a body; `names` replace the `{name}` of its path.
+    /// Calls an endpoint with a body; `names` replace the placeholders `{name}` in the endpoint's path.
     ///
-    /// - Returns: the response, and whether the work is complete; otherwise it goes on in the node.
+    /// - Returns: the response, and whether the work is complete. Incomplete work continues in the node.
     @discardableResult
     package func send<Owner, Body, Response>(
         _ body: Body,
@@ -73,7 +75,9 @@ extension AdminOptions {
         return (response, status != 202)
     }
 
-    /// Repeats a request for a minute while the node is out of reach; `hint` then ends the error.
+    /// Repeats a request for up to a minute while the node cannot be reached.
+    ///
+    /// After that the function throws, and appends `hint` to the message.
     package func outlasting<Value>(
         hint: String = "repeat the command",
         _ request: () async throws -> Value
@@ -87,7 +91,7 @@ extension AdminOptions {
         }
     }
 
-    /// Prints a report as JSON or as these lines.
+    /// Prints a report: as JSON with `--json`, and otherwise as the given lines.
     package func print(_ report: some Encodable, _ lines: [String]) throws {
         if self.json {
             Terminal.print(try Self.encode(report))

@@ -21,7 +21,7 @@ package enum ByteSize {
         return bytes
     }
 
-    /// For output: "64.0 MiB", "12 bytes".
+    /// Formats a size for output, such as "64.0 MiB" or "12 bytes".
     package static func text(bytes: UInt64) -> String {
         let units: [(String, UInt64)] = [("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)]
         for (unit, shift) in units where bytes >> shift > 0 {
@@ -31,7 +31,7 @@ package enum ByteSize {
         return "\(bytes) bytes"
     }
 
-    /// For settings: "64MiB", in the largest binary unit that gives an integer.
+    /// Formats a size as a setting, such as "64MiB", in the largest binary unit that gives an integer.
     package static func setting(bytes: UInt64) -> String {
         for (suffix, factor) in self.units.prefix(5).reversed() where bytes > 0 && bytes % factor == 0 {
             return "\(bytes / factor)\(suffix)"
@@ -42,7 +42,7 @@ package enum ByteSize {
 
 /// Durations as text: "500ms".
 package enum DurationText {
-    /// In milliseconds.
+    /// The units of durations, each with its length in milliseconds.
     private static let units: [(suffix: String, factor: UInt64)] = [
         ("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000),
     ]
@@ -54,7 +54,7 @@ package enum DurationText {
         text.product(of: self.units).flatMap { Int64(exactly: $0) }.map { .milliseconds($0) }
     }
 
-    /// For output, in seconds with three significant digits: "0.412 s", "0.0061 s", "12.3 s".
+    /// Formats a duration for output, in seconds with three significant digits: "0.412 s", "0.0061 s", "12.3 s".
     package static func text(_ duration: Duration) -> String {
         let microseconds = UInt64(max(0, duration / .microseconds(1)))
         var unit: UInt64 = 1
@@ -66,12 +66,12 @@ package enum DurationText {
         return "\(whole).\(fraction) s"
     }
 
-    /// For ages and estimates, rounded down: "40 s", "12 min", "30 h".
+    /// Formats an age or an estimate, rounded down: "40 s", "12 min", "30 h".
     package static func rough(seconds: UInt64) -> String {
         seconds < 120 ? "\(seconds) s" : seconds < 7_200 ? "\(seconds / 60) min" : "\(seconds / 3_600) h"
     }
 
-    /// For settings: "500ms", in the largest unit that gives an integer.
+    /// Formats a duration as a setting, such as "500ms", in the largest unit that gives an integer.
     package static func setting(_ duration: Duration) -> String {
         let milliseconds = UInt64(duration / .milliseconds(1))
         for (suffix, factor) in self.units.reversed() where milliseconds > 0 && milliseconds % factor == 0 {
@@ -82,7 +82,9 @@ package enum DurationText {
 }
 
 extension String {
-    /// An integer times the factor of its unit; blanks are ignored.
+    /// Parses an integer with a unit, and multiplies it by the unit's factor.
+    ///
+    /// Blanks are ignored.
     ///
     /// - Returns: nil if the text has another form or the product exceeds 64 bits.
     fileprivate func product(of units: [(suffix: String, factor: UInt64)]) -> UInt64? {

@@ -5,9 +5,9 @@ extension CommandConfiguration {
     /// The line of a help page that precedes its examples.
     package static let examplesTitle = "EXAMPLES:"
 
-    /// A command that does something.
+    /// Configures a command that has no subcommands, and ends its help page with examples.
     ///
-    /// `example` has the arguments that follow `triolet`, and may have several lines.
+    /// `example` has the arguments that follow `triolet`, one example per line.
     package init(
         commandName: String,
         abstract: String,
@@ -26,7 +26,9 @@ extension CommandConfiguration {
         self.add(examples: example.split(separator: "\n").map(String.init))
     }
 
-    /// A noun, whose page shows one example of each of its first verbs.
+    /// Configures a noun, which is a command with verbs as subcommands.
+    ///
+    /// The noun's help page shows one example for each of its first verbs.
     package init(
         commandName: String,
         abstract: String,

@@ -1,16 +1,19 @@
 package import ArgumentParser
 
-/// Resolves the first words of a command line, `NOUN VERB`, to the names that the commands have.
+/// Replaces synonyms in the first words of a command line, `NOUN VERB`, by the real names of the commands.
 ///
-/// A synonym counts only where the noun has no verb of that name, so it never changes what a verb means.
-/// Source: docs/reference/cli.md, "Verbs".
+/// A synonym counts only where the noun has no verb of that name, so a synonym never changes what a verb means. Source:
+/// docs/reference/cli.md, "Verbs".
 package struct CommandGrammar {
     /// A command line with the real names of its commands.
     package struct Resolution: Equatable {
         package var arguments: [String]
-        /// Set if a word is no verb of its noun, and is taken for an argument of the default verb.
+        /// A hint that names the nearest verb.
         ///
-        /// The program prints this suggestion only if the command then fails.
+        /// It is set if a word is not a verb of its noun, and is therefore passed to the noun's default verb as an
+        /// argument.
+        ///
+        /// The program prints the hint only if the command then fails.
         package var suggestion: String?
     }
 
@@ -27,17 +30,22 @@ package struct CommandGrammar {
     private let root: any ParsableCommand.Type
     private let phrases: [(old: [String], new: [String])]
 
-    /// `phrases` replace the first words of a command line, such as those of an earlier release; the first match
-    /// counts.
+    /// Creates the grammar of a tree of commands.
+    ///
+    /// Each of `phrases` replaces the first words of a command line, such as a command's name in an earlier release;
+    /// the first match counts.
     package init(of root: any ParsableCommand.Type, phrases: [(old: [String], new: [String])]) {
         self.root = root
         self.phrases = phrases
     }
 
-    /// - Throws: a failure of the kind `usage` for an unknown noun or verb, with the nearest valid one.
+    /// Returns the command line with synonyms and old phrases replaced.
+    ///
+    /// - Throws: a failure of the kind `usage` for an unknown noun or verb; the message suggests the nearest valid
+    ///   word.
     package func resolve(_ given: [String]) throws(Failure) -> Resolution {
         var arguments = given
-        // ArgumentParser has the command `help NOUN VERB`.
+        // ArgumentParser offers `help NOUN VERB`, so a leading `help` is skipped.
         let start = arguments.first == "help" ? 1 : 0
         if let (old, new) = self.phrases.first(where: { arguments[start...].starts(with: $0.old) }) {
             arguments.replaceSubrange(start..<start + old.count, with: new)
@@ -65,7 +73,7 @@ package struct CommandGrammar {
         return Resolution(arguments: arguments)
     }
 
-    /// The word, and its singular and plural.
+    /// Returns the spellings under which a noun is looked up: the word itself, its singular and its plural.
     private static func nouns(for word: String) -> [String] {
         [
             word,
@@ -74,7 +82,8 @@ package struct CommandGrammar {
     }
 
     private static func verbs(for word: String, among verbs: [CommandConfiguration]) -> [String] {
-        // `group remove` takes members out, and `group delete` ends the group, so `rm` could mean either.
+        // A noun may have two verbs that fit a synonym. `group remove` removes members and `group delete` deletes the
+        // group, so `group rm` is refused.
         let isAmbiguous =
             ["rm", "del"].contains(word)
             && ["delete", "remove"].allSatisfy { name in verbs.contains { $0.answers(to: name) } }

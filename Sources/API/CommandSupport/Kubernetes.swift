@@ -2,7 +2,9 @@ import Foundation
 
 /// What differs for a node in a pod of Kubernetes.
 package enum Kubernetes {
-    /// Whether this process runs in a pod; messages then name the cures of Kubernetes.
+    /// Whether this process runs in a pod.
+    ///
+    /// Error messages then suggest remedies that fit Kubernetes.
     package static let isPresent = ProcessInfo.processInfo.environment["KUBERNETES_SERVICE_HOST"] != nil
 
     /// Whether a variable is one that Kubernetes sets for each Service, such as `TRIOLET_PORT`.

@@ -1,6 +1,6 @@
 /// Suggests a valid name for a misspelled one.
 package enum NearestName {
-    /// The nearest of `names`; nil if more than a third of the characters differ.
+    /// Returns the name among `names` that is most like `name`; nil if more than a third of the characters differ.
     package static func of(_ name: String, among names: [String]) -> String? {
         let scored = names.map { (name: $0, distance: self.distance(name, $0)) }
         guard let best = scored.min(by: { ($0.distance, $0.name) < ($1.distance, $1.name) }) else { return nil }

@@ -1,18 +1,26 @@
 package import ArgumentParser
 
-/// A noun whose entries have names. All such nouns share the verbs `list`, `show` and `delete` of this file.
+/// A command, such as `user`, that manages named entries.
+///
+/// All such commands share the verbs `list`, `show` and `delete`, which this file defines.
 package protocol NounCommand: AsyncParsableCommand {
     associatedtype Entry: Encodable
 
     /// The name of the command, its plural, and the name of an entry in examples.
     static var noun: (singular: String, plural: String, example: String) { get }
-    /// What a deletion does, after the word "this".
+    /// Describes the consequence of a deletion.
+    ///
+    /// The text continues a sentence that begins with the word "this".
     static var loss: String { get }
-    /// Whether each deletion needs `--yes`; otherwise only one for which the node names a loss does.
+    /// Whether every deletion needs `--yes`.
+    ///
+    /// If false, `--yes` is needed only when the node reports that something would be lost.
     static var confirmsEachDeletion: Bool { get }
     static var columns: [String] { get }
 
-    /// All entries, each with one cell for each column; the first cell is its name.
+    /// Fetches all entries, each with its row of the table for `list`.
+    ///
+    /// The first cell of a row is the entry's name.
     static func rows(at port: AdminOption) async throws -> [(entry: Entry, cells: [String])]
     static func delete(_ name: String, isConfirmed: Bool, at port: AdminOption) async throws
 }
@@ -85,7 +93,7 @@ package struct DeleteEntry<Noun: NounCommand>: AsyncParsableCommand {
 }
 
 extension AdminOptions {
-    /// Prints `user alice: disabled`.
+    /// Prints the result of a command on one entry, such as `user alice: disabled`.
     package func report(_ result: String, of noun: String, named name: String) throws {
         try self.print([noun: name, "result": result], ["\(noun) \(name): \(result)"])
     }

@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import Platform
 
-/// Translates errors of libraries for operators.
+/// Turns the errors of libraries into messages that operators understand.
 package enum PlainError {
     package static func text(_ error: any Error) -> String {
         switch error {

@@ -2,10 +2,14 @@
 package enum ProductVersion {
     package static let text = "0.3.0"
 
-    /// Scripts recognize an unoptimized program by the first word of this line.
+    /// The warning that a debug build prints.
+    ///
+    /// Scripts recognize such a build by the first word of this line.
     package static let unoptimizedWarning = "unoptimized build: slow, and not for real data"
 
-    /// Whether this is a release build, the only kind that evaluates no assertion.
+    /// Whether this is a release build.
+    ///
+    /// Only release builds skip assertions, which is how they are recognized.
     package static var isOptimized: Bool { !_isDebugAssertConfiguration() }
 
     /// Writes one line to standard error, unless this is a release build.

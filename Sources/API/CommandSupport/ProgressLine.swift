@@ -3,7 +3,9 @@ import Glibc
 import Platform
 import Synchronization
 
-/// A progress bar on standard error; shown only on a terminal, and only after a second.
+/// A progress bar on standard error.
+///
+/// The bar is shown only on a terminal, and only once the work has taken a second.
 package final class ProgressLine: Sendable {
     private static let width = 20
 
@@ -13,7 +15,7 @@ package final class ProgressLine: Sendable {
 
     package init() {}
 
-    /// "[#####---------------]  25 %"; `fraction` is from 0 to 1.
+    /// Formats a `fraction` from 0 to 1 as a bar: "[#####---------------] 25 %".
     package static func bar(_ fraction: Double) -> String {
         let fraction = min(1, max(0, fraction))
         let filled = Int(fraction * Double(Self.width))
@@ -30,11 +32,13 @@ package final class ProgressLine: Sendable {
             shown = now
             return true
         }
-        // Without wrapping, a long line is cut instead of scrolling.
+        // The escape sequences turn off line wrapping, so the terminal cuts a long line instead of scrolling.
         if isDue { Self.write("\r\u{1B}[K\u{1B}[?7l\(text())\u{1B}[?7h") }
     }
 
-    /// Removes the line, before other output.
+    /// Erases the progress line.
+    ///
+    /// Callers do this before they print anything else.
     package func clear() {
         if self.shown.withLock({ $0.take() }) != nil { Self.write("\r\u{1B}[K") }
     }

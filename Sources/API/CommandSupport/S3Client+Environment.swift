@@ -11,11 +11,12 @@ extension S3Client {
     )
     private static let cure = "for a local cluster: eval \"$(triolet env)\""
 
-    /// A client with the key and the endpoint that the AWS CLI would use.
+    /// Creates a client with the access key and the endpoint that the AWS CLI would use; returns nil if neither is
+    /// configured.
     ///
-    /// Options take precedence over variables, and those over the profile; only the key of a `profile` that is given
-    /// here precedes that of the variables. With HTTPS the certificates of `AWS_CA_BUNDLE` are trusted, or else those
-    /// of the system. With neither an endpoint nor a key, the result is nil.
+    /// Options take precedence over environment variables, and variables over the profile. The exception is an explicit
+    /// `profile`, whose key takes precedence over the key in the variables. With HTTPS the client trusts the
+    /// certificates in `AWS_CA_BUNDLE`, or else the system's certificates.
     init?(
         endpoint: String?,
         profile given: String?,
@@ -31,7 +32,8 @@ extension S3Client {
         }
         guard let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") ?? profile?["endpoint_url"]
         else {
-            // A user who has any key means another store, even if this program cannot read the key.
+            // A user who has configured any key wants a store other than the trial cluster, even if this program cannot
+            // read that key.
             let hasKey =
                 profileName != nil || profile?.hasCredentials == true
                 || variable(

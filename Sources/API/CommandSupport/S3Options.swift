@@ -20,7 +20,9 @@ package struct S3Options: ParsableArguments {
 
     package init() {}
 
-    /// A session with the configured key and endpoint, or one with the trial cluster.
+    /// Opens a session with the configured key and endpoint.
+    ///
+    /// If neither is configured, the session is with the trial cluster.
     package func session() throws(Failure) -> S3Session {
         guard let client = try S3Client(endpoint: self.endpoint, profile: self.profile) else {
             guard let trial = try CommandContext.localNodes?.trialSession() else { throw S3Client.noEndpoint }

@@ -1,7 +1,8 @@
 package import S3Client
 import Synchronization
 
-/// The client of a command that may outlast a node of the trial cluster, or a temporary key.
+/// Holds the S3 client of a long command, and replaces the client when a node of the trial cluster stops or a temporary
+/// key expires.
 package final class S3Session: Sendable {
     /// Whether the server is known to have been running when the session began.
     package let wasReachable: Bool

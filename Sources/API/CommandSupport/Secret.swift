@@ -23,7 +23,7 @@ package enum SecretFile {
         }
     }
 
-    /// The first line without surrounding blanks.
+    /// Reads the first line of a file, without surrounding blanks.
     ///
     /// - Throws: if the file cannot be read, is empty, or is readable by all users.
     package static func read(_ path: String) throws(Refused) -> Secret {
@@ -34,7 +34,7 @@ package enum SecretFile {
         return Secret(secret)
     }
 
-    /// The whole file.
+    /// Reads the whole text of a file.
     ///
     /// - Throws: if the file cannot be read, or is readable by all users.
     package static func wholeText(_ path: String) throws(Refused) -> String {
@@ -64,7 +64,9 @@ package enum SecretFile {
         guard created else { throw Refused(description: "cannot create \(path) (is its folder writable, with space?)") }
     }
 
-    /// `count` letters and digits from the system's random number generator, 5.95 bits each.
+    /// Generates a secret of `count` letters and digits with the system's random number generator.
+    ///
+    /// Each character has 5.95 bits of entropy.
     package static func random(_ count: Int) -> Secret {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
         var generator = SystemRandomNumberGenerator()
@@ -73,7 +75,7 @@ package enum SecretFile {
 }
 
 extension AccessKey {
-    /// "TRIO" and 16 random capital letters and digits.
+    /// Generates an access key id: "TRIO" and 16 random capital letters and digits.
     package static func randomID() -> String {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567")
         var generator = SystemRandomNumberGenerator()

@@ -28,10 +28,12 @@ package struct SocketName: Hashable, Sendable, CustomStringConvertible {
         self.host.contains(":") ? "[\(self.host)]:\(self.port)" : "\(self.host):\(self.port)"
     }
 
-    /// Whether it stands for all interfaces; such an address can be bound, not connected to.
+    /// Whether the host stands for all interfaces.
+    ///
+    /// A server can bind such an address, but a client cannot connect to it.
     package var isWildcard: Bool { self.host == "0.0.0.0" || self.host == "::" }
 
-    /// Whether it always refers to this machine.
+    /// Whether the host is a loopback name or address, which always refers to this machine.
     package var isLoopback: Bool {
         self.host == "localhost" || self.host == "::1"
             || (self.host.hasPrefix("127.") && self.host.allSatisfy { $0.isNumber || $0 == "." })

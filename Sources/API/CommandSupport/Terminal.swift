@@ -21,7 +21,7 @@ package enum Terminal {
     package static func printable(_ text: String) -> String {
         let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
             switch scalar.value {
-            // C0 and C1 controls, separators of lines, and controls of the direction of text.
+            // These ranges are the C0 and C1 controls, the line separators, and the controls of text direction.
             case 0..<0x20, 0x7F...0x9F, 0x2028...0x202E, 0x061C, 0x200E, 0x200F, 0x2066...0x2069:
                 "?"
             default: scalar

@@ -1,6 +1,8 @@
 /// Aligns cells in columns.
 package enum TextTable {
-    /// All rows have as many cells as the first; lines have no trailing blanks.
+    /// Formats rows as aligned lines without trailing blanks.
+    ///
+    /// All rows must have as many cells as the first row.
     package static func lines(_ rows: [[String]]) -> [String] {
         guard let first = rows.first else { return [] }
         let widths = first.indices.map { column in rows.map { $0[column].count }.max() ?? 0 }

@@ -249,7 +249,7 @@ struct ConsoleEndpoints: Sendable {
 
     // MARK: Links
 
-    /// A presigned URL; its rights are checked when it is used.
+    /// A presigned URL; its permissions are checked when it is used.
     private func shareLink(_ request: AdminRequest, session: Session) async throws -> Link {
         try session.checkConfirmed()
         let body = try await request.decode(LinkRequest.self, bytesMax: 16 << 10)

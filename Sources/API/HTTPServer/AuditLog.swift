@@ -54,7 +54,7 @@ package struct AuditEvent: Sendable {
 ///
 /// Source: docs/operate/audit.md.
 package final class AuditLog: Sendable {
-    /// The refusals of one actor in a minute, so that a key without rights cannot fill a disk.
+    /// The refusals of one actor in a minute, so that a key without permissions cannot fill a disk.
     private static let refusalsMax = 100
     /// The same for all actors that have proven who they are: a public issuer has millions.
     private static let allRefusalsMax = 1_000

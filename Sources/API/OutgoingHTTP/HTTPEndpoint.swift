@@ -38,15 +38,15 @@ package struct HTTPEndpoint: Sendable {
 
     package init(_ origin: HTTPOrigin) { self.origin = origin }
 
-    /// Selects HTTPS, verified by the authorities in a PEM text, or by those of the system.
+    /// Selects HTTPS, verified by the CA certificates in a PEM text, or by those of the system.
     ///
     /// - Throws: if the text has no certificate.
-    package mutating func useTLS(trusting authorities: [UInt8]?) throws {
+    package mutating func useTLS(trusting caCertificates: [UInt8]?) throws {
         var tls = TLSConfiguration.makeClientConfiguration()
         tls.minimumTLSVersion = .tlsv12
-        if let authorities {
-            guard !authorities.isEmpty else { throw NIOSSLError.failedToLoadCertificate }
-            tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authorities))
+        if let caCertificates {
+            guard !caCertificates.isEmpty else { throw NIOSSLError.failedToLoadCertificate }
+            tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(caCertificates))
         }
         self.tls = tls
     }

@@ -43,13 +43,13 @@ package struct ServerURL: Hashable, Sendable {
 }
 
 extension HTTPEndpoint {
-    /// A server that an administrator has named; empty `authorities` stand for those of the system.
-    package init(pooledTo url: ServerURL, authorities: String, idleTimeout: TimeAmount) throws {
+    /// A server that an administrator has named; empty `caCertificates` stand for those of the system.
+    package init(pooledTo url: ServerURL, caCertificates: String, idleTimeout: TimeAmount) throws {
         self.init(HTTPOrigin(host: url.host, port: url.port))
         self.idleTimeout = idleTimeout
         self.reusesConnections = true
         if url.isSecure {
-            try self.useTLS(trusting: authorities.isEmpty ? nil : Array(authorities.utf8))
+            try self.useTLS(trusting: caCertificates.isEmpty ? nil : Array(caCertificates.utf8))
         }
     }
 }

@@ -10,10 +10,10 @@ package import StoreModel
 package struct MultipartUpload: Sendable {
     /// A stored part.
     package struct Part: Sendable {
-        /// From 1 to 10,000.
+        /// The part number, from 1 to 10,000.
         package let number: Int
         let etag: String
-        /// Nil unless the upload has a checksum algorithm.
+        /// The part's checksum; nil unless the upload has a checksum algorithm.
         let checksum: Checksum?
 
         package init(_ number: Int, etag: String, checksum: Checksum? = nil) {

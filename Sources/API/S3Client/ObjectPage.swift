@@ -4,11 +4,11 @@ package import S3Protocol
 package struct ObjectPage {
     /// A bucket, a folder or an object; its JSON is a line of `triolet ls --json`.
     package struct Entry: Encodable {
-        /// The whole key or prefix, or the name of a bucket.
+        /// The whole key of an object, the whole prefix of a folder, or the name of a bucket.
         package let name: String
-        /// In bytes; nil unless it is an object.
+        /// The size of an object in bytes; nil for a bucket or a folder.
         package var size: UInt64?
-        /// In ISO 8601; nil for a folder.
+        /// The time of the last change in ISO 8601; nil for a folder.
         package var modified: String?
 
         package init(name: String, size: UInt64? = nil, modified: String? = nil) {

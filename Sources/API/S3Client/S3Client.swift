@@ -12,7 +12,9 @@ package struct S3Client: Sendable {
     private let signer: RequestSigner
     private let now: @Sendable () -> CalendarTime
 
-    /// `now` returns the time to sign; servers reject one that is off by 15 minutes.
+    /// Creates a client.
+    ///
+    /// `now` returns the time for signatures; servers reject a time that is off by 15 minutes.
     package init(_ origin: HTTPOrigin, signer: RequestSigner, now: @escaping @Sendable () -> CalendarTime) {
         self.origin = origin
         self.http = HTTPEndpoint(origin)
@@ -22,7 +24,7 @@ package struct S3Client: Sendable {
 
     /// Sends any request whose body and response fit into memory.
     ///
-    /// Throws an error that follows the status 200, too.
+    /// The function also throws if a response has the status 200 but an error in its body.
     package func send(_ request: S3Request) async throws -> S3Response {
         let answer = try await self.send(
             request.method,
@@ -61,9 +63,9 @@ package struct S3Client: Sendable {
 
     // MARK: Objects
 
-    /// Stores `count` bytes, which `body` returns part by part.
+    /// Stores an object of `count` bytes, which `body` returns piece by piece.
     ///
-    /// With the body's SHA-256, if it is known, the server verifies what it receives.
+    /// If the caller passes the body's SHA-256, the server verifies the bytes that it receives.
     @discardableResult
     package func put(
         _ key: String,
@@ -103,9 +105,9 @@ package struct S3Client: Sendable {
         try await self.simple("DELETE", self.target(bucket, key))
     }
 
-    /// Copies on the server.
+    /// Copies an object on the server.
     ///
-    /// Throws an error that follows the status 200, too.
+    /// The function also throws if the response has the status 200 but an error in its body.
     @discardableResult
     package func copy(
         _ source: String,
@@ -124,7 +126,7 @@ package struct S3Client: Sendable {
         return answer
     }
 
-    /// One page of keys.
+    /// Lists one page of a bucket's keys.
     package func list(
         _ bucket: String,
         prefix: String = "",

@@ -5,13 +5,13 @@ package import S3Protocol
 package struct S3Request: Sendable {
     package var method: String
     package var bucket: String
-    /// Nil for the bucket itself.
+    /// The object's key; nil for a request on the bucket itself.
     package var key: String?
     package var query: [(String, String)] = []
     package var headers: [HeaderField] = []
-    /// Nil for none.
+    /// The request's body; nil if it has none.
     package var body: ByteBuffer?
-    /// The SHA-256 of the body, if the signature is to cover that.
+    /// The SHA-256 of the body; nil if the signature does not cover the body.
     package var bodyHash: [UInt8]?
 
     package init(_ method: String, _ bucket: String, _ key: String? = nil) {

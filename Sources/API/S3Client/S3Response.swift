@@ -4,7 +4,9 @@ package import S3Protocol
 /// A successful response.
 package struct S3Response: Sendable {
     package let status: Int
-    /// The body, if it was small; empty for an object.
+    /// The body of a small response, such as an XML document.
+    ///
+    /// It is empty for the download of an object.
     package let text: String
     private let headers: HTTPHeaders
 
@@ -14,10 +16,12 @@ package struct S3Response: Sendable {
         self.headers = head.headers
     }
 
-    /// The value of a header; its name in any case.
+    /// The value of a header; the name is not case-sensitive.
     package subscript(header name: String) -> String? { self.headers.first(name: name) }
 
-    /// Without quotes: from the header, or from the body of a copy.
+    /// The ETag without quotes.
+    ///
+    /// It is taken from the header, or for a copy from the body.
     package var etag: String? {
         (self[header: "ETag"] ?? (try? self.document())?["ETag"]).map {
             $0.filter { $0 != "\"" }
@@ -36,7 +40,7 @@ package struct S3Response: Sendable {
 /// An error response of an S3 server.
 package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
     package let status: Int
-    /// Empty if the response has none, as to a HEAD.
+    /// The S3 error code; empty if the response has no body, as the response to a HEAD.
     package let code: String
     package let message: String
     package let requestID: String
@@ -56,7 +60,9 @@ package struct S3Failure: Error, Hashable, Sendable, CustomStringConvertible {
         self.init(status: status, code: "MalformedXML", message: "The response is not valid XML.")
     }
 
-    /// Nil if the text has no error; an error that cannot be parsed is still an error.
+    /// Reads the error from a response body; returns nil if the body contains none.
+    ///
+    /// An `<Error>` that cannot be parsed still counts as an error.
     init?(status: Int, text: String) {
         guard text.contains("<Error") else { return nil }
         guard let root = XMLNode(response: text) else {

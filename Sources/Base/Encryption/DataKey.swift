@@ -17,7 +17,7 @@ package struct DataKey: Sendable {
         bytes > 0 ? Extent(key: self.wrapped, length: bytes) : nil
     }
 
-    /// Encrypts the stored bytes of a plain chunk that begins at this offset of the body.
+    /// Encrypts the stored bytes of an unencrypted chunk that begins at this offset of the body.
     package func encrypt(_ chunk: StoredChunk, at offset: UInt64) -> StoredChunk {
         let first = offset / UInt64(Limit.blockBytes)
         let encrypted = chunk.whole.transformed { index, entry, contentBytes, stored in
@@ -32,7 +32,7 @@ package struct DataKey: Sendable {
 
     /// The content of encrypted blocks, the first of which has the byte at this offset of the body.
     ///
-    /// - Throws: ``BlockError/notAuthentic(block:)``, also for a plain block.
+    /// - Throws: ``BlockError/notAuthentic(block:)``, also for an unencrypted block.
     package func content(of slice: ChunkSlice, at offset: UInt64) throws(BlockError) -> ByteBuffer {
         let first = offset / UInt64(Limit.blockBytes)
         return try slice.content { index, entry, contentBytes, stored, target in

@@ -46,7 +46,7 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     /// Before and after a relay stores a chunk, before the coordinator asks for a pull from it, and before it serves
     /// that pull.
     case relay
-    /// Before a request reads the rows of a bucket that it has found in a live move.
+    /// Before a request reads the rows of a bucket that it has found in a live import.
     case readThrough
     /// Between the steps of a batch of moves or of holes, and before a scan, the scrub or a repair round stores its
     /// position.

@@ -85,16 +85,16 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
 
     // Imports.
     case deletionNotRemembered = "a deletion during a move leaves a tombstone (UP-1)"
-    case importIgnoresOrigin = "an import commits whatever has happened during its download (UP-2)"
+    case importIgnoresState = "an import commits whatever has happened during its download (UP-2)"
     case importTrustsLength = "an import commits a body that has ended early (UP-5)"
-    case conditionIgnoresSource = "a condition in a live move sees only what has arrived (UP-3)"
+    case conditionIgnoresSource = "a condition in a live import sees only what has arrived (UP-3)"
     case outageCountsAsAbsence = "a key is absent while the source does not answer (UP-4)"
     case missTrustsOldBucket = "a miss asks the source without reading the bucket again (UP-4)"
     case listSurvivesOutage = "a list has only our keys while the source does not answer (UP-6)"
     case listPassesSourcePage = "a merged page goes beyond the end of the source's page (UP-6)"
     case deletionsForgottenEarly = "a finish forgets deletions before it cuts the link (UP-7)"
     case finishWithoutAllNodes = "a finish forgets deletions while a node is absent (UP-7)"
-    case renameDuringLiveMove = "a rename is allowed, and sees only what has arrived (UP-8)"
+    case renameDuringLiveImport = "a rename is allowed, and sees only what has arrived (UP-8)"
     case importTrustsList = "a finish deletes the keys that the source's list lacks (UP-9)"
 
     // Object lock.
@@ -130,7 +130,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case fenceLostByRestart = "a node forgets the fences of buckets when it restarts (B1)"
     case joinedWithoutFences = "a node that joins a partition accepts writes before it has the fences (B4)"
 
-    // Coded content and further disks.
+    // Coded content and data disks.
     case stripeWithoutSpare = "a stripe is acknowledged as soon as it is readable (E12)"
     case handoffDroppedBeforeParity = "a handoff is deleted before its stripe is complete (E16)"
     case stripesNotMigrated = "a layout change moves no stripes (E17)"
@@ -142,7 +142,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case codedSourcePulled = "the replicas of a copy pull coded chunks (E36)"
     case stripeOnOneDisk = "a node puts two chunks of a stripe on one disk (E29)"
     case lostDiskCounted = "a node reports the chunks of a failed disk (E30)"
-    case redoLogOnDataDisk = "a further disk has the only copy of an accept (E33)"
+    case redoLogOnDataDisk = "a data disk has the only copy of an accept (E33)"
 
     // What may fail, and what stays readable.
     case partsNotRepaired = "repair leaves out the parts of open uploads (F1)"
@@ -253,13 +253,13 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case staleBucketDiscardsEvents = "events are discarded because a cached bucket lacks their subscriber"
     case eventsDroppedAtTheBound = "events are acknowledged although the dead letters have no room"
     case unsentVersionExpires = "a lifecycle rule removes a version that waits for its target"
-    case acknowledgementIgnoresChange = "a sender removes a note although its key has changed"
+    case acknowledgementIgnoresChange = "a sender removes a pending replication although its key has changed"
     case replicaSentUnconditionally = "a replica replaces whatever its target has by then"
-    case firstCopyWithoutBarrier = "the first copy begins while writes without a note are in flight"
+    case initialSyncWithoutBarrier = "the initial sync begins while writes without a pending replication are in flight"
     case replicaSentOn = "a replica is stored without its mark, and so is replicated again"
     case unmarkedObjectReplaced = "replication takes a client's object at the target for a replica"
     case destructionPassedOn = "the destruction of a version counts as a deletion"
-    case comparisonRestoresOldVersion = "a comparison replaces a version that was destroyed here"
+    case resyncRestoresOldVersion = "a comparison replaces a version that was destroyed here"
     case deletionOvertakesWrites = "a deletion is sent before the earlier writes of other keys"
     case unsentWriteLeavesNoGap = "a write that is deleted before it is sent holds no deletion"
     case deletionOvertakesFailure = "a deletion is sent although an earlier write is refused"
@@ -273,7 +273,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case roundSendsNewerChange = "a round sends a change that is newer than its snapshot"
     case arrivalNotConfirmed = "a round trusts a deletion that a late request may have undone"
     case roundIgnoresFailedKey = "a round ends with a point although a key is refused"
-    case restingIgnoresNotes = "a point is renewed although the bucket has changed"
+    case restingIgnoresPending = "a point is renewed although the bucket has changed"
     case destructionNotMirrored = "a target with points keeps an object that was destroyed here"
     case stuckRoundKept = "a round that cannot end holds all later changes"
     case extraKeysStay = "a comparison leaves keys that only the target has"

@@ -11,7 +11,7 @@ package protocol ChunkedContent: Sendable {
     /// The chunks of the content.
     func segments() async throws(ClusterError) -> [SegmentRun]
 
-    /// How the segments are encrypted; nil if they are plain.
+    /// How the segments are encrypted; nil if they are unencrypted.
     func encryption(of segments: [SegmentRun]) async throws(ClusterError) -> EncryptedContent?
     /// Replaces `dataUnavailable` if the content was deleted meanwhile; returns other errors unchanged.
     func explain(_ error: ClusterError) async -> ClusterError

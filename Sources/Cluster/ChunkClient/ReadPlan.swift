@@ -15,18 +15,18 @@ package struct EncryptedContent: Sendable {
     }
 }
 
-/// Divides a range of plain or encrypted content into reads of blocks; pure.
+/// Divides a range of unencrypted or encrypted content into reads of blocks; pure.
 package struct ReadPlan: Sendable {
     /// Consecutive blocks of one chunk.
     package struct Step: Sendable {
         fileprivate let read: BlockRangePlan.Step
-        /// Nil for plain blocks.
+        /// Nil for unencrypted blocks.
         fileprivate var encryption: (key: ContentKey, dataKey: WrappedBytes, bodyOffset: UInt64)?
 
         package var chunk: ChunkName { self.read.chunk }
         package var blocks: Range<Int> { self.read.blocks }
 
-        /// Reads all blocks of a plain chunk that has this many bytes of content.
+        /// Reads all blocks of an unencrypted chunk that has this many bytes of content.
         init(_ chunk: ChunkName, bytes: Int) {
             let blocks = 0..<ChunkHeader.blockCount(contentBytes: bytes)
             self.read = BlockRangePlan.Step(chunk: chunk, blocks: blocks, part: 0..<bytes)

@@ -135,7 +135,7 @@ package final class ChangeReceiver: ChangeHandler {
         // Only changes of objects are forwarded.
         guard case .object = request.key else { throw RecordError.invalid("register") }
         var context = WriteContext(generation: request.generation, closed: request.closed)
-        if request.marksOrigin { context.origins = .marked }
+        if request.marksImportState { context.importStates = .marked }
         context.feed = try request.feed.map(FeedContext.init(decoding:))
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.forwardedChangeHasNoEvent) { context.feed = nil }

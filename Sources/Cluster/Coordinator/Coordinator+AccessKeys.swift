@@ -8,7 +8,7 @@ package import StoreModel
 
 /// Access keys and identities are one register of the cluster.
 extension Coordinator {
-    /// The record with plain secrets, as it was at some instant during the call.
+    /// The record with secrets in clear text, as it was at some instant during the call.
     package func accessKeys() async throws(ClusterError) -> AccessKeysRecord {
         let body = try await self.metadata.read(.accessKeys).body
         var record = try self.metadata.records.decoding(.accessKeys) {

@@ -10,7 +10,7 @@ package import StoreModel
 /// The content of a version that is restored.
 package enum RestoredContent: Sendable {
     case body(any BodySource)
-    /// The version's own inline content, plain or encrypted.
+    /// The version's own inline content, unencrypted or encrypted.
     case inline([UInt8])
     /// That of a version which was restored before, by reference.
     case shared(Version)

@@ -24,7 +24,7 @@ extension ManifestStore {
         return segments
     }
 
-    /// The extents of an encrypted version with these segments; empty for a plain one.
+    /// The extents of an encrypted version with these segments; empty for an unencrypted one.
     ///
     /// - Throws: as ``segments(of:)``.
     package func extents(of version: Version, in segments: [SegmentRun]) async throws(ClusterError) -> [Extent] {

@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// Checks the access list that a new object inherits against the present settings of its bucket.
+/// Checks the ACL that a new object inherits against the present settings of its bucket.
 ///
 /// It is called before anything is written, and its errors fail the write.
-package typealias AccessCheck = @Sendable (AccessList, BucketSettings) throws(ClusterError) -> Void
+package typealias AccessCheck = @Sendable (ACL, BucketSettings) throws(ClusterError) -> Void

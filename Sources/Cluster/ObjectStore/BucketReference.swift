@@ -10,15 +10,15 @@ package struct BucketReference: Hashable, Sendable, CustomStringConvertible, Buc
     package let name: BucketName
     /// Nil accepts any bucket of that name.
     private let id: BucketID?
-    private let rights: (any RevocableRights)?
+    private let permissions: (any RevocablePermissions)?
     /// The `Epoch.ticket` of a request of the bucket's source; 0 for all others (rule POINT-2).
     package var ticket: UInt64 = 0
 
-    /// `id` is nil only for a new bucket, or for a caller with the rights to all buckets.
-    package init(_ name: BucketName, id: BucketID?, rights: (any RevocableRights)? = nil) {
+    /// `id` is nil only for a new bucket, or for a caller with the permissions to all buckets.
+    package init(_ name: BucketName, id: BucketID?, permissions: (any RevocablePermissions)? = nil) {
         self.name = name
         self.id = id
-        self.rights = rights
+        self.permissions = permissions
     }
 
     package var reference: BucketReference { self }
@@ -27,10 +27,10 @@ package struct BucketReference: Hashable, Sendable, CustomStringConvertible, Buc
     /// Whether the operation may act on the bucket that has its name and this id.
     package func matches(_ id: BucketID) -> Bool { self.id == nil || self.id == id }
 
-    /// Confirms the rights of the operation; the store calls this directly before each change.
+    /// Confirms the permissions of the operation; the store calls this directly before each change.
     ///
-    /// - Throws: as ``RevocableRights/confirm()``.
-    package func confirmRights() async throws(ClusterError) { try await self.rights?.confirm() }
+    /// - Throws: as ``RevocablePermissions/confirm()``.
+    package func confirmPermissions() async throws(ClusterError) { try await self.permissions?.confirm() }
 
     package static func == (left: Self, right: Self) -> Bool {
         left.name == right.name && left.id == right.id
@@ -47,8 +47,8 @@ package protocol BucketSelector: Sendable {
     var reference: BucketReference { get }
 }
 
-/// The rights of a request, which may end while it waits.
-package protocol RevocableRights: AnyObject, Sendable {
+/// The permissions of a request, which may end while it waits.
+package protocol RevocablePermissions: AnyObject, Sendable {
     /// Authorizes the request again if it has waited; otherwise it returns without any message.
     ///
     /// - Throws: `notAuthorized`, with the answer for the client as its cause.

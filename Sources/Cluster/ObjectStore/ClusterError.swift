@@ -83,9 +83,9 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case rollbackInProgress
         /// The bucket gets recovery points, so only its source writes: see ``ClusterError/detail``.
         case replicaOnly
-        /// The request would see only those keys of a live move that have arrived.
+        /// The request would see only those keys of a live import that have arrived.
         case bucketMovesLive
-        /// The answer needs the source of a live move, and that has given none. Retry.
+        /// The answer needs the source of a live import, and that has given none. Retry.
         case needsUpstream
         /// The request needs a format that a member does not read yet.
         case olderRelease
@@ -241,7 +241,7 @@ extension ClusterError.Code {
         case .forkInProgress: "the fork is still being filled"
         case .rollbackInProgress: "a rollback restores the key"
         case .replicaOnly: "only its replication changes the bucket"
-        case .bucketMovesLive: "this has to wait for the finish of the bucket's live move"
+        case .bucketMovesLive: "this has to wait for the finish of the bucket's live import"
         case .needsUpstream: "the bucket still moves in from another store"
         case .olderRelease: "a node has not run release 0.3.0 or later yet"
         case .tokenReused: "the client token was used with other parameters"

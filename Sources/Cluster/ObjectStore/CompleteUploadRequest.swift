@@ -22,7 +22,7 @@ package struct CompleteUploadRequest: Sendable {
     package var condition: WriteCondition
     package var token: ClientToken?
     /// Set if replication sends the request; ``condition`` is then its condition.
-    package var replica: ReplicaAttributes?
+    package var replica: RemoteCopyAttributes?
     package var accessCheck: AccessCheck = { _, _ in }
     /// The size that the object must have, in bytes; nil if the client did not send one.
     package var size: UInt64?

@@ -22,8 +22,8 @@ package struct CopyRequest: Sendable {
     package var websiteRedirect: String?
     /// Nil keeps the source's tags.
     package var tags: [Tag]?
-    /// The target's access list; never inherited.
-    package var access = AccessList()
+    /// The target's ACL; never inherited.
+    package var access = ACL()
     /// The target's lock; never inherited.
     package var lock = ObjectLock()
     /// The target's encryption; nil takes the default of the bucket, or that of the cluster.
@@ -41,7 +41,7 @@ package struct CopyRequest: Sendable {
     package var condition: WriteCondition
     package var token: ClientToken?
     /// Set if replication sends the request; ``condition`` is then its condition.
-    package var replica: ReplicaAttributes?
+    package var replica: RemoteCopyAttributes?
     /// Largest source that is copied, in bytes.
     package var sizeMax: UInt64
     /// Checks the source version before anything is written; its errors fail the copy.

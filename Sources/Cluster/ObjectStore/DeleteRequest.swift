@@ -12,7 +12,7 @@ package struct DeleteRequest: Hashable, Sendable {
     package var owner: String
     package var token: ClientToken?
     /// Set if replication sends the request; ``condition`` is then its condition.
-    package var replica: ReplicaAttributes?
+    package var replica: RemoteCopyAttributes?
     /// Whether the sender wants to, and may, delete a version under a GOVERNANCE retention.
     package var bypassesGovernance = false
 

@@ -72,7 +72,7 @@ package protocol ObjectStore: Sendable {
     /// - Returns: the results, in the order of the requests.
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>]
 
-    /// Changes tags, access list or lock of a version; of the newest one for nil.
+    /// Changes tags, ACL or lock of a version; of the newest one for nil.
     ///
     /// `expected` is the version for which the request was authorized.
     ///

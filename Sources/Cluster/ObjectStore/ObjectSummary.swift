@@ -6,7 +6,7 @@ package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
     package let key: ObjectKey
     /// For reads and sources of copies: the ``Snapshot/generation`` of the snapshot that is read.
     package let snapshot: UInt64?
-    /// For the same: whether an object that only the source of a live move has counts as absent.
+    /// For the same: whether an object that only the source of a live import has counts as absent.
     package var skipsUpstream = false
 
     package init(_ bucket: some BucketSelector, _ key: ObjectKey, snapshot: UInt64? = nil) {
@@ -25,7 +25,7 @@ package struct BucketSummary: Hashable, Sendable {
     package let settings: BucketSettings
     /// The visible ones, oldest first.
     package private(set) var snapshots: [Snapshot] = []
-    package private(set) var origin: ForkOrigin?
+    package private(set) var forkSource: ForkSource?
     /// Whether it is a fork that does not have all its objects yet.
     package private(set) var isFilling = false
 
@@ -44,7 +44,7 @@ package struct BucketSummary: Hashable, Sendable {
     package init(_ name: BucketName, _ record: BucketRecord) {
         self.init(name: name, id: record.id, created: record.created, settings: record.settings)
         self.snapshots = record.snapshots.filter(\.isVisible)
-        self.origin = record.origin
+        self.forkSource = record.forkSource
         self.isFilling = record.state == .filling
     }
 }
@@ -64,7 +64,7 @@ package struct ObjectSummary: Hashable, Sendable {
     package var listedMilliseconds: UInt16 = 0
     /// Nil in listings, and if replication does not concern the version.
     package var replicationStatus: ReplicationStatus?
-    package var replica: ReplicaMark?
+    package var replica: RemoteCopyMark?
     package let metadata: ObjectMetadata
     package let checksums: [Checksum]
     /// The parts that it was uploaded in; empty if they are not known.
@@ -72,11 +72,11 @@ package struct ObjectSummary: Hashable, Sendable {
     /// Empty in listings.
     package let tags: [Tag]
     /// Only the owner in listings.
-    package let access: AccessList
+    package let access: ACL
     /// When the rules of the bucket remove it if it stays the current version; nil in listings.
     package let expiry: LifecycleExpiry?
     package let lock: ObjectLock
-    /// The key that encrypts all of the content; nil if any of it is plain.
+    /// The key that encrypts all of the content; nil if any of it is unencrypted.
     package let encryption: WrappedKey?
 
     package init(
@@ -90,7 +90,7 @@ package struct ObjectSummary: Hashable, Sendable {
         checksums: [Checksum],
         parts: [PartRun] = [],
         tags: [Tag] = [],
-        access: AccessList = AccessList(),
+        access: ACL = ACL(),
         expiry: LifecycleExpiry? = nil,
         lock: ObjectLock = ObjectLock(),
         encryption: WrappedKey? = nil

@@ -14,7 +14,7 @@ package struct PutRequest: Sendable {
 
     package var token: ClientToken?
     /// Set if replication sends the request; ``condition`` is then its condition.
-    package var replica: ReplicaAttributes?
+    package var replica: RemoteCopyAttributes?
     /// Nil takes the default of the bucket, or that of the cluster.
     package var encryption: EncryptionRequest?
 

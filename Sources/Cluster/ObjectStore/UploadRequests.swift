@@ -66,7 +66,7 @@ package struct UploadSummary: Hashable, Sendable {
     package let checksum: ChecksumKind?
     /// The canonical id of the user that created it; empty for the root user.
     package let owner: String
-    /// The key that encrypts all its parts; nil for a plain upload.
+    /// The key that encrypts all its parts; nil for an unencrypted upload.
     package var encryption: WrappedKey?
     /// When a lifecycle rule aborts it; only its creation and the list of its parts say that.
     package var abort: LifecycleExpiry?

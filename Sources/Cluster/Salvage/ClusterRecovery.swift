@@ -140,7 +140,7 @@ package final class ClusterRecovery: SalvageTarget {
             settings.pauseReplication(at: self.coordinator.metadata.ballots.now())
             for kind in kinds where record.settings[kind] != nil {
                 // The move has ended with its cluster, so the bucket may be incomplete.
-                if kind == .lifecycle, record.settings.isMovingIn { continue }
+                if kind == .lifecycle, record.settings.isImporting { continue }
                 // The points are not restored, so a promotion cannot need one any more.
                 settings.pointTarget?.promotion?.point = nil
                 try await self.retrying {

@@ -10,11 +10,11 @@ package import Runtime
 package import StoreModel
 import Wire
 
-/// The data directory or a further disk of a node that is not running, or a copy of it.
+/// The data directory or a data disk of a node that is not running, or a copy of it.
 package struct SalvageSource: Sendable {
     /// For reports: its path.
     package let name: String
-    /// Nil for a further disk, and if its database cannot be opened; its chunks still count.
+    /// Nil for a data disk, and if its database cannot be opened; its chunks still count.
     package let rows: OfflineRows?
     package let volumes: OfflineVolumes
 
@@ -42,7 +42,7 @@ package struct Salvage: Sendable {
     package let layout: LayoutRecord?
     /// Sorted by name.
     package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
-    /// With plain secrets; an issuer whose client secret cannot be decrypted has none.
+    /// With secrets in clear text; an issuer whose client secret cannot be decrypted has none.
     package private(set) var accessKeys = AccessKeysRecord()
     /// The remotes and webhooks whose secrets could be decrypted.
     package private(set) var servers = ServersRecord()

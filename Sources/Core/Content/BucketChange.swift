@@ -31,8 +31,8 @@ package enum BucketChange: RegisterChange {
         case set(BucketRecord)
         /// The setting would end object lock, or leave it without versioning.
         case refused
-        /// The bucket would have both versions and a live move.
-        case refusedForMove
+        /// The bucket would have both versions and a live import.
+        case refusedForImport
         /// Recovery points forbid the setting, for this reason.
         case refusedForPoints(String)
         /// The bucket is in another state than the change expects: its record.
@@ -74,7 +74,7 @@ package enum BucketChange: RegisterChange {
             guard record.settings != before else { return .keep(.set(record)) }
             guard record.settings.keepsObjectLock(of: before) else { return .keep(.refused) }
             guard record.settings.versioning == .never || !record.settings.readsThrough else {
-                return .keep(.refusedForMove)
+                return .keep(.refusedForImport)
             }
             if let reason = record.settings.conflictOfPoints {
                 return .keep(.refusedForPoints(reason))

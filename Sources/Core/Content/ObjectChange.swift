@@ -236,7 +236,7 @@ extension ObjectRecord {
     var body: [UInt8]? {
         let isEmpty =
             self.versions.isEmpty && self.garbage.isEmpty && self.pending == nil && self.archive == nil
-            && self.revisions.isEmpty && self.origin == nil && self.outbox.isEmpty && self.replication == nil
+            && self.revisions.isEmpty && self.importState == nil && self.outbox.isEmpty && self.replication == nil
         return isEmpty ? nil : self.encoded
     }
 }

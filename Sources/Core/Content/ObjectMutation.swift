@@ -7,7 +7,7 @@ package struct WriteContext: Sendable {
     package let generation: UInt64
     /// The generation that the newest snapshot closes; 0 if there is none.
     package let closed: UInt64
-    package var origins = Origins.removed
+    package var importStates = ImportStates.removed
     /// Nil if neither a subscription nor replication covers the key.
     package var feed: FeedContext?
 
@@ -18,7 +18,7 @@ package struct WriteContext: Sendable {
 
     package init(of bucket: BucketRecord) {
         self.init(generation: bucket.generation, closed: bucket.closedGeneration)
-        if bucket.settings.isMovingIn { self.origins = .marked }
+        if bucket.settings.isImporting { self.importStates = .marked }
     }
 }
 
@@ -66,10 +66,10 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
             decision = revised
         }
         // 4. Record that a client has changed the key, if an import could undo that.
-        if self.context.concernsOrigin(value) {
+        if self.context.concernsImportState(value) {
             decision = try self.context.mark(decision, of: self.base, after: value)
         }
-        // 5. Add its events and its note for replication, so that they are chosen with it.
+        // 5. Add its events and its pending replication for replication, so that they are chosen with it.
         if let feed = self.context.feed {
             guard let announced = try feed.announce(decision, of: self.base, at: ballot) else {
                 return .keep(.outboxFull)

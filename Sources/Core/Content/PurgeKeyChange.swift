@@ -16,7 +16,7 @@ package struct PurgeKeyChange: RegisterChange {
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         let before = try ObjectRecord(value)
         var record = before
-        record.origin = nil
+        record.importState = nil
         record.outbox = KeyOutbox()
         record.replication = nil
         if let ceiling = record.prune(at: ballot, { _ in true }) { return .retry(above: ceiling) }

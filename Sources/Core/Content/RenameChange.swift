@@ -176,8 +176,8 @@ package struct ApplyRenameChange: RegisterChange {
         }
         record.pending = nil
         if self.isCommitted { record.insertNewest(incoming.version) }
-        if self.isCommitted, record.origin != nil { record.origin = .local }
-        // A sender that has read the key before the arrival must not acknowledge the offer's note.
+        if self.isCommitted, record.importState != nil { record.importState = .local }
+        // A sender that has read the key before the arrival must not acknowledge the offer's pending replication.
         record.replication?.changes &+= 1
         if self.isCommitted { record.replication?.deleted = nil }
         if let entry = record.outbox.offered.take(), self.isCommitted {

@@ -5,7 +5,7 @@ package import StoreModel
 /// Forwarded change: the receiver proposes a change of a register in the sender's place.
 ///
 ///     receiver's incarnation u32 | sender's incarnation u32 | number u64 | register key
-///     | generation u64 | deadline u64 | ceiling? | kind u8, with 4 added to mark the origin
+///     | generation u64 | deadline u64 | ceiling? | kind u8, with 4 added to mark the import state
 ///     | with 2 added to the kind: closed generation u64
 ///     | with 8 added: context of events: u32 length, bytes | change: u32 length, bytes
 ///
@@ -34,7 +34,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     /// The generation that the bucket's newest snapshot closes; 0 if it has none.
     package var closed: UInt64 = 0
     /// Whether the bucket moves in from another store, so that the change marks its key as local.
-    package var marksOrigin = false
+    package var marksImportState = false
     /// The encoded `FeedContext`; nil if no subscription covers the key.
     package var feed: [UInt8]?
     package let kind: Kind
@@ -65,7 +65,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         guard (1...16).contains(tag) else { throw .unknownTag(tag) }
         let flags = tag - 1
         self.kind = flags & 1 == 0 ? .put : .delete
-        self.marksOrigin = flags & 4 != 0
+        self.marksImportState = flags & 4 != 0
         if flags & 2 != 0 {
             self.closed = try reader.read()
             guard self.closed > 0 else { throw .invalid("closed generation") }
@@ -84,7 +84,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         writer.writeOptional(self.ceiling)
         var tag = self.kind.rawValue
         if self.closed > 0 { tag += 2 }
-        if self.marksOrigin { tag += 4 }
+        if self.marksImportState { tag += 4 }
         if self.feed != nil { tag += 8 }
         writer.write(tag)
         if self.closed > 0 { writer.write(self.closed) }

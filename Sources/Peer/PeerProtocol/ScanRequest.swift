@@ -3,8 +3,8 @@ package import StoreModel
 /// Requests a page of a node's rows.
 ///
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
-///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 judged,
-///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 origins, 21 touched, 22 outboxes,
+///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 for lifecycle,
+///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 import states, 21 overriding upstream, 22 outboxes,
 ///     23 dead letters, 24 unreplicated, 25 replicating)
 ///     | parameters of the subject | after? | limit u32
 ///
@@ -25,7 +25,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Objects of a bucket with versions, delete markers among them, selected as ``objects(_:prefix:delimiter:)``.
         case versions(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Objects of a bucket whose keys begin with `prefix`, with what lifecycle rules need.
-        case judged(BucketID, prefix: [UInt8])
+        case forLifecycle(BucketID, prefix: [UInt8])
         /// Objects that the snapshot which closes a generation shows, selected likewise.
         case snapshot(BucketID, UInt64, prefix: [UInt8], delimiter: [UInt8]?)
         /// Keys that have changed since that snapshot: see ``ObjectRecord/difference(from:)``.
@@ -40,12 +40,12 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case unreplicated(BucketID, failed: Bool)
         /// The same for all buckets; the names are the keys of rows.
         case replicating(failed: Bool)
-        /// Keys of a bucket that have an origin, also those without versions: ``ListedOrigin``.
-        case origins(BucketID)
-        /// Keys for which the source of a live move does not answer, selected as objects are.
+        /// Keys of a bucket that have an import state, also those without versions: ``ListedImportState``.
+        case importStates(BucketID)
+        /// Keys for which the source of a live import does not answer, selected as objects are.
         ///
-        /// Deleted ones count as live: see `ObjectRecord.listedDuringMove`.
-        case touched(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
+        /// Deleted ones count as live: see `ObjectRecord.listedDuringImport`.
+        case overridingUpstream(BucketID, prefix: [UInt8], delimiter: [UInt8]?)
         /// Parts of an upload, by number.
         case parts(BucketID, UploadID)
         /// Parts of any upload of any bucket, by upload and number; their records are reported.
@@ -74,7 +74,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             case .uploads(let bucket, _, _):
                 .uploads(bucket, prefix: prefix, delimiter: nil)
             case .versions(let bucket, _, _): .versions(bucket, prefix: prefix, delimiter: nil)
-            case .touched(let bucket, _, _): .touched(bucket, prefix: prefix, delimiter: nil)
+            case .overridingUpstream(let bucket, _, _): .overridingUpstream(bucket, prefix: prefix, delimiter: nil)
             case .snapshot(let bucket, let generation, _, _):
                 .snapshot(bucket, generation, prefix: prefix, delimiter: nil)
             default: self
@@ -84,7 +84,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         /// Whether clients list these rows.
         package var isListing: Bool {
             switch self {
-            case .objects, .versions, .uploads, .snapshot, .changed, .origins, .touched, .deadLetters: true
+            case .objects, .versions, .uploads, .snapshot, .changed, .importStates, .overridingUpstream, .deadLetters:
+                true
             default: false
             }
         }
@@ -98,8 +99,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
                 .uploads(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .versions(let bucket, let prefix, let delimiter):
                 .versions(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
-            case .touched(let bucket, let prefix, let delimiter):
-                .touched(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
+            case .overridingUpstream(let bucket, let prefix, let delimiter):
+                .overridingUpstream(bucket, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             case .snapshot(let bucket, let generation, let prefix, let delimiter):
                 .snapshot(bucket, generation, prefix: prefix.bounded, delimiter: delimiter?.bounded)
             default: self
@@ -120,7 +121,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
     /// The common prefix of a row's name; nil if the row is an entry of its own.
     package func group(of name: [UInt8]) -> [UInt8]? {
         switch self.subject {
-        case .objects(_, let prefix, let delimiter?), .touched(_, let prefix, let delimiter?),
+        case .objects(_, let prefix, let delimiter?), .overridingUpstream(_, let prefix, let delimiter?),
             .versions(_, let prefix, let delimiter?), .snapshot(_, _, let prefix, let delimiter?):
             CommonPrefix.of(name, prefix: prefix, delimiter: delimiter)
         case .uploads(_, let prefix, let delimiter?):
@@ -149,9 +150,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case 1: self.subject = try selection(Subject.objects)
         case 13: self.subject = try selection(Subject.versions)
         case 19: self.subject = try selection(Subject.uploads)
-        case 21: self.subject = try selection(Subject.touched)
+        case 21: self.subject = try selection(Subject.overridingUpstream)
         case 14:
-            self.subject = .judged(try BucketID(from: &reader), prefix: try text(&reader))
+            self.subject = .forLifecycle(try BucketID(from: &reader), prefix: try text(&reader))
         case 15:
             let bucket = try BucketID(from: &reader)
             let prefix = try text(&reader)
@@ -165,7 +166,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case 24:
             self.subject = .unreplicated(try BucketID(from: &reader), failed: try reader.readBool())
         case 25: self.subject = .replicating(failed: try reader.readBool())
-        case 20: self.subject = .origins(try BucketID(from: &reader))
+        case 20: self.subject = .importStates(try BucketID(from: &reader))
         case 11: self.subject = .partRows
         case 10: self.subject = .parts(try BucketID(from: &reader), try UploadID(from: &reader))
         case 2: self.subject = .buckets
@@ -193,10 +194,10 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         switch self.subject {
         case .objects(let bucket, let prefix, let delimiter): write(1, bucket, prefix, delimiter)
         case .versions(let bucket, let prefix, let delimiter): write(13, bucket, prefix, delimiter)
-        case .touched(let bucket, let prefix, let delimiter): write(21, bucket, prefix, delimiter)
+        case .overridingUpstream(let bucket, let prefix, let delimiter): write(21, bucket, prefix, delimiter)
         case .uploads(let bucket, let prefix, let delimiter):
             write(19, bucket, prefix, delimiter)
-        case .judged(let bucket, let prefix):
+        case .forLifecycle(let bucket, let prefix):
             writer.write(UInt8(14))
             bucket.encode(into: &writer)
             writer.writeBytes(prefix)
@@ -224,7 +225,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case .replicating(let failed):
             writer.write(UInt8(25))
             writer.write(failed)
-        case .origins(let bucket):
+        case .importStates(let bucket):
             writer.write(UInt8(20))
             bucket.encode(into: &writer)
         case .partRows: writer.write(UInt8(11))

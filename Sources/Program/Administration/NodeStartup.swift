@@ -47,12 +47,12 @@ package final class NodeStartup: Sendable {
     }
 
     /// Runs the node until the task is cancelled.
-    package func run(jobRights: any JobAuthority) async {
+    package func run(jobPermissions: any JobAuthority) async {
         do {
             try await self.node.run(
                 seeds: self.configuration.peer.seeds,
                 connector: self.connector,
-                jobRights: jobRights,
+                jobPermissions: jobPermissions,
                 plan: LayoutPlan.first(nodes:)
             ) {
                 self.logDifferences()

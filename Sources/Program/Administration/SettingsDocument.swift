@@ -26,7 +26,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
 
     package struct Bucket: Sendable, Codable {
         package var name: String
-        /// Owner, access list, versioning and documents in Base64: docs/format/records.md.
+        /// Owner, ACL, versioning and documents in Base64: docs/format/records.md.
         package var settings: String
 
         package init(name: String, settings: String) {

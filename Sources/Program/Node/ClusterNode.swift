@@ -96,14 +96,14 @@ package struct ClusterNode: Sendable {
     /// - Parameters:
     ///   - seeds: the peer addresses of the other nodes.
     ///   - connector: opens connections to these addresses.
-    ///   - jobRights: finds the rights of jobs; without it the node runs none.
+    ///   - jobPermissions: finds the permissions of jobs; without it the node runs none.
     ///   - plan: computes the first layout, if this node is the one that forms the cluster.
     ///   - didJoin: runs beside the workers once the node is a member.
     /// - Throws: `notReady` if the task is cancelled before the node is a member, or if the node is out of service.
     package func run(
         seeds: [String],
         connector: any SeedConnector,
-        jobRights: (any JobAuthority)?,
+        jobPermissions: (any JobAuthority)?,
         plan: @escaping @Sendable ([LayoutNode]) throws -> LayoutRecord,
         didJoin: @escaping @Sendable () async -> Void
     ) async throws {
@@ -113,7 +113,7 @@ package struct ClusterNode: Sendable {
             let disks = self.storage.disks.workers
             if !disks.isEmpty { group.addTask { await self.runner.run(disks) } }
             try await self.join(seeds: seeds, connector: connector, plan: plan)
-            let jobs = jobRights.map { [self.features.jobWorker(authority: $0)] } ?? []
+            let jobs = jobPermissions.map { [self.features.jobWorker(authority: $0)] } ?? []
             group.addTask { await self.runner.run(self.workers + jobs) }
             await didJoin()
         }
@@ -121,7 +121,7 @@ package struct ClusterNode: Sendable {
 
     /// Forms the cluster or learns its layout, and returns once the layout includes this node.
     ///
-    /// Parameters and errors are those of ``run(seeds:connector:jobRights:plan:didJoin:)``.
+    /// Parameters and errors are those of ``run(seeds:connector:jobPermissions:plan:didJoin:)``.
     package func join(
         seeds: [String],
         connector: any SeedConnector,

@@ -20,7 +20,7 @@ package struct FeatureConfiguration: Sendable {
     package var replication = ReplicatorSettings()
     package var importSources: (any RemoteConnector)?
     package var webhooks: WebhookConnector?
-    package var replicationTargets: (any ReplicaConnector)?
+    package var replicationTargets: (any TargetConnector)?
 
     package init() {}
 }

@@ -296,7 +296,7 @@ package enum NodeProcess {
         var services: [any Service] = [
             PeerService(server: cluster.peers),
             PortService(service: ports.admin, setting: "admin.listen", address: configuration.admin.listen),
-            WorkService { await cluster.startup.run(jobRights: JobAccessControl(of: gateway.service)) },
+            WorkService { await cluster.startup.run(jobPermissions: JobAccessControl(of: gateway.service)) },
             WorkService { await cluster.node.runner.run(workers) },
             PortService(service: gateway, setting: "s3.listen", address: configuration.s3.listen),
             WorkService {

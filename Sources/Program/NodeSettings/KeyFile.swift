@@ -41,7 +41,7 @@ extension NodeConfiguration {
         if reader.choice("s3.encrypted_disks") == "true" {
             self.startupLog.append(
                 .warning(
-                    "s3.encrypted_disks is ignored: objects that were stored under it are plain",
+                    "s3.encrypted_disks is ignored: objects that were stored under it are unencrypted",
                     ["hint": "for SSE-S3 set encryption.key_file; remove s3.encrypted_disks"]
                 )
             )

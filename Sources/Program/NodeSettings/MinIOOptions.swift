@@ -150,7 +150,7 @@ package struct MinIOOptions: Hashable, Sendable {
                 self.directories.isEmpty
                     ? "missing data directory (expected: server /data)"
                     : "invalid data directories \(self.directories.joined(separator: " "))"
-                        + " (expected one: name further disks in TRIOLET_NODE_DISKS)"
+                        + " (expected one: name data disks in TRIOLET_NODE_DISKS)"
             )
             return
         }

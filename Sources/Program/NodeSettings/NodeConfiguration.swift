@@ -24,7 +24,7 @@ package struct NodeConfiguration: Sendable {
         package var zone: String
         /// nil: the size of the file system.
         package var capacityBytes: UInt64?
-        /// The directories of further disks.
+        /// The directories of data disks.
         package var disks: [String]
         /// Whether a start adds those that are empty.
         package var addsDisks: Bool

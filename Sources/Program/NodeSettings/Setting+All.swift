@@ -34,7 +34,7 @@ extension Setting {
             "node.disks",
             .list,
             "[none]",
-            "Directories for content, one on each further disk. With them node.data, which needs "
+            "Directories for content, one on each data disk. With them node.data, which needs "
                 + "an SSD, keeps only the metadata. A new one needs triolet disk add."
         ),
         Setting(

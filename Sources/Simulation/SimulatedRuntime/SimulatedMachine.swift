@@ -9,7 +9,7 @@ package final class SimulatedMachine: Sendable {
         var visitors: [Int: @Sendable () -> Void] = [:]
         var visits = 0
         var crashes = 0
-        var furtherDisks: [SimulatedDisk] = []
+        var dataDisks: [SimulatedDisk] = []
     }
 
     package let name: String
@@ -42,14 +42,14 @@ package final class SimulatedMachine: Sendable {
     }
 
     /// The disks besides ``disk``, which has the data directory.
-    package var furtherDisks: [SimulatedDisk] { self.state.withLock { $0.furtherDisks } }
+    package var dataDisks: [SimulatedDisk] { self.state.withLock { $0.dataDisks } }
 
     /// Adds empty disks of 4 GiB.
     package func addDisks(_ count: Int) {
         var settings = SimulatedDisk.Settings()
         settings.sizeBytes = 4 << 30
         let disks = (0..<count).map { _ in SimulatedDisk(self.simulator, settings) }
-        self.state.withLock { $0.furtherDisks += disks }
+        self.state.withLock { $0.dataDisks += disks }
     }
 
     package var life: Life { self.state.withLock { $0.life } }
@@ -71,7 +71,7 @@ package final class SimulatedMachine: Sendable {
             return state.visitors.sorted { $0.key < $1.key }.map(\.value)
         }
         self.disk.crash()
-        for disk in self.furtherDisks { disk.crash() }
+        for disk in self.dataDisks { disk.crash() }
         self.engine.crash()
         for leave in visitors { leave() }
     }

@@ -26,11 +26,11 @@ final class Cluster: Sendable {
     /// Whether the buckets of all features have a target.
     let replicates: Bool
     private let runsJobs: Bool
-    private let furtherDisks: Int
+    private let dataDisks: Int
     private let zones: Int?
     /// The file of cluster keys that all machines have; empty in a run without encryption.
     private let keyFile = Mutex(ClusterKeys())
-    /// Whether only every other node encrypts, so that objects and parts are plain and encrypted.
+    /// Whether only every other node encrypts, so that objects and parts are unencrypted and encrypted.
     private let mixesEncryption: Bool
 
     /// The names of the first machines begin with `prefix`.
@@ -49,11 +49,11 @@ final class Cluster: Sendable {
                 Member(
                     simulator.machine("\(prefix)\(number)"),
                     zone: "z\(number % (scenario.zones ?? .max))",
-                    disks: scenario.furtherDisks
+                    disks: scenario.dataDisks
                 )
             }
         )
-        self.furtherDisks = scenario.furtherDisks
+        self.dataDisks = scenario.dataDisks
         self.zones = scenario.zones
         guard let bucket = BucketName("bucket") else { preconditionFailure("The name is valid.") }
         self.bucket = bucket
@@ -104,7 +104,7 @@ final class Cluster: Sendable {
         let member = Member(
             self.simulator.machine("n\(number)"),
             zone: "z\(number % (self.zones ?? .max))",
-            disks: self.furtherDisks
+            disks: self.dataDisks
         )
         self.delays.withLock { $0 }?.install(on: member)
         self.joined.withLock { $0.append(member) }

@@ -40,7 +40,7 @@ final class Member: Sendable {
         /// Rows of manifests that only volumes had durably at a crash since the last recovery.
         var rowsToReplay: [[UInt8]] = []
         var forgottenRows: [[UInt8]] = []
-        /// Whether the first further disk is not mounted at the next start.
+        /// Whether the first data disk is not mounted at the next start.
         var missesDisk = false
         var corruptsReplies = false
     }
@@ -50,7 +50,7 @@ final class Member: Sendable {
     let zone: String
     private let state = Mutex(State())
 
-    /// `disks` is the number of further disks.
+    /// `disks` is the number of data disks.
     init(_ machine: SimulatedMachine, zone: String, disks: Int) {
         machine.addDisks(disks)
         self.machine = machine
@@ -70,9 +70,9 @@ final class Member: Sendable {
     }
 
     /// The disk of its chunks that faults affect: the first further one, if it has any.
-    var faultyDisk: SimulatedDisk { self.machine.furtherDisks.first ?? self.machine.disk }
+    var faultyDisk: SimulatedDisk { self.machine.dataDisks.first ?? self.machine.disk }
 
-    /// Leaves the first further disk unmounted at the next start.
+    /// Leaves the first data disk unmounted at the next start.
     func missDiskOnce() { self.state.withLock { $0.missesDisk = true } }
 
     /// Whether a bit flips in each reply with coded blocks, after the node has verified them.
@@ -86,7 +86,7 @@ final class Member: Sendable {
     /// - Precondition: The machine is down.
     func wipe() {
         self.machine.disk.wipe()
-        for disk in self.machine.furtherDisks { disk.wipe() }
+        for disk in self.machine.dataDisks { disk.wipe() }
         self.machine.engine.wipe()
         self.state.withLock { $0.rowsToReplay = [] }
     }
@@ -173,7 +173,7 @@ final class Member: Sendable {
                 try await running.run(
                     seeds: seeds.filter { $0 != self.address },
                     connector: peers,
-                    jobRights: runsJobs ? AllRights() : nil,
+                    jobPermissions: runsJobs ? AllPermissions() : nil,
                     plan: Cluster.firstLayout
                 ) {
                     self.state.withLock { $0.isReady = true }
@@ -227,7 +227,7 @@ final class Member: Sendable {
             defer { state.missesDisk = false }
             return state.missesDisk
         }
-        let further = self.machine.furtherDisks.enumerated().map { index, disk in
+        let further = self.machine.dataDisks.enumerated().map { index, disk in
             DiskLocation(path: "/disk\(index + 1)") { _ throws(DiskError) in
                 guard index > 0 || !missesDisk else { throw .notFound("the mount") }
                 return disk

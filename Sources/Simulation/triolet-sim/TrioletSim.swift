@@ -62,7 +62,7 @@ struct TrioletSim: AsyncParsableCommand {
 
     @Flag(help: "Coded content in every run.") var coded = false
 
-    @Flag(help: "Further disks in every run, one of which fails in most.") var disks = false
+    @Flag(help: "Data disks in every run, one of which fails in most.") var disks = false
 
     @Flag(help: "Three zones with several nodes in every run.") var zones = false
 

@@ -87,7 +87,7 @@ struct ChunkIndex: Sendable {
 
     /// Inserts the row of a new volume.
     ///
-    /// It is synced for a further disk, where a volume without a row counts as one that returns.
+    /// It is synced for a data disk, where a volume without a row counts as one that returns.
     func insert(_ number: UInt32, _ row: VolumeRow) async throws(ChunkStoreError) {
         var batch = RowBatch()
         batch.put(number, row)

@@ -11,7 +11,7 @@ extension ChunkStore {
     ///
     /// - Parameters:
     ///   - disk: the directory of the volumes, on the disk of the engine.
-    ///   - further: further disks; one that is missing or fails is left out.
+    ///   - further: data disks; one that is missing or fails is left out.
     ///   - engine: only the chunk store uses its column family `chunks`, and keys from 0x80 on in `node`.
     ///   - incarnation: grows with each opening; it numbers the losses of chunks.
     ///   - environment: clock, randomness, background tasks and workers.
@@ -25,7 +25,7 @@ extension ChunkStore {
     ///   space of each; without a ``CleanStop`` also the whole index.
     package static func open(
         disk: any Disk,
-        further: FurtherDisks = .none,
+        further: DataDisks = .none,
         engine: any KeyValueEngine,
         incarnation: UInt32 = 1,
         environment: Environment,

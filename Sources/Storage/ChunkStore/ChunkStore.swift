@@ -106,7 +106,7 @@ package final class ChunkStore: Sendable {
     /// only.
     ///
     /// - Returns: whether the attachment is durable too. If false, its rows were not committed, because the chunk
-    ///   already existed, the chunk or the attachment is too long, or the store has further disks.
+    ///   already existed, the chunk or the attachment is too long, or the store has data disks.
     @discardableResult
     package func write(
         _ name: ChunkName,

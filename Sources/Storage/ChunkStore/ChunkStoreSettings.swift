@@ -18,11 +18,11 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     package var reserveBytes: UInt64
     /// Memory of the chunks that the disk of the data directory writes, and of those that it reads.
     ///
-    /// In bytes; further requests wait. Each further disk has half as much.
+    /// In bytes; further requests wait. Each data disk has half as much.
     package var waitingBytesMax: Int
     /// Bytes appended to a volume between two checkpoints: what recovery after a crash reads again.
     package var checkpointBytes: UInt64
-    /// A further disk whose syncs take this long gets zeroes written ahead of short records.
+    /// A data disk whose syncs take this long gets zeroes written ahead of short records.
     ///
     /// It is half a rotation of a spinning disk.
     package var slowSyncTime = Duration.milliseconds(4)

@@ -60,7 +60,7 @@ struct Recovery {
     /// Index rows of missing volumes, by volume.
     private var missing: [UInt32: Int] = [:]
 
-    /// Recovers the disks that are in service; begins again without a further disk that fails.
+    /// Recovers the disks that are in service; begins again without a data disk that fails.
     static func run(
         on disks: DiskSet,
         index: ChunkIndex,
@@ -451,7 +451,7 @@ struct Recovery {
 
     // MARK: Scans
 
-    /// - Returns: nil if a further disk is slow; it has no redo logs, so the node need not wait.
+    /// - Returns: nil if a data disk is slow; it has no redo logs, so the node need not wait.
     private static func scanEnd(of volume: RecoveredVolume) async throws(ChunkStoreError) -> VolumeScan? {
         var scan = VolumeScan(
             file: volume.file,

@@ -11,7 +11,7 @@ extension StorageNode {
     package var disks: DiskService { DiskService(node: self) }
 }
 
-/// The further disks of a node: what operators do with them, and the jobs that watch them.
+/// The data disks of a node: what operators do with them, and the jobs that watch them.
 ///
 /// Source: docs/operate/disks.md.
 package struct DiskService: Sendable {
@@ -67,7 +67,7 @@ package struct DiskService: Sendable {
         }
     }
 
-    /// The scan of each disk that needs one, the freeing of space, and the jobs for further disks.
+    /// The scan of each disk that needs one, the freeing of space, and the jobs for data disks.
     package var workers: [any Worker] {
         var workers: [any Worker] = self.store.unscanned.map {
             DiskScanWorker(disk: $0, disks: self.store)

@@ -46,11 +46,11 @@ struct RowScan: Sendable {
 
     mutating func run() async throws(MetadataError) -> ScanPage {
         switch self.request.subject {
-        case .objects(let bucket, let prefix, _), .touched(let bucket, let prefix, _),
-            .versions(let bucket, let prefix, _), .judged(let bucket, let prefix),
+        case .objects(let bucket, let prefix, _), .overridingUpstream(let bucket, let prefix, _),
+            .versions(let bucket, let prefix, _), .forLifecycle(let bucket, let prefix),
             .snapshot(let bucket, _, let prefix, _), .changed(let bucket, _, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
-        case .origins(let bucket): return try await self.names(in: RowRange.objects(of: bucket), [])
+        case .importStates(let bucket): return try await self.names(in: RowRange.objects(of: bucket), [])
         case .uploads(let bucket, let prefix, _):
             return try await self.names(in: RowRange.uploads(of: bucket), prefix)
         case .parts(let bucket, let upload):
@@ -237,9 +237,9 @@ struct RowScan: Sendable {
             case .unreplicated, .replicating:
                 return record.replication.map { .live($0.encoded) } ?? .deleted
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
-            case .origins: return ListedOrigin(of: record).map { .live($0.encoded) } ?? .deleted
-            case .touched: return record.listedDuringMove.map { .live($0) } ?? .deleted
-            case .judged:
+            case .importStates: return ListedImportState(of: record).map { .live($0.encoded) } ?? .deleted
+            case .overridingUpstream: return record.listedDuringImport.map { .live($0) } ?? .deleted
+            case .forLifecycle:
                 return record.versions.isEmpty ? .deleted : .live(record.lifecycleFields.encoded)
             default: return record.current.map { .live($0.withoutContent.encoded) } ?? .deleted
             }

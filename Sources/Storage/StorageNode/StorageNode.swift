@@ -120,7 +120,7 @@ package final class StorageNode: PeerHandler {
             let syncs = SyncInstruments(.chunks)
             chunks = try await ChunkStore.open(
                 disk: reserve,
-                further: FurtherDisks(further, of: rows.node),
+                further: DataDisks(further, of: rows.node),
                 engine: engine,
                 incarnation: rows.incarnation,
                 environment: environment,

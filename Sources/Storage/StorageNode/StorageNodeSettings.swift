@@ -38,7 +38,7 @@ package struct StorageNodeSettings: Hashable, Sendable {
     package var pullTimeout: Duration
     /// The codec of new blocks; blocks of every codec are read.
     package var codec = BlockCodec.zstd
-    /// Whether a start adds the further disks that are empty, without an operator.
+    /// Whether a start adds the data disks that are empty, without an operator.
     package var addsDisks = false
     /// Settings of the chunk store.
     package var chunks = ChunkStoreSettings()

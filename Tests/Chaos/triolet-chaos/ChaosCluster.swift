@@ -59,7 +59,7 @@ final class ChaosCluster: Sendable {
     let links: Links
     let networks: Networks
     let environment: [String: String]
-    private let furtherDiskCount: Int
+    private let dataDiskCount: Int
     private let portGuard: any Channel
     private let state = Mutex(State())
 
@@ -69,7 +69,7 @@ final class ChaosCluster: Sendable {
     init(_ scenario: ChaosScenario, binary: String, directory: String, environment: [String: String]) async throws {
         self.binary = binary
         self.directory = directory
-        self.furtherDiskCount = scenario.furtherDisks.count
+        self.dataDiskCount = scenario.dataDisks.count
         self.links = Links()
         self.networks = Networks(scenario, self.links)
         let (base, portGuard) = try await Self.reservePorts()
@@ -83,7 +83,7 @@ final class ChaosCluster: Sendable {
             all[Self.variable(setting.key)] = setting.value
         }
         for number in self.numbers {
-            try self.write(number, isSmall: scenario.disks[number] != nil || self.furtherDiskCount > 0)
+            try self.write(number, isSmall: scenario.disks[number] != nil || self.dataDiskCount > 0)
         }
     }
 
@@ -113,8 +113,8 @@ final class ChaosCluster: Sendable {
 
     func node(_ number: Int) -> String { self.directory + "/n\(number)" }
     func data(_ number: Int) -> String { self.node(number) + "/data" }
-    func furtherDisks(_ number: Int) -> [String] {
-        (0..<self.furtherDiskCount).map { self.node(number) + "/disk\($0 + 1)" }
+    func dataDisks(_ number: Int) -> [String] {
+        (0..<self.dataDiskCount).map { self.node(number) + "/disk\($0 + 1)" }
     }
 
     func log(_ number: Int) -> String { self.node(number) + "/log" }
@@ -130,7 +130,7 @@ final class ChaosCluster: Sendable {
         let port = self.ports[number - 1]
         let host = self.networks.host(number)
         let seeds = self.numbers.map { "\"\(self.address($0))\"" }.joined(separator: ", ")
-        let disks = self.furtherDisks(number).map { "\"\($0)\"" }.joined(separator: ", ")
+        let disks = self.dataDisks(number).map { "\"\($0)\"" }.joined(separator: ", ")
         let small = isSmall ? "tuning: { disk_reserve: 16MiB }\n" : ""
         let settings = """
             node:

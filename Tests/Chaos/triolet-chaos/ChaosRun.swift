@@ -108,8 +108,8 @@ struct ChaosRun: Sendable {
             }
             _ = try await cluster.run(command + admin)
         }
-        for node in cluster.numbers where !self.scenario.furtherDisks.isEmpty {
-            try await runWhenAccepted(["disk", "add", "--node", "n\(node)"] + cluster.furtherDisks(node))
+        for node in cluster.numbers where !self.scenario.dataDisks.isEmpty {
+            try await runWhenAccepted(["disk", "add", "--node", "n\(node)"] + cluster.dataDisks(node))
         }
         if self.scenario.isCoded {
             try await runWhenAccepted(["code", "enable", "4+2", "--default"])

@@ -60,7 +60,7 @@ extension ChaosScenario {
         case "further-disks":
             let count = try words.number(in: 1...8)
             try words.expect("of")
-            self.furtherDisks = Array(repeating: try words.bytes(), count: count)
+            self.dataDisks = Array(repeating: try words.bytes(), count: count)
         case "set": self.settings[try words.next()] = try words.next()
         case "expect": self.expectations.append(try self.expectation(&words))
         case "disk":
@@ -115,7 +115,7 @@ extension ChaosScenario {
         case "replace": return .replace(try words.node(of: self.nodes))
         case "fill": return .fill(try words.nodes(of: self.nodes))
         case "hang-disk":
-            guard !self.furtherDisks.isEmpty else { throw .init("expected after further-disks") }
+            guard !self.dataDisks.isEmpty else { throw .init("expected after further-disks") }
             return .hangDisk(try words.nodes(of: self.nodes))
         case "cut-power": return .cutPower(try words.nodes(of: self.nodes))
         case "write-back": return .writeBack(try words.nodes(of: self.nodes))

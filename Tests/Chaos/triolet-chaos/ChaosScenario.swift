@@ -26,8 +26,8 @@ struct ChaosScenario: Hashable, Sendable {
     var expectations: [Expectation] = []
     /// Nodes whose data directory is a separate file system.
     var disks: [Int: DiskKind] = [:]
-    /// The sizes in bytes of the further disks that each node has, in image files.
-    var furtherDisks: [Int] = []
+    /// The sizes in bytes of the data disks that each node has, in image files.
+    var dataDisks: [Int] = []
     var events: [Event] = []
     /// Whether each node has a network namespace, so that packets can be dropped.
     var hasNetworks = false
@@ -74,7 +74,7 @@ struct ChaosScenario: Hashable, Sendable {
         case skew([Int], seconds: Int)
         case fill([Int])
         case slowDisk([Int], bytesPerSecond: Int)
-        /// Writes to the first further disk do not return.
+        /// Writes to the first data disk do not return.
         case hangDisk([Int])
         case cutPower([Int])
         case writeBack([Int])

@@ -15,7 +15,7 @@ final class Disks: Sendable {
 
     /// Why the scenario cannot run on this machine; nil if it can.
     static func obstacle(to scenario: ChaosScenario) -> String? {
-        if scenario.disks.count + scenario.furtherDisks.count > 0, geteuid() != 0 {
+        if scenario.disks.count + scenario.dataDisks.count > 0, geteuid() != 0 {
             return "file systems need root"
         }
         for event in scenario.events {
@@ -36,7 +36,7 @@ final class Disks: Sendable {
 
     // MARK: Mounts
 
-    /// Mounts the file systems at the nodes' data directories and further disks.
+    /// Mounts the file systems at the nodes' data directories and data disks.
     func mount(_ cluster: ChaosCluster) throws {
         Children.atEnd { self.unmount() }
         for (node, kind) in self.scenario.disks.sorted(by: { $0.key < $1.key }) {
@@ -49,7 +49,7 @@ final class Disks: Sendable {
             self.mounted.withLock { $0.append(data) }
         }
         for node in cluster.numbers {
-            for (disk, bytes) in zip(cluster.furtherDisks(node), self.scenario.furtherDisks) {
+            for (disk, bytes) in zip(cluster.dataDisks(node), self.scenario.dataDisks) {
                 try FileManager.default.createDirectory(atPath: disk, withIntermediateDirectories: true)
                 try Self.mountImage(at: disk, bytes: bytes)
                 self.mounted.withLock { $0.append(disk) }
@@ -77,7 +77,7 @@ final class Disks: Sendable {
     /// Copies the images while the processes are stopped. So a copy has only what was synced or written back by the
     /// kernel.
     func cutPower(_ nodes: [Int], of cluster: ChaosCluster) async throws {
-        let paths = nodes.flatMap { [cluster.data($0)] + cluster.furtherDisks($0) }
+        let paths = nodes.flatMap { [cluster.data($0)] + cluster.dataDisks($0) }
         for node in nodes { cluster.send(SIGSTOP, to: node) }
         for path in paths {
             try Command.run("cp", "--sparse=always", path + ".image", path + ".cut")

@@ -94,7 +94,7 @@ struct Injector: Sendable {
         case .flip(let bits, let files, let nodes):
             let window = self.windows.open(at: now)
             for node in nodes {
-                let directories = [self.cluster.data(node)] + self.cluster.furtherDisks(node)
+                let directories = [self.cluster.data(node)] + self.cluster.dataDisks(node)
                 let count = try Damage.flip(bits, in: files, of: directories)
                 self.say("    flipped \(count) bits in \(files.rawValue) of n\(node)")
             }
@@ -117,7 +117,7 @@ struct Injector: Sendable {
             for node in nodes { try self.disks.throttle(node, self.cluster.pid(node), rate) }
         case .hangDisk(let nodes):
             _ = self.windows.open(at: now)
-            for node in nodes { try self.disks.freeze(self.cluster.furtherDisks(node)[0]) }
+            for node in nodes { try self.disks.freeze(self.cluster.dataDisks(node)[0]) }
         case .cutPower(let nodes):
             for node in nodes { _ = self.windows.open(at: now, node: node) }
             try await self.disks.cutPower(nodes, of: self.cluster)
@@ -139,7 +139,7 @@ struct Injector: Sendable {
         case .fill(let nodes): for node in nodes { Damage.makeRoom(self.cluster.data(node)) }
         case .slowDisk(let nodes, _): for node in nodes { self.disks.endThrottling(node) }
         case .hangDisk(let nodes):
-            for node in nodes { self.disks.thaw(self.cluster.furtherDisks(node)[0]) }
+            for node in nodes { self.disks.thaw(self.cluster.dataDisks(node)[0]) }
         case .kill, .start, .stop, .flip, .empty, .replace, .skew, .cutPower, .writeBack: break
         }
     }

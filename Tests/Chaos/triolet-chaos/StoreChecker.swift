@@ -203,7 +203,7 @@ struct StoreChecker: Sendable {
         for node in self.cluster.numbers {
             let chunks = try await self.cluster.metric("triolet_chunks_stored", of: node)
             if chunks > 0 { return "\(Int(chunks)) chunks on n\(node)" }
-            for directory in [self.cluster.data(node)] + self.cluster.furtherDisks(node) {
+            for directory in [self.cluster.data(node)] + self.cluster.dataDisks(node) {
                 let bytes = Damage.volumeBytes(directory)
                 if bytes > Self.preallocatedBytes {
                     return "\(bytes >> 20) MiB of volumes in \(directory)"

@@ -9,23 +9,23 @@ struct DeletionOrderTests {
     }
 
     private static func write(at seconds: Int, problem: ReplicationProblem? = nil) -> PendingReplication {
-        var note = PendingReplication(created: .zero, generation: 1, at: Self.time(seconds))
-        note.since = note.time
-        note.problem = problem
-        note.failed = problem.map { _ in note.time }
-        return note
+        var pending = PendingReplication(created: .zero, generation: 1, at: Self.time(seconds))
+        pending.since = pending.time
+        pending.problem = problem
+        pending.failed = problem.map { _ in pending.time }
+        return pending
     }
 
     private static func gap(_ seconds: ClosedRange<Int>) -> PendingReplication {
-        var note = PendingReplication(created: .zero, generation: 1, at: Self.time(0))
-        note.gap = Self.time(seconds.lowerBound)...Self.time(seconds.upperBound)
-        return note
+        var pending = PendingReplication(created: .zero, generation: 1, at: Self.time(0))
+        pending.gap = Self.time(seconds.lowerBound)...Self.time(seconds.upperBound)
+        return pending
     }
 
     private static func order(
-        of notes: [PendingReplication],
+        of entries: [PendingReplication],
         released: Int = 0,
-        progress edit: (inout ComparisonProgress) -> Void = { $0.finish(at: Self.time(1)) }
+        progress edit: (inout ResyncProgress) -> Void = { $0.finish(at: Self.time(1)) }
     ) -> DeletionOrder {
         var rules = ReplicationSettings(
             to: ReplicationTarget(remote: "site2", bucket: "target"),
@@ -33,10 +33,10 @@ struct DeletionOrderTests {
             at: Self.time(0)
         )
         rules.released = Self.time(released)
-        var progress = BucketSettings().comparison(of: rules)
+        var progress = BucketSettings().resync(of: rules)
         edit(&progress)
         var order = DeletionOrder(by: rules, hasWalked: false, progress: progress)
-        for note in notes { order.add(note) }
+        for pending in entries { order.add(pending) }
         return order
     }
 
@@ -78,11 +78,11 @@ struct DeletionOrderTests {
 
     @Test("Each kind of failure holds until a release", arguments: ReplicationProblem.allCases)
     func failures(problem: ReplicationProblem) {
-        let notes = [Self.gap(10...51), Self.write(at: 50, problem: problem)]
-        #expect(Self.order(of: notes).heldFrom == Self.time(9).microseconds)
-        #expect(Self.limit(Self.order(of: notes)) == 9)
-        #expect(Self.order(of: notes, released: 60).heldFrom == .max)
-        #expect(Self.limit(Self.order(of: notes, released: 60)) == 100_000)
+        let entries = [Self.gap(10...51), Self.write(at: 50, problem: problem)]
+        #expect(Self.order(of: entries).heldFrom == Self.time(9).microseconds)
+        #expect(Self.limit(Self.order(of: entries)) == 9)
+        #expect(Self.order(of: entries, released: 60).heldFrom == .max)
+        #expect(Self.limit(Self.order(of: entries, released: 60)) == 100_000)
     }
 
     @Test("A release covers no write that merely waits, and no later change of a failed key")
@@ -95,14 +95,14 @@ struct DeletionOrderTests {
 
     @Test("A release covers no later failure, and no write that a gap has waited for by then")
     func laterFailure() {
-        var note = Self.write(at: 50, problem: .refused)
-        note.failed = Self.time(70)
-        #expect(Self.limit(Self.order(of: [note], released: 60)) == 49)
+        var pending = Self.write(at: 50, problem: .refused)
+        pending.failed = Self.time(70)
+        #expect(Self.limit(Self.order(of: [pending], released: 60)) == 49)
         #expect(Self.limit(Self.order(of: [Self.gap(10...51), Self.write(at: 50)], released: 60)) == 9)
         #expect(Self.limit(Self.order(of: [Self.gap(10...71), Self.write(at: 70)], released: 60)) == 60)
     }
 
-    @Test("The first copy, a doubt and the note of a comparison hold all deletions")
+    @Test("The initial sync, a doubt and the pending replication of a resync hold all deletions")
     func comparisons() {
         #expect(Self.limit(Self.order(of: []) { _ in }) == 0)
         let doubted = Self.order(of: []) {
@@ -110,9 +110,9 @@ struct DeletionOrderTests {
             $0.doubt(at: Self.time(2))
         }
         #expect(Self.limit(doubted) == 0)
-        var note = Self.write(at: 50)
-        note.compares = true
-        #expect(Self.limit(Self.order(of: [note])) == 0)
+        var pending = Self.write(at: 50)
+        pending.compares = true
+        #expect(Self.limit(Self.order(of: [pending])) == 0)
     }
 
     @Test("More gaps than the bound never release a deletion early")

@@ -64,7 +64,7 @@ struct EditChangeTests {
 
     @Test("Nothing is written for an absent version, a delete marker, or an unchanged value")
     func nothing() throws {
-        let access = AccessList(grants: [Grant(.allUsers, .read)])
+        let access = ACL(grants: [Grant(.allUsers, .read)])
         // Clients do not see the internal id of the null version.
         for name in [VersionName.id(VersionID(high: 0, low: 2)), .id(VersionID(high: 9, low: 9))] {
             #expect(kept(try Self.apply(name, .access(access), to: Self.versions)) == .absent)
@@ -74,7 +74,7 @@ struct EditChangeTests {
             marker: VersionID(high: 0, low: 4),
             isNull: false,
             modified: HybridTime(microseconds: 1),
-            access: AccessList()
+            access: ACL()
         )
         let outcome = kept(try Self.apply(nil, .access(access), to: [marker] + Self.versions))
         #expect(outcome == .marker(marker))

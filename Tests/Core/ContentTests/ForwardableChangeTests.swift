@@ -9,7 +9,7 @@ struct ForwardableChangeTests {
         marker: entry(8),
         isNull: false,
         modified: HybridTime(microseconds: 1),
-        access: AccessList()
+        access: ACL()
     )
 
     /// Expects one encoding of the value, without valid prefixes or extensions.

@@ -26,7 +26,7 @@ struct LifecycleTests {
     }
 
     private static func marker(_ number: UInt64, at time: UInt64) -> Version {
-        Version(marker: entry(number), isNull: false, modified: HybridTime(microseconds: time), access: AccessList())
+        Version(marker: entry(number), isNull: false, modified: HybridTime(microseconds: time), access: ACL())
     }
 
     private static func record(_ versions: [Version]) -> ObjectRecord {

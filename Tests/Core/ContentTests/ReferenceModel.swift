@@ -264,7 +264,7 @@ final class ReferenceModel: @unchecked Sendable {
                 marker: self.newEntry(),
                 isNull: self.stepper.random.chance(40),
                 modified: HybridTime(microseconds: 1),
-                access: AccessList()
+                access: ACL()
             )
         )
     }

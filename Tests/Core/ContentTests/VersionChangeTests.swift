@@ -17,7 +17,7 @@ struct VersionChangeTests {
     }
 
     private static func marker(_ number: UInt64, isNull: Bool = false) -> Version {
-        Version(marker: entry(number), isNull: isNull, modified: HybridTime(microseconds: 1), access: AccessList())
+        Version(marker: entry(number), isNull: isNull, modified: HybridTime(microseconds: 1), access: ACL())
     }
 
     private static func put(

@@ -32,8 +32,8 @@ struct AccessKeyTests {
     @Test("A user has an id of ASCII, a name without control characters, and 12 digits")
     func users() {
         #expect(KeyUser.isID("a") && !KeyUser.isID("") && !KeyUser.isID("a b"))
-        #expect(KeyUser.isID(String(repeating: "a", count: AccessList.ownerBytes)))
-        #expect(!KeyUser.isID(String(repeating: "a", count: AccessList.ownerBytes + 1)))
+        #expect(KeyUser.isID(String(repeating: "a", count: ACL.ownerBytes)))
+        #expect(!KeyUser.isID(String(repeating: "a", count: ACL.ownerBytes + 1)))
         #expect(KeyUser.isName("Zoë Ü.") && !KeyUser.isName("") && !KeyUser.isName("a\nb"))
         #expect(KeyUser.isName(String(repeating: "ä", count: Limit.userNameBytes / 2)))
         #expect(!KeyUser.isName(String(repeating: "ä", count: Limit.userNameBytes / 2 + 1)))

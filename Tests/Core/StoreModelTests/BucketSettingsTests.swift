@@ -19,7 +19,7 @@ struct BucketSettingsTests {
         func bytes(_ kinds: BucketDocument.Kind...) -> [UInt8] {
             var writer = ByteWriter()
             writer.write(UInt8(0))
-            AccessList().encode(into: &writer)
+            ACL().encode(into: &writer)
             writer.writeList(kinds) { BucketDocument($1, []).encode(into: &$0) }
             return writer.bytes
         }
@@ -49,8 +49,8 @@ struct BucketSettingsTests {
         var settings = BucketSettings()
         settings.set(.versioning(.enabled))
         #expect(settings == BucketSettings(versioning: .enabled))
-        settings.set(.access(AccessList(owner: "o")))
-        #expect(settings == BucketSettings(versioning: .enabled, access: AccessList(owner: "o")))
+        settings.set(.access(ACL(owner: "o")))
+        #expect(settings == BucketSettings(versioning: .enabled, access: ACL(owner: "o")))
         settings.set(.document(.policy, [7]))
         #expect(settings[.policy] == [7] && settings.versioning == .enabled)
         #expect(settings.access.owner == "o")
@@ -65,6 +65,6 @@ struct BucketSettingsTests {
             #expect(BucketSetting.replacement(kind, of: nil, by: []).bindsWrites == isFenced)
         }
         #expect(BucketSetting.versioning(.never).bindsWrites)
-        #expect(!BucketSetting.access(AccessList()).bindsWrites)
+        #expect(!BucketSetting.access(ACL()).bindsWrites)
     }
 }

@@ -118,7 +118,7 @@ struct GoldenBytesTests {
             ]),
             "bucket-settings": BucketSettings(
                 versioning: .enabled,
-                access: AccessList(owner: "ab", grants: [Grant(.allUsers, .read)]),
+                access: ACL(owner: "ab", grants: [Grant(.allUsers, .read)]),
                 documents: [BucketDocument(.cors, Array("<>".utf8))]
             ),
             "lifecycle": LifecycleRules([
@@ -135,7 +135,7 @@ struct GoldenBytesTests {
                     abortDays: 7
                 ),
             ]),
-            "access-list": AccessList(
+            "access-list": ACL(
                 owner: "ab",
                 grants: [Grant(.user("cd"), .fullControl), Grant(.authenticated, .readAccess)]
             ),
@@ -143,7 +143,7 @@ struct GoldenBytesTests {
                 marker: Self.version,
                 isNull: false,
                 modified: Self.time,
-                access: AccessList(owner: "ab")
+                access: ACL(owner: "ab")
             ),
             "checksum": Self.checksum,
             "checksum-later": Checksum(

@@ -8,6 +8,6 @@ struct GranteeTests {
         let bytes = [1, 0, 0, 0, UInt8(uri.count)] + uri
         #expect(Grantee.logDelivery.encoded == bytes)
         #expect(try Grantee(decoding: bytes) == .logDelivery)
-        #expect(uri.count <= AccessList.ownerBytes)
+        #expect(uri.count <= ACL.ownerBytes)
     }
 }

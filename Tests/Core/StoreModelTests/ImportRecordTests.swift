@@ -3,23 +3,23 @@ import Testing
 
 /// The bytes of docs/format/records.md, "Imports".
 struct ImportRecordTests {
-    @Test("An origin follows the flags of a record, and lists ignore it")
-    func origin() throws {
+    @Test("An import state follows the flags of a record, and lists ignore it")
+    func importState() throws {
         var version = Version(
             marker: VersionID(high: 1, low: 2),
             isNull: true,
             modified: HybridTime(microseconds: 3),
-            access: AccessList()
+            access: ACL()
         )
         version.isMarker = false
         version.hasOpaqueETag = true
         version.listsMilliseconds = true
         var record = ObjectRecord(versions: [version], garbage: [], modified: version.modified)
         let plain = record.encoded
-        for (origin, bytes) in [(KeyOrigin.local, [1]), (.imported(writes: 7), [0, 0, 0, 0, 7])]
-            as [(KeyOrigin, [UInt8])]
+        for (importState, bytes) in [(ImportState.local, [1]), (.imported(writes: 7), [0, 0, 0, 0, 7])]
+            as [(ImportState, [UInt8])]
         {
-            record.origin = origin
+            record.importState = importState
             #expect(record.encoded == [6, 8] + bytes + plain.dropFirst(2))
             #expect(try ObjectRecord(decoding: record.encoded) == record)
             #expect(try ObjectRecord.listed(in: record.encoded) == .version(version.encoded))

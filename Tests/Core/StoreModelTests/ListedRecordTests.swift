@@ -20,7 +20,7 @@ struct ListedRecordTests {
         }
         if random.number(0...3) > 0 { version.parts = [] }
         if random.number(0...3) > 0 { version.tags = [] }
-        if random.number(0...3) > 0 { version.access = AccessList(owner: "another") }
+        if random.number(0...3) > 0 { version.access = ACL(owner: "another") }
         if random.number(0...3) > 0 { version.metadata = ObjectMetadata() }
         record.versions = [version]
         if random.number(0...3) > 0 { record.garbage = [] }

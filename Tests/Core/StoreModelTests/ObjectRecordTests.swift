@@ -22,7 +22,7 @@ struct ObjectRecordTests {
     }
 
     private static func marker(_ number: UInt64) -> Version {
-        Version(marker: VersionID(high: 0, low: number), isNull: false, modified: Self.time, access: AccessList())
+        Version(marker: VersionID(high: 0, low: number), isNull: false, modified: Self.time, access: ACL())
     }
 
     private static func record(_ versions: Version...) -> ObjectRecord {

@@ -141,7 +141,7 @@ extension SplitMix64 {
     mutating func bucketSettings() -> BucketSettings {
         var settings = BucketSettings(
             versioning: [.never, .enabled, .suspended].randomElement(using: &self) ?? .never,
-            access: self.accessList()
+            access: self.acl()
         )
         for kind in BucketDocument.Kind.allCases where self.flip() {
             settings[kind] = self.bytes(Int(self.number(0...100)))
@@ -149,8 +149,8 @@ extension SplitMix64 {
         return settings
     }
 
-    mutating func accessList() -> AccessList {
-        AccessList(
+    mutating func acl() -> ACL {
+        ACL(
             owner: self.text(upTo: 16),
             grants: self.list(0...3) { random in
                 let grantee: Grantee =
@@ -281,7 +281,7 @@ extension SplitMix64 {
                 marker: self.versionID(),
                 isNull: self.flip(),
                 modified: self.time(),
-                access: self.accessList()
+                access: self.acl()
             )
         }
         let parts = self.list(0...3) { $0.partRun() }
@@ -297,7 +297,7 @@ extension SplitMix64 {
             upload: self.optional { $0.uploadID() },
             parts: parts,
             tags: self.list(0...3) { $0.tag() },
-            access: self.accessList(),
+            access: self.acl(),
             isNull: self.flip()
         )
     }
@@ -369,7 +369,7 @@ extension SplitMix64 {
                 metadata: self.metadata(),
                 storageClass: self.storageClass(),
                 tags: self.list(0...3) { $0.tag() },
-                access: self.accessList()
+                access: self.acl()
             )
         )
     }

@@ -127,7 +127,7 @@ struct RefusalTests {
                 marker: VersionID(high: 0, low: number),
                 isNull: true,
                 modified: HybridTime(microseconds: 1),
-                access: AccessList()
+                access: ACL()
             )
         }
         let time = HybridTime(microseconds: 1)

@@ -64,8 +64,10 @@ struct TidyTests {
 
     @Test("A message that the console may show names a flag only in parentheses, which the console leaves out")
     func flags() throws {
-        // Only S3 clients get the messages of the first three files, and the cures of the last one are whole commands.
-        let others = ["MinIOExtensions", "GatewayRequest", "ReplicationFeature+Operations", "StatusReport+Cluster"]
+        // Only S3 clients get the messages of the first three files, and the last two build whole commands.
+        let others = [
+            "MinIOExtensions", "GatewayRequest", "ReplicationFeature+Operations", "StatusReport+Cluster", "NodeMonitor",
+        ]
         let folders = [
             "Core", "Cluster", "API/S3Gateway", "API/AdminAPI", "API/AdminCore", "Features", "Program/Administration",
         ]

@@ -59,7 +59,7 @@ struct DocumentedMessagesTests {
         try self.expect(.scan(scan), "scan head")
         let versions = ScanRequest(.versions(Self.bucket, prefix: [], delimiter: nil), after: nil, limit: 100)
         try self.expect(.scan(versions), "versions head")
-        let judged = ScanRequest(.judged(Self.bucket, prefix: Array("p/".utf8)), after: nil, limit: 500)
+        let judged = ScanRequest(.forLifecycle(Self.bucket, prefix: Array("p/".utf8)), after: nil, limit: 500)
         try self.expect(.scan(judged), "judged head")
     }
 

@@ -12,7 +12,7 @@ struct CommandTests {
         for (arguments, message) in [
             (["demo", "--size", "5x"], "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"),
             (["bench", "steal:1KiB"], "invalid workload \"steal:1KiB\""),
-            (["health", "--admin", "n1"], "invalid address \"n1\" (expected host:port)"),
+            (["health", "--admin", "n1"], "invalid address \"n1\" (expected host:port, or http"),
             (["layout", "remove", "n2"], "add --yes"),
         ] {
             let failure = try await Self.failure(of: arguments)

@@ -127,7 +127,7 @@ struct ConfigurationTests {
             "unknown setting node.nam in \(file) (did you mean node.name?)",
             "invalid value of s3.connections in \(file) (expected a single value)",
             "invalid s3.listen in \(file): \"nope\" (expected host:port)",
-            "invalid node.capacity in \(file): \"5XB\" (expected 64MiB to 1048576TiB)",
+            "invalid node.capacity in \(file): \"5XB\" (expected 64MiB to 1024PiB)",
             "invalid --log-level: \"loud\"" + " (expected trace, debug, info, warning, error, critical)",
         ]
         #expect(Set(errors) == Set(expected))

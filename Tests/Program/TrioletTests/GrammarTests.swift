@@ -93,7 +93,8 @@ struct GrammarTests {
         for (path, command) in Self.pages where !["cp", "mv", "rm", "ls"].contains(path.first) {
             for example in command.configuration.examples where example.contains(" photos") {
                 let words = example.split(separator: " ").map { $0 == "photos" ? "s3://photos/" : String($0) }
-                let parsed = String(reflecting: try await Triolet.asyncParseAsRoot(words))
+                var parsed = ""
+                dump(try await Triolet.asyncParseAsRoot(words), to: &parsed)
                 // The names of a webhook are converted when the command runs.
                 #expect(parsed.contains("\"photos\"") || example.hasPrefix("webhook set"), "\(example)")
             }

@@ -10,7 +10,7 @@ extension DiskTests {
     /// A disk that reports a bad sector after these seconds is timely, stalled, and overdue.
     private static let sectorSeconds = [0, 7, 30]
 
-    /// Puts a bad sector into a chunk of the first further disk.
+    /// Puts a bad sector into a chunk of the first data disk.
     private static func spoil(
         inHeader isHeader: Bool = false,
         seconds: Int,
@@ -24,7 +24,7 @@ extension DiskTests {
         try await Self.write((1_001..<1_010).map { Samples.name($0, 0) }, to: store)
         try await store.disks.add("/1")
         let row = try #require(try await store.row(name))
-        machine.furtherDisks[0].addBadSector(
+        machine.dataDisks[0].addBadSector(
             in: VolumeHeader.fileName(row.place.volume),
             at: row.place.offset + (isHeader ? 0 : 8_192),
             delay: .seconds(seconds)
@@ -73,7 +73,7 @@ extension DiskTests {
             let bad = try await Self.spoil(seconds: 0, machine, store)
             try await store.disks.drain("/0")
             try await store.disks.moveDrained()
-            machine.furtherDisks[0].removeBadSectors()
+            machine.dataDisks[0].removeBadSectors()
             #expect(try await store.isIntact(bad))
             try await store.disks.moveDrained()
             try await store.disks.forget("/0")

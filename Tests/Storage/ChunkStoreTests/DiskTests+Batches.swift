@@ -25,7 +25,7 @@ extension DiskTests {
             try await Self.write(Self.many, to: store)
             try await store.disks.drain("/0")
             func syncs() -> Int {
-                machine.engine.syncCount + machine.furtherDisks.reduce(0) { $0 + $1.syncCount }
+                machine.engine.syncCount + machine.dataDisks.reduce(0) { $0 + $1.syncCount }
             }
             let (moved, before) = (store.disks.status[1].chunks, syncs())
             try await store.disks.moveDrained()
@@ -82,7 +82,7 @@ extension DiskTests {
             for name in own {
                 let isHeader = name == own[0]
                 let row = try #require(try await store.row(name))
-                machine.furtherDisks[0].flipBit(
+                machine.dataDisks[0].flipBit(
                     0,
                     ofByte: row.place.offset + UInt64(isHeader ? 30 : row.shape.headerBytes),
                     in: VolumeHeader.fileName(row.place.volume)
@@ -107,7 +107,7 @@ extension DiskTests {
     @Test("A disk fails if the open file of a volume is deleted, and for disk 0 the store does")
     func deletedVolume() throws {
         try Self.run { machine, store, _ in
-            machine.furtherDisks[0].lose(VolumeHeader.fileName(1 << 24 + 1))
+            machine.dataDisks[0].lose(VolumeHeader.fileName(1 << 24 + 1))
             await store.disks.probe()
             #expect(store.disks.failed == [1])
         }
@@ -125,7 +125,7 @@ extension DiskTests {
     func holesBeyondQueue() throws {
         try Self.run { machine, _, names in
             let store = try await Self.restart(machine, [0, 1]) { $0.unpunchedMax = 2 }
-            let disk = machine.furtherDisks[0]
+            let disk = machine.dataDisks[0]
             disk.hang(for: .seconds(5))
             for name in names.dropFirst() { _ = try await store.drop(name.manifest) }
             await machine.environment.time.sleep(for: .seconds(60))
@@ -146,13 +146,13 @@ extension DiskTests {
     func scrubInOrder() throws {
         try Self.run { machine, store, names in
             try await Self.write(Self.many, to: store)
-            for disk in machine.furtherDisks {
+            for disk in machine.dataDisks {
                 disk.adjust { $0.readMicroseconds = 100_000...100_000 }
             }
-            let before = machine.furtherDisks.reduce(0) { $0 + $1.readBytes }
+            let before = machine.dataDisks.reduce(0) { $0 + $1.readBytes }
             let start = machine.environment.time.now
             let step = try await store.scrub(bytes: .max)
-            let read = machine.furtherDisks.reduce(0) { $0 + $1.readBytes } - before
+            let read = machine.dataDisks.reduce(0) { $0 + $1.readBytes } - before
             #expect(step.isLast && step.chunks == names.count + Self.many.count)
             #expect(read == store.statistics.recordBytes)
             // Each disk has less than 3 MiB: one call for its size, and three reads.
@@ -166,7 +166,7 @@ extension DiskTests {
             try Self.run { machine, store, names in
                 let own = try await Self.chunks(names, on: 1, of: store)
                 let row = try #require(try await store.row(own[1]))
-                machine.furtherDisks[0].damage(
+                machine.dataDisks[0].damage(
                     VolumeHeader.fileName(row.place.volume),
                     with: .blank(row.shape.length),
                     at: row.place.offset
@@ -185,7 +185,7 @@ extension DiskTests {
     func zeroesAhead() throws {
         for syncMicroseconds in [1_000, 8_000] {
             try Self.run { machine, store, names in
-                for disk in machine.furtherDisks {
+                for disk in machine.dataDisks {
                     disk.adjust { $0.syncMicroseconds = syncMicroseconds...syncMicroseconds }
                 }
                 let short = Array(Self.many.prefix(100))
@@ -237,10 +237,10 @@ extension DiskTests {
     @Test("A disk that is older than the clean stop is a loss")
     func olderDiskAfterCleanStop() throws {
         try Self.run { machine, store, _ in
-            let older = machine.furtherDisks[0].snapshot
+            let older = machine.dataDisks[0].snapshot
             try await Self.write(Array(Self.many.prefix(6)), to: store)
             try await store.close()
-            machine.furtherDisks[0].restore(older)
+            machine.dataDisks[0].restore(older)
             #expect(try await Self.restart(machine, [0, 1]).losses.diskLoss > 0)
         }
     }

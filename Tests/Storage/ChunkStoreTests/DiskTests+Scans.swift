@@ -32,7 +32,7 @@ extension DiskTests {
     func returnedDisk() throws {
         try Self.run { machine, store, names in
             let own = try await Self.chunks(names, on: 1, of: store)
-            let disk = machine.furtherDisks[0]
+            let disk = machine.dataDisks[0]
             let before = disk.readBytes
             let returned = try await Self.unplugAndReturn(machine)
             #expect(disk.readBytes - before < 4_096 && returned.isScanning)
@@ -64,11 +64,11 @@ extension DiskTests {
             for name in Self.long { try await store.write(name, Self.longChunk(name)) }
             var returned = try await Self.unplugAndReturn(machine)
             let bytes = try #require(returned.disks.status[1].unscannedBytes)
-            let before = machine.furtherDisks[0].readBytes
+            let before = machine.dataDisks[0].readBytes
             while try await returned.disks.scan(1) {
                 returned = try await Self.restart(machine, [0, 1], scans: false)
             }
-            #expect(machine.crashes > 6 && machine.furtherDisks[0].readBytes - before < bytes * 5 / 4)
+            #expect(machine.crashes > 6 && machine.dataDisks[0].readBytes - before < bytes * 5 / 4)
             for name in Self.long {
                 #expect(try await returned.chunk(name) == Self.longChunk(name))
             }
@@ -136,7 +136,7 @@ extension DiskTests {
             try await Self.write([name], to: try await Self.restart(machine, [nil, 1]))
             let returned = try await Self.restart(machine, [0, 1], scans: false)
             while try await returned.scrub(bytes: .max).damaged.isEmpty {
-                _ = machine.furtherDisks[1].flipBit()
+                _ = machine.dataDisks[1].flipBit()
             }
             try await returned.scanDisks()
             #expect(try await returned.chunk(name) == Samples.chunk(name))
@@ -149,9 +149,9 @@ extension DiskTests {
             _ = try await Self.restart(machine, [nil, 1])
             machine.crash()
             machine.restart()
-            let faulty = FaultyDisk(machine.furtherDisks[0])
+            let faulty = FaultyDisk(machine.dataDisks[0])
             faulty.badByte.withLock { $0 = 4_096 }
-            let store = try await Self.open(machine, [faulty, machine.furtherDisks[1]])
+            let store = try await Self.open(machine, [faulty, machine.dataDisks[1]])
             try await store.scanDisks()
             #expect(try await store.missing(names).count == 1 && store.disks.failed.isEmpty)
         }
@@ -166,8 +166,8 @@ extension DiskTests {
             _ = try await Self.restart(machine, [nil, 1])
             machine.crash()
             machine.restart()
-            let faulty = FaultyDisk(machine.furtherDisks[0])
-            let store = try await Self.open(machine, [faulty, machine.furtherDisks[1]])
+            let faulty = FaultyDisk(machine.dataDisks[0])
+            let store = try await Self.open(machine, [faulty, machine.dataDisks[1]])
             faulty.readsBeforeError.withLock { $0 = readsBefore }
             try await store.scanDisks()
             #expect(try await store.missing(names).isEmpty)
@@ -181,7 +181,7 @@ extension DiskTests {
             for name in Self.long { try await store.write(name, Self.longChunk(name)) }
             let returned = try await Self.unplugAndReturn(machine)
             #expect(try await returned.disks.scan(1))
-            machine.furtherDisks[0].failNextSync()
+            machine.dataDisks[0].failNextSync()
             await returned.disks.probe()
             #expect(try await !returned.disks.scan(1) && !returned.isScanning)
             try await returned.disks.purge([1])

@@ -24,7 +24,7 @@ extension DiskTests {
         try Self.run { machine, store, names in
             let time = machine.environment.time
             let stuck = try await Self.chunks(names, on: 1, of: store)[0]
-            machine.furtherDisks[0].hang(for: .seconds(30))
+            machine.dataDisks[0].hang(for: .seconds(30))
             let refusals = Counter()
             await withTaskGroup(of: Void.self) { group in
                 for _ in 0..<500 {
@@ -42,7 +42,7 @@ extension DiskTests {
                 #expect(refusals.value.withLock { $0 } == 500 - 256)
                 #expect(store.disks.status.map(\.speed) == [.normal, .stalled, .normal])
             }
-            #expect(machine.furtherDisks[0].isHanging)
+            #expect(machine.dataDisks[0].isHanging)
             #expect(try await store.scrub(bytes: .max).damaged.isEmpty)
             await time.sleep(for: .seconds(30))
             #expect(try await store.chunk(stuck) == Samples.chunk(stuck))
@@ -60,7 +60,7 @@ extension DiskTests {
             _ = try await store.drop(own[0].manifest)
             let later = (20..<40).map { Samples.name($0, 0) }
             try await Self.write(later, to: store)
-            machine.furtherDisks[0].adjust { $0.readMicroseconds = microseconds...microseconds }
+            machine.dataDisks[0].adjust { $0.readMicroseconds = microseconds...microseconds }
             let slow = try await Self.restart(machine, [0, 1], scans: false)
             #expect(slow.disks.unscanned == [1])
             let again = try await Self.restart(machine, [0, 1])
@@ -74,13 +74,13 @@ extension DiskTests {
         try Self.run { machine, store, _ in
             let time = machine.environment.time
             let end = time.now.advanced(by: .seconds(2))
-            let before = machine.furtherDisks[0].syncCount
+            let before = machine.dataDisks[0].syncCount
             await withTaskGroup(of: Void.self) { group in
                 for _ in 0..<8 {
                     group.addTask { while time.now < end { await store.disks.probe() } }
                 }
             }
-            #expect((10...12).contains(machine.furtherDisks[0].syncCount - before))
+            #expect((10...12).contains(machine.dataDisks[0].syncCount - before))
         }
     }
 
@@ -88,13 +88,13 @@ extension DiskTests {
     func stalledWrites() throws {
         try Self.run { machine, store, names in
             let before = store.disks.status[1].chunks
-            machine.furtherDisks[0].hang(for: .seconds(20))
+            machine.dataDisks[0].hang(for: .seconds(20))
             let later = (20..<60).map { Samples.name($0, 0) }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for name in later { group.addTask { try await Self.write([name], to: store) } }
                 try await group.waitForAll()
             }
-            #expect(machine.furtherDisks[0].isHanging && store.disks.status[1].chunks == before)
+            #expect(machine.dataDisks[0].isHanging && store.disks.status[1].chunks == before)
             await machine.environment.time.sleep(for: .seconds(30))
             // A scan of the first disk alone finds what it had before, and nothing else.
             _ = try await Self.restart(machine, [nil, nil])
@@ -107,7 +107,7 @@ extension DiskTests {
     func patientWrite() throws {
         try Self.run { machine, store, _ in
             try await store.disks.drain("/1")
-            machine.furtherDisks[0].adjust { $0.syncMicroseconds = 5_000_000...5_000_000 }
+            machine.dataDisks[0].adjust { $0.syncMicroseconds = 5_000_000...5_000_000 }
             try await Self.write([Samples.name(20, 0)], to: store)
         }
     }
@@ -115,7 +115,7 @@ extension DiskTests {
     @Test("Drops pass a stalled disk, whose space is freed once it answers")
     func stalledDrops() throws {
         try Self.run { machine, store, names in
-            let disk = machine.furtherDisks[0]
+            let disk = machine.dataDisks[0]
             disk.hang(for: .seconds(20))
             for name in names { #expect(try await store.drop(name.manifest) == 1) }
             #expect(disk.isHanging && store.statistics.chunks == 0)
@@ -129,7 +129,7 @@ extension DiskTests {
     @Test("A drop does not work off the backlog of a disk that has recovered")
     func backlog() throws {
         try Self.run { machine, store, names in
-            let disk = machine.furtherDisks[0]
+            let disk = machine.dataDisks[0]
             let own = try await Self.chunks(names, on: 1, of: store)
             disk.hang(for: .seconds(5))
             for name in own.dropLast() { _ = try await store.drop(name.manifest) }
@@ -146,7 +146,7 @@ extension DiskTests {
     func deadDisk() throws {
         try Self.run { machine, store, names in
             let time = machine.environment.time
-            machine.furtherDisks[0].hang(for: .seconds(3_600))
+            machine.dataDisks[0].hang(for: .seconds(3_600))
             try await store.disks.drain("/0")
             store.disks.check()
             machine.pause(for: .seconds(100))
@@ -166,9 +166,9 @@ extension DiskTests {
     func hangAtStart() throws {
         try Self.run { machine, store, names in
             let others = store.disks.status[2].chunks
-            machine.furtherDisks[0].hang(for: .seconds(3_600))
+            machine.dataDisks[0].hang(for: .seconds(3_600))
             let again = try await Self.restart(machine, [0, 1])
-            #expect(machine.furtherDisks[0].isHanging && again.statistics.chunks == others)
+            #expect(machine.dataDisks[0].isHanging && again.statistics.chunks == others)
             #expect(again.losses.diskLoss > 0)
             let start = machine.environment.time.now
             try? await again.disks.add("/0", isAutomatic: true)
@@ -180,7 +180,7 @@ extension DiskTests {
     func slowDisk() throws {
         try Self.run { machine, store, names in
             let own = try await Self.chunks(names, on: 1, of: store)
-            machine.furtherDisks[0].adjust { $0.readMicroseconds = 300_000...300_000 }
+            machine.dataDisks[0].adjust { $0.readMicroseconds = 300_000...300_000 }
             for name in own.prefix(3) { _ = try await store.chunk(name) }
             let status = store.disks.status[1]
             #expect(status.speed == .slow && status.longestLatency >= .milliseconds(300))
@@ -202,7 +202,7 @@ extension DiskTests {
         try Self.run { machine, store, _ in
             await store.disks.probe()
             #expect(!store.disks.isAnyStalled)
-            machine.furtherDisks[1].hang(for: .seconds(30))
+            machine.dataDisks[1].hang(for: .seconds(30))
             await store.disks.probe()
             #expect(store.disks.isAnyStalled)
         }

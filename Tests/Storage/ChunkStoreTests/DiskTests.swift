@@ -9,7 +9,7 @@ import Wire
 struct DiskTests {
     static let stripe = Samples.name(1, 0).nextStripe(of: .standard)
 
-    /// Opens the store with these further disks; nil is not mounted.
+    /// Opens the store with these data disks; nil is not mounted.
     static func open(
         _ machine: SimulatedMachine,
         _ disks: [(any Disk)?],
@@ -29,7 +29,7 @@ struct DiskTests {
         change(&settings)
         return try await ChunkStore.open(
             disk: machine.disk,
-            further: FurtherDisks(locations, of: NodeID(high: 0, low: node)),
+            further: DataDisks(locations, of: NodeID(high: 0, low: node)),
             engine: machine.engine,
             incarnation: UInt32(machine.crashes + 1),
             environment: machine.environment,
@@ -37,7 +37,7 @@ struct DiskTests {
         )
     }
 
-    /// Cuts the power, and starts with the machine's further disks in this order.
+    /// Cuts the power, and starts with the machine's data disks in this order.
     static func restart(
         _ machine: SimulatedMachine,
         _ mounts: [Int?],
@@ -47,7 +47,7 @@ struct DiskTests {
     ) async throws -> ChunkStore {
         machine.crash()
         machine.restart()
-        let disks = mounts.map { $0.map { machine.furtherDisks[$0] } }
+        let disks = mounts.map { $0.map { machine.dataDisks[$0] } }
         let store = try await Self.open(machine, disks, bugs: bugs, change: change)
         if scans { try await store.scanDisks() }
         return store
@@ -57,15 +57,15 @@ struct DiskTests {
         for name in names { try await store.write(name, Samples.chunk(name)) }
     }
 
-    /// Runs `body` on a store with two further disks, which have the chunks `names`.
+    /// Runs `body` on a store with two data disks, which have the chunks `names`.
     static func run<Value: Sendable>(
         _ body: @escaping @Sendable (SimulatedMachine, ChunkStore, _ names: [ChunkName]) async throws -> Value
     ) throws -> Value {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("n1")
             machine.addDisks(2)
-            let store = try await Self.open(machine, machine.furtherDisks)
-            #expect(machine.furtherDisks.allSatisfy { $0.fileNames.isEmpty })
+            let store = try await Self.open(machine, machine.dataDisks)
+            #expect(machine.dataDisks.allSatisfy { $0.fileNames.isEmpty })
             for path in ["/0", "/1"] { try await store.disks.add(path) }
             let names = (0..<20).map { Samples.name($0, 0) }
             try await Self.write(names, to: store)
@@ -84,11 +84,11 @@ struct DiskTests {
             machine.crash()
             machine.engine.wipe()
             machine.restart()
-            let files = machine.furtherDisks.map(\.fileNames)
-            let other = try await Self.open(machine, machine.furtherDisks, as: 2)
+            let files = machine.dataDisks.map(\.fileNames)
+            let other = try await Self.open(machine, machine.dataDisks, as: 2)
             await #expect(throws: DiskRefusal.self) { try await other.disks.add("/0") }
             await #expect(throws: DiskRefusal.self) { try await other.disks.add("/elsewhere") }
-            #expect(other.statistics.chunks == 0 && machine.furtherDisks.map(\.fileNames) == files)
+            #expect(other.statistics.chunks == 0 && machine.dataDisks.map(\.fileNames) == files)
         }
     }
 
@@ -96,7 +96,7 @@ struct DiskTests {
     func failedSync() throws {
         try Self.run { machine, store, names in
             let lost = store.disks.status[1].chunks
-            machine.furtherDisks[0].failNextSync()
+            machine.dataDisks[0].failNextSync()
             let later = (20..<40).map { Samples.name($0, 0) }
             try await Self.write(later, to: store)
             let missing = try await store.missing(names + later)
@@ -116,7 +116,7 @@ struct DiskTests {
     @Test("A check finds a dead disk that gets no write")
     func idleFailure() throws {
         try Self.run { machine, store, _ in
-            machine.furtherDisks[0].failNextSync()
+            machine.dataDisks[0].failNextSync()
             store.disks.check()
             await machine.environment.time.sleep(for: .seconds(1))
             #expect(store.disks.failed == [1])
@@ -163,7 +163,7 @@ struct DiskTests {
     @Test("A full disk leaves new chunks to the others, and stays in service")
     func full() throws {
         try Self.run { machine, store, _ in
-            machine.furtherDisks[0].adjust { $0.sizeBytes = 0 }
+            machine.dataDisks[0].adjust { $0.sizeBytes = 0 }
             try await Self.write((20..<80).map { Samples.name($0, 0) }, to: store)
             #expect(store.statistics.chunks == 80 && store.disks.failed.isEmpty)
         }
@@ -179,7 +179,7 @@ struct DiskTests {
             let again = try await Self.restart(machine, [0, 1])
             try await again.disks.moveDrained()
             try await again.disks.forget("/0")
-            #expect(machine.furtherDisks[0].fileNames.isEmpty)
+            #expect(machine.dataDisks[0].fileNames.isEmpty)
             for name in names { #expect(try await again.chunk(name) == Samples.chunk(name)) }
             // Its number is not used again.
             try await again.disks.add("/0")

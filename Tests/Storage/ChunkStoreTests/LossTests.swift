@@ -9,7 +9,7 @@ import Wire
 struct LossTests {
     private static let names = (0..<20).map { Samples.name($0, 0) }
 
-    /// Cuts the power and opens the store again; its further disk may stay unmounted.
+    /// Cuts the power and opens the store again; its data disk may stay unmounted.
     private static func restart(_ machine: SimulatedMachine, isMounted: Bool = true) async throws -> ChunkStore {
         // Another writer of the engine has synced the index by then.
         try await machine.engine.commit(RowBatch(), durable: true)
@@ -17,11 +17,11 @@ struct LossTests {
         machine.restart()
         let location = DiskLocation(path: "/0") { _ throws(DiskError) in
             guard isMounted else { throw .notFound("the mount") }
-            return machine.furtherDisks[0]
+            return machine.dataDisks[0]
         }
         let store = try await ChunkStore.open(
             disk: machine.disk,
-            further: FurtherDisks([location], of: NodeID(high: 0, low: 1)),
+            further: DataDisks([location], of: NodeID(high: 0, low: 1)),
             engine: machine.engine,
             incarnation: UInt32(machine.crashes),
             environment: machine.environment,
@@ -35,7 +35,7 @@ struct LossTests {
         for name in names { try await store.write(name, Samples.chunk(name)) }
     }
 
-    /// Runs `body` on a store whose further disk has the first ten of ``names``.
+    /// Runs `body` on a store whose data disk has the first ten of ``names``.
     private static func run(_ body: @escaping @Sendable (SimulatedMachine, ChunkStore) async throws -> Void) throws {
         try Simulator.run(seed: 1) { simulator in
             let machine = simulator.machine("n1")
@@ -58,9 +58,9 @@ struct LossTests {
     @Test("A disk in an earlier state is a loss, and lacks exactly the later chunks")
     func olderDisk() throws {
         try Self.run { machine, store in
-            let older = machine.furtherDisks[0].snapshot
+            let older = machine.dataDisks[0].snapshot
             try await Self.write(Self.names[10...], to: store)
-            machine.furtherDisks[0].restore(older)
+            machine.dataDisks[0].restore(older)
             let restored = try await Self.restart(machine)
             #expect(restored.losses.diskLoss > 0 && restored.statistics.chunks == 10)
             #expect(try await restored.missing(Self.names) == Array(Self.names[10...]))
@@ -79,7 +79,7 @@ struct LossTests {
             #expect(first > 0)
             #expect(try await Self.restart(machine, isMounted: false).losses.diskLoss == first)
             let store = try await Self.restart(machine)
-            machine.furtherDisks[0].failNextSync()
+            machine.dataDisks[0].failNextSync()
             _ = try? await store.write(Self.names[10], Samples.chunk(Self.names[10]))
             #expect(store.losses.diskLoss > first)
             try await store.disks.purge(store.disks.failed)
@@ -92,7 +92,7 @@ struct LossTests {
     func damage() throws {
         try Self.run { machine, store in
 
-            let disk = machine.furtherDisks[0]
+            let disk = machine.dataDisks[0]
             let file = try #require(disk.fileNames.first { $0 != DiskLocation.markName })
             disk.flipBit(0, ofByte: 4_096 + 20, in: file)
             let damaged = try await store.scrub(bytes: .max).damaged

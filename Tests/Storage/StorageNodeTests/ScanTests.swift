@@ -127,7 +127,7 @@ struct ScanTests {
                         marker: VersionID(high: 5, low: 5),
                         isNull: false,
                         modified: record.modified,
-                        access: AccessList()
+                        access: ACL()
                     )
                     record.versions.insert(marker, at: 0)
                 }
@@ -171,7 +171,7 @@ struct ScanTests {
                     RegisterValue(changeNumber: 1, recentOperations: [], body: body, hasGarbage: false)
                 )
             }
-            let subject = ScanRequest.Subject.judged(Self.bucket, prefix: Array("d/".utf8))
+            let subject = ScanRequest.Subject.forLifecycle(Self.bucket, prefix: Array("d/".utf8))
             let rows = try await Self.all(node, subject, limit: 1)
             let live = rows.filter { $0.content != .deleted }
             #expect(live.map(Self.text) == ["d/1"])

@@ -24,7 +24,7 @@ extension TestCluster {
                 for node in cluster.nodes {
                     await node.coordinator.membership.raiseFormat()
                     guard !countsRoundTrips else { continue }
-                    node.start([node.composed.features.jobWorker(authority: AllRights())])
+                    node.start([node.composed.features.jobWorker(authority: AllPermissions())])
                 }
                 try await body(cluster)
             }

@@ -54,7 +54,7 @@ struct TestCluster: Sendable {
 
     /// Runs `body` on a cluster of `count` nodes that has formed, with a bucket "photos".
     ///
-    /// `zones` has a letter for each node, and each has `disks` further disks.
+    /// `zones` has a letter for each node, and each has `disks` data disks.
     static func run(
         _ count: Int = 3,
         zones: String? = nil,
@@ -157,7 +157,7 @@ struct TestCluster: Sendable {
         own.addsDisks = true
         let storage = try await StorageNode.open(
             disk: machine.disk,
-            further: machine.furtherDisks.enumerated().map { index, disk in
+            further: machine.dataDisks.enumerated().map { index, disk in
                 DiskLocation(path: "/\(index)") { _ in disk }
             },
             engine: machine.engine,

@@ -1,4 +1,4 @@
-"""Clients use a bucket before its objects have arrived: docs/reference/import.md, "Live moves"."""
+"""Clients use a bucket before its objects have arrived: docs/reference/import.md, "Live imports"."""
 
 import shutil
 

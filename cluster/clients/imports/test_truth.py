@@ -120,7 +120,7 @@ def test_live_moves_within_the_cluster_form_no_loop(move, new):
     lead_to(move, new)
     move.command(move.source, target, "--live", "--yes")
     back = f"{move.remote}/{target}", move.bucket, "--live", "--yes"
-    assert "in a live move itself" in move.command(*back, status=1)
+    assert "in a live import itself" in move.command(*back, status=1)
     move.command("finish", target)
 
 

@@ -320,7 +320,7 @@ def test_the_requests_of_a_point_follow_the_changes_and_not_the_size(pair, objec
     with ThreadPoolExecutor(16) as pool:
         list(pool.map(fill, range(16)))
     pair.start(*ON_REQUEST)
-    wait_until(lambda: pair.points(), "the first copy does not end", within=1_800)
+    wait_until(lambda: pair.points(), "the initial sync does not end", within=1_800)
     wait(pair)
     requests = []
     pair.link.inspect = lambda data: requests.extend(re.findall(rb"^([A-Z]+) (/\S*) HTTP/1.1", data))

@@ -24,7 +24,7 @@ def library(tmp_path_factory):
 
 @pytest.fixture
 def cluster(tmp_path, library):
-    """Three nodes with two further disks each, and an empty bucket; `delayed` makes a disk bad."""
+    """Three nodes with two data disks each, and an empty bucket; `delayed` makes a disk bad."""
     control = tmp_path / "delay"
     settings = {"TRIOLET_TUNING_DISK_RESERVE": "16MiB", "LD_PRELOAD": str(library), "BAD_DISK_FILE": str(control)}
 

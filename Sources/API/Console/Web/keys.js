@@ -32,7 +32,7 @@ export async function createKey(page, user) {
             name: "user",
             required: true,
             value: user,
-            hint: "A new name creates a user. A key has the rights of its user.",
+            hint: "A new name creates a user. A key has the permissions of its user.",
         }),
         field("Label", { name: "name", hint: "Optional: what the key is for." }),
         field("Expiry", { name: "expires", type: "datetime-local", hint: "Optional." }),
@@ -121,7 +121,7 @@ export async function keys(page) {
         [
             name(key.user.name),
             " ",
-            key.source !== "cluster" && badge(key.source === "root" ? "all rights" : "users file"),
+            key.source !== "cluster" && badge(key.source === "root" ? "all permissions" : "users file"),
         ],
         [
             h("code", null, key.id),

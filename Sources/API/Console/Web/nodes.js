@@ -116,7 +116,7 @@ function diskBadges(disk) {
     ];
 }
 
-/** The further disks of all nodes; nothing if no node has one. */
+/** The data disks of all nodes; nothing if no node has one. */
 function disks(status) {
     const all = status.nodes.flatMap((node) => node.status?.disks ?? []);
     const cells = (disk) => [

@@ -1,21 +1,24 @@
 import StoreModel
 
-/// One request of a list that continues after a key; pure.
+/// One of the requests that together list a bucket from a given key onwards; pure.
 ///
 /// MinIO omits keys, without an error, if a list starts inside a folder that has a neighbour such as `logs-old/` beside
-/// `logs/` (findings/minio-start-after.sh). So no marker gets a slash beyond its prefix: the list finishes the
-/// innermost folder, and then each one around it.
+/// `logs/` (findings/minio-start-after.sh). So no request has a marker with a slash beyond its prefix: the first
+/// request finishes the innermost folder, and further requests finish each enclosing folder.
 ///
-///     after a/b/1:   a/b/ after a/b/1,   the key a/b0,   a/ after a/b0,   the key a0,   after a0
+/// For example, the list after `a/b/1` has five sections: the prefix `a/b/` after `a/b/1`; the key `a/b0`; the prefix
+/// `a/` after `a/b0`; the key `a0`; and the whole bucket after `a0`.
 enum ListSection: Equatable {
     case keys(prefix: [UInt8], after: [UInt8]?)
-    /// The first name behind a folder; a marker would exclude it, so it takes its own request.
+    /// A request for the one key that could directly follow a folder.
+    ///
+    /// The next section uses that key as its marker, and so excludes it.
     case key([UInt8])
 
-    /// Levels of folders that get their own requests.
+    /// The most levels of nested folders that get their own requests.
     private static let depthMax = 32
 
-    /// The sections that together have all keys with `prefix` behind `marker`, in order.
+    /// Returns the sections that together list all keys which have `prefix` and follow `marker`, in order.
     static func sections(after marker: [UInt8]?, prefix: [UInt8]) -> [ListSection] {
         // Garage returns nothing for a marker before the prefix (findings/garage-start-after.sh).
         guard let marker, !marker.lexicographicallyPrecedes(prefix) else {

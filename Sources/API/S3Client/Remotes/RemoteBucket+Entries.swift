@@ -2,11 +2,16 @@ package import ObjectStore
 import S3Protocol
 package import StoreModel
 
-/// The lists of clients during a live move, which may begin anywhere and have a delimiter.
+/// Lists the source for a client's list request during a live import.
+///
+/// Such a list may begin at any key and have a delimiter.
 extension RemoteBucket {
-    /// Pages of one section that may bring no entry.
+    /// The most pages without an entry that are accepted within one section.
     private static let emptyPagesMax = 100
-    /// MinIO reads only a sixteenth more keys than are requested, and some precede the marker.
+    /// The fewest keys that a request asks for.
+    ///
+    /// MinIO reads only a sixteenth more keys than requested, and some of those precede the marker, so a small limit
+    /// would lose keys.
     private static let requestedKeysMin = 100
     private static let slash = [UInt8(ascii: "/")]
 
@@ -18,7 +23,8 @@ extension RemoteBucket {
     package func entry(of key: ObjectKey) async throws(RemoteError) -> RemoteObject? {
         var query = RemoteQuery(includesVersions: false)
         query.prefix = key
-        // For one key MinIO reads no folder: it opens the object, and repeats the requested name.
+        // With a limit of one key, MinIO does not read the folder: it opens the object and echoes the requested name. A
+        // limit of two makes it report the real name.
         query.limit = key.mayBeNormalized ? 2 : 1
         var found: RemoteObject?
         try await self.visitPages(of: query, hasFolders: false) { page, _ in
@@ -57,7 +63,8 @@ extension RemoteBucket {
         to listing: inout RemoteListing,
         for request: ListRequest
     ) async throws(RemoteError) {
-        // Stores get other delimiters wrong, so their keys are grouped here.
+        // Stores handle delimiters other than `/` wrongly. For those the request has no delimiter, and this function
+        // groups the keys itself.
         try await self.visitPages(of: query, hasFolders: request.delimiter == Self.slash) { page, isTruncated in
             for (name, object) in page { listing.append(name, object: object, for: request) }
             listing.isTruncated = isTruncated
@@ -65,7 +72,7 @@ extension RemoteBucket {
         }
     }
 
-    /// Passes the names of each page to `visit`, in order, for as long as that returns true.
+    /// Passes the names of each page to `visit`, in order, until `visit` returns false.
     private func visitPages(
         of query: RemoteQuery,
         hasFolders: Bool,
@@ -95,10 +102,13 @@ extension RemoteBucket {
         throw RemoteError(.sourceInvalid, "its list does not advance")
     }
 
-    /// Whether lists of the store can be merged, as far as its name and its first page show.
+    /// Whether the store lists its keys in byte order, which merging its lists with ours requires.
+    ///
+    /// The answer rests on the server's name and on its first page.
     package func listsInOrder() async throws(RemoteError) -> Bool {
         let response = try await self.client.send(.head, "/\(self.name)")
-        // It lists `a/` before `a.txt`, which only some buckets would reveal.
+        // SeaweedFS lists `a/` before `a.txt`. It is recognized by name, because the first page of most buckets would
+        // not reveal that order.
         if response.headers.first("server")?.hasPrefix("SeaweedFS") == true { return false }
         return try await self.list(RemoteQuery(includesVersions: false), from: nil).isInOrder
     }
@@ -108,9 +118,9 @@ extension ListDocument {
     /// A key with its object, or a common prefix.
     typealias Name = (name: [UInt8], object: RemoteObject?)
 
-    /// The keys and common prefixes together, in byte order.
+    /// Returns the keys and common prefixes together, in byte order.
     ///
-    /// - Throws: unless the store has sent them in that order, and all behind the query's marker.
+    /// - Throws: an error unless the store has sent the names in that order, and all of them follow the query's marker.
     func orderedNames(for query: RemoteQuery) throws(RemoteError) -> [Name] {
         let keys = self.entries.map(\.name)
         for names in [keys, self.folders] {
@@ -135,17 +145,19 @@ extension ListDocument {
 }
 
 extension ObjectKey {
-    /// Whether a store or its proxy may take the key for a path, and return another key's object.
+    /// Whether a store or its proxy may normalize the key as a path, and so return the object of another key.
     ///
-    /// Policies and deletions here apply to exact names, so the source has to list such a key. MinIO stores `a/` under
-    /// the name `a__XLDIR__`.
+    /// Our policies and deletions apply to exact names, so such a key is fetched only if the source lists exactly that
+    /// name. For example, MinIO stores `a/` under the name `a__XLDIR__`.
     fileprivate var mayBeNormalized: Bool {
         let parts = self.bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         return parts.contains { $0.allSatisfy { $0 == UInt8(ascii: ".") } }
             || ["\\", "\0", "__XLDIR__"].contains { self.bytes.firstRange(of: $0.utf8) != nil }
     }
 
-    /// A key that is close to a marker of any bytes, and not behind it; nil stands for the start.
+    /// Creates a valid key that is close to a marker of arbitrary bytes, and does not follow it.
+    ///
+    /// The result is nil if the list has to begin at the start.
     fileprivate init?(notAfter marker: [UInt8]) {
         let bytes = marker.last == 0xFF ? marker.dropLast() + "\u{10FFFF}".utf8 : marker
         let text = String(decoding: bytes.prefix(Limit.keyBytes), as: UTF8.self)

@@ -2,7 +2,9 @@ package import ObjectStore
 import S3Protocol
 import StoreModel
 
-/// The lists of runs: without a delimiter, and by the store's own tokens where those are safe.
+/// Lists the source for import runs.
+///
+/// These lists have no delimiter, and use the store's own continuation tokens where those are safe.
 extension RemoteBucket {
     package func list(_ query: RemoteQuery, from cursor: [UInt8]?) async throws(RemoteError) -> RemotePage {
         guard var position = try? cursor.map(ListCursor.init(decoding:)) ?? ListCursor() else {
@@ -13,7 +15,8 @@ extension RemoteBucket {
                 try await self.keys(query, after: key, position: &position)
             } else { try await self.keys(query, token: position.token) }
         guard let token else { return RemotePage(keys: keys, next: nil) }
-        // Another store's token has the tag only as a part of its last key.
+        // The token is MinIO's only if it is exactly the last key followed by the tag. In another store's token the tag
+        // could only be a part of a key.
         if let last = keys.last, Self.key(inTokenOfMinIO: token, for: query) == last.key.bytes {
             position.isOfMinIO = true
         }
@@ -21,7 +24,9 @@ extension RemoteBucket {
         return RemotePage(keys: keys, next: position.encoded)
     }
 
-    /// MinIO appends this, and the name of a cached list, to the key at which a page ends.
+    /// The tag in MinIO's continuation tokens.
+    ///
+    /// A token is the last key of the page, then this tag, then the name of a cached list.
     private static let cacheTag = Array("[minio_cache:".utf8)
 
     private static func key(inTokenOfMinIO token: String, for query: RemoteQuery) -> [UInt8]? {
@@ -29,9 +34,12 @@ extension RemoteBucket {
         return bytes.ranges(of: Self.cacheTag).last.map { Array(bytes[..<$0.lowerBound]) }
     }
 
-    /// Continues a list of MinIO, whose token is a mere marker once the cached list has expired.
+    /// Continues a list at MinIO.
     ///
-    /// The page has at most two times the query's limit, and no marker that MinIO gets wrong.
+    /// Once MinIO's cached list has expired, it treats its token as a plain marker and may omit keys.
+    ///
+    /// So this function sends only markers that MinIO handles correctly. The page has at most twice the query's limit
+    /// of keys.
     private func keys(
         _ query: RemoteQuery,
         after key: [UInt8],
@@ -50,7 +58,7 @@ extension RemoteBucket {
             case .keys(let prefix, let after):
                 part.prefix = ObjectKey(prefix)
                 part.after = after.flatMap { ObjectKey($0) }
-                // Inside one folder the token is safe, and spares MinIO reading that folder again.
+                // Within one folder MinIO's token is safe, and saves MinIO from reading that folder again.
                 let isSameList = after == key && prefix.count == position.prefixBytes && !query.includesVersions
                 let (keys, next) = try await self.keys(part, token: isSameList ? position.token : nil)
                 found += keys
@@ -90,7 +98,9 @@ extension RemoteBucket {
         )
     }
 
-    /// Lists whole keys; the next page begins behind the last of them.
+    /// Lists keys, each with all its versions.
+    ///
+    /// The next page begins after the last of these keys.
     private func versions(
         _ query: RemoteQuery,
         after marker: String?
@@ -111,7 +121,7 @@ extension RemoteBucket {
         var rest = query
         rest.limit = 100
         let isOfMinIO = try page.nextKey.utf8.starts(with: last + Self.cacheTag)
-        // MinIO would begin to cache the whole rest of the bucket.
+        // Without this prefix MinIO would begin to cache the whole rest of the bucket.
         if isOfMinIO { rest.prefix = ObjectKey(last) }
         var count = 0
         while page.isTruncated, page.lastName == last, count < query.versionsMax {
@@ -129,7 +139,8 @@ extension RemoteBucket {
             rest.limit = Limit.listEntries
         }
         if page.entries.isEmpty, !isOfMinIO {
-            // OpenStack Swift 2.30 ends its list at any marker of a version.
+            // OpenStack Swift 2.30 returns nothing after a version marker, so the key's versions are listed again from
+            // their start.
             rest.prefix = ObjectKey(last)
             page = try await self.page(named: "ListVersionsResult", of: rest, parameters: [("versions", "")])
             entries += page.entries.filter { $0.name == last }
@@ -161,7 +172,9 @@ extension RemoteBucket {
         return page
     }
 
-    /// Groups the entries by their keys, in the order in which those first occur.
+    /// Groups the entries by their keys.
+    ///
+    /// The keys keep the order in which they first occur.
     static func keys(of entries: [ListDocument.Entry]) -> [RemoteKey] {
         var groups = Dictionary(grouping: entries, by: \.name)
         return entries.compactMap { entry in
@@ -196,6 +209,8 @@ struct ListDocument {
     let document: XMLNode
     let isTruncated: Bool
     private let isEncoded: Bool
+    /// The listed versions.
+    ///
     /// The versions of each key are in order, newest first.
     private(set) var entries: [Entry] = []
     /// The common prefixes.
@@ -212,7 +227,8 @@ struct ListDocument {
         for node in document.all("CommonPrefixes") {
             self.folders.append(try self.name(node["Prefix"]))
         }
-        // Some stores list all versions, and then all delete markers; only times relate the two.
+        // Some stores list all versions first, and then all delete markers. Only their times then give the order of the
+        // two kinds.
         let kinds = self.entries.map(\.version.isMarker)
         if zip(kinds, kinds.dropFirst()).count(where: { $0 != $1 }) == 1 { self.mergeMarkers() }
     }
@@ -230,7 +246,7 @@ struct ListDocument {
         self.entries += first + second
     }
 
-    /// The key at which the page ends; MinIO appends the name of its cache to the marker.
+    /// The key at which the page ends, without the name of a cache that MinIO appends to the marker.
     var lastName: [UInt8]? {
         let marker = try? self.name(self.document["NextKeyMarker"])
         return (self.entries.last { $0.name == marker } ?? self.entries.last)?.name
@@ -280,17 +296,20 @@ struct ListDocument {
 ///
 ///     token text? | pages u32 | empty pages u32 | landmark u64 | of MinIO u8 | prefix bytes u32
 private struct ListCursor: BinaryRecord {
-    /// Pages of one list, for ten billion keys; and empty pages in a row.
+    /// Limits that end a list which never finishes: the pages of one list (enough for ten billion keys), and the empty
+    /// pages in a row.
     private static let pagesMax: (all: UInt32, empty: UInt32) = (10_000_000, 10_000)
     private static let tokenBytesMax = ImportRun.cursorBytes - 32
 
     private(set) var token: String?
     var isOfMinIO = false
-    /// The length of the prefix of the request that has returned the token; `max` if none has.
+    /// The length in bytes of the prefix in the request that returned the token; `max` if there was no such request.
     var prefixBytes: UInt32 = 0
     private var pages: UInt32 = 0
     private var emptyPages: UInt32 = 0
-    /// The hash of an earlier token, which a cycle reaches again (Brent's algorithm).
+    /// The hash of an earlier token.
+    ///
+    /// If a later token has the same hash, the list runs in a cycle (Brent's algorithm).
     private var landmark: UInt64 = 0
 
     init() {}

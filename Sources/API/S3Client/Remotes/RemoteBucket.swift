@@ -5,7 +5,7 @@ package import StoreModel
 
 /// One bucket of another store, read over S3.
 package struct RemoteBucket: RemoteStore {
-    /// Requests for the sizes of one object's parts at a time.
+    /// The most concurrent requests that ask for the sizes of one object's parts.
     private static let parallelParts = 8
 
     package let name: String
@@ -20,7 +20,8 @@ package struct RemoteBucket: RemoteStore {
     {
         let place = Place(bucket: self, key: key, version: version)
         var response = try await place.send(.head)
-        // Only the body of a GET tells a missing key from a missing bucket or a proxy's 404.
+        // A failed HEAD is repeated as a GET: only the error's body tells a missing key from a missing bucket or a
+        // proxy's 404.
         if (400..<500).contains(response.status) { response = try await place.send(.get) }
         return try await self.object(in: response, at: place, copy: copy)
     }
@@ -45,7 +46,7 @@ package struct RemoteBucket: RemoteStore {
         try await self.partSizes(of: object, at: Place(bucket: self, key: key, version: nil))
     }
 
-    /// A version in the bucket.
+    /// The address of one version of an object in the other store's bucket.
     package struct Place: Sendable {
         let bucket: RemoteBucket
         let key: ObjectKey
@@ -88,7 +89,7 @@ package struct RemoteBucket: RemoteStore {
         guard place.version ?? object.versionID == object.versionID else {
             throw RemoteError(.sourceInvalid, "it has returned another version")
         }
-        // A store omits the lock, without an error, if the key may not read it.
+        // A store omits an object's lock, without an error, if the access key may not read locks.
         let lock = object.attributes.lock
         for (subresource, isGone) in [
             ("retention", lock.retention == nil && copy?.lock.retention != nil),
@@ -114,7 +115,9 @@ package struct RemoteBucket: RemoteStore {
         return object
     }
 
-    /// - Returns: none if the store does not reveal sizes that add up to the object.
+    /// Asks the store for the sizes of an object's parts, in bytes.
+    ///
+    /// - Returns: an empty array if the store does not report sizes that add up to the object's size.
     private func partSizes(of object: RemoteObject, at place: Place) async throws(RemoteError) -> [UInt64] {
         guard let count = object.partCount, object.size > 0 else { return [] }
         func fit(_ sizes: [UInt64]) -> Bool {
@@ -123,8 +126,8 @@ package struct RemoteBucket: RemoteStore {
         let requested = count == 1 ? [object.size] : try await self.requestSizes(ofParts: count, at: place)
         if fit(requested) { return requested }
 
-        // The numbers of the parts may have gaps. MinIO's attributes then have their sizes, unless the object is
-        // compressed or encrypted.
+        // The part numbers may have gaps, so that HEAD misses parts. MinIO's GetObjectAttributes still lists their
+        // sizes, unless the object is compressed or encrypted.
         let response = try await place.send(
             .get,
             query: [("attributes", "")],
@@ -165,11 +168,13 @@ package struct RemoteBucket: RemoteStore {
 }
 
 extension RemoteObject {
-    /// Reads the headers of a GET or a HEAD, by the rules for those of a PUT.
+    /// Reads an object's attributes from the headers of a GET or HEAD response, by the rules that apply to the headers
+    /// of a PUT.
     package init(_ headers: [HeaderField]) throws(RemoteError) {
         var budget = TextBudget(of: "the headers", bytesMax: TextBudget.headBytes)
         for header in headers where !header.value.isASCII {
-            // The replacement character stands for bytes that are no UTF-8, and would be lost.
+            // A replacement character in a header marks bytes that are not UTF-8. The import could not preserve those
+            // bytes.
             guard (try? budget.charge(header.value, ofField: header.name)) != nil,
                 !header.value.unicodeScalars.contains("\u{FFFD}")
             else {
@@ -185,7 +190,7 @@ extension RemoteObject {
             throw RemoteError(.sourceInvalid, "the version's id is not valid")
         }
         self.attributes.storageClass = headers.first("x-amz-storage-class").flatMap(StorageClass.init) ?? .standard
-        // Of several checksums the first one counts.
+        // If the response has several checksums, the first checksum is used.
         if let found = headers.lazy.filter({ $0.prefix == .amazon }).compactMap({
             try? ExpectedChecksum([$0])
         }).first, found.parts ?? 0 <= Limit.parts {
@@ -203,7 +208,8 @@ extension RemoteObject {
         }
         do throws(S3Error) {
             self.attributes.metadata = try MetadataHeaders.read(headers)
-            // A retention that has ended is kept as it is. MinIO shows a removed one as empty.
+            // A retention that has already expired is imported unchanged. MinIO reports a removed retention as empty
+            // headers.
             self.attributes.lock = try LockHeaders.read(
                 headers.filter { !$0.value.isEmpty },
                 at: CalendarTime(seconds: 0)
@@ -213,6 +219,8 @@ extension RemoteObject {
 }
 
 extension RemoteVersion {
+    /// Whether a text is a valid version id.
+    ///
     /// Source: S3 User Guide, "How S3 Versioning works".
     static func isID(_ text: String) -> Bool {
         (1...1_024).contains(text.utf8.count) && text.isASCII
@@ -220,16 +228,19 @@ extension RemoteVersion {
 }
 
 extension HybridTime {
-    /// A time before 1970 becomes the beginning of that year.
+    /// Converts a calendar time.
+    ///
+    /// A time before 1970 becomes the beginning of 1970.
     init(_ time: CalendarTime, milliseconds: UInt64 = 0) {
         self.init(microseconds: (UInt64(clamping: time.seconds) * 1_000 + milliseconds) * 1_000)
     }
 }
 
 extension EncryptionRequest {
-    /// The encryption here of an object that another store has encrypted.
+    /// Chooses our encryption for an object that another store has encrypted.
     ///
-    /// An unknown algorithm or an invalid key id gets the default key, so that the object never arrives unencrypted.
+    /// For an unknown algorithm or an invalid key id the default key is chosen, so that the object is never stored
+    /// unencrypted.
     fileprivate init(algorithm: String, keyID: String?) {
         if algorithm == "AES256", keyID?.isEmpty ?? true {
             self = .managed

@@ -6,15 +6,17 @@ package import Runtime
 package import S3Protocol
 import StoreModel
 
-/// Signs the requests to another store, and reads its answers as hostile input.
+/// Signs the requests to another store, and treats the store's answers as hostile input.
 ///
-/// The bucket is in the path, and only replication writes. What stores really answer: docs/reference/import.md,
-/// "Sources".
+/// Requests are path-style. Only replication sends requests that write. The answers of real stores are described in
+/// docs/reference/import.md, "Sources".
 package final class RemoteClient: Sendable {
-    /// Longest document, in bytes: a list of 1,000 keys in which every byte is escaped has half.
+    /// The longest XML document that is accepted, in bytes.
+    ///
+    /// A list of 1,000 keys in which every byte is escaped takes half as much.
     package static let documentBytesMax = 8 << 20
 
-    /// An answer with an error.
+    /// An error response of the other store.
     package struct Refusal {
         let status: Int
         package let isTransient: Bool
@@ -28,12 +30,12 @@ package final class RemoteClient: Sendable {
 
         package var code: String { self.fields?["Code"] ?? "" }
 
-        /// Whether MinIO says that none of its keys can have the name or the prefix.
+        /// Whether the error is MinIO's way to say that no key can have the requested name or prefix.
         package var isForName: Bool {
             self.status == 400 && ["XMinioInvalidObjectName", "XMinioInvalidResourceName"].contains(self.code)
         }
 
-        /// Whether the request of an import has reached its own cluster in place of the source.
+        /// Whether the error says that an import's request has reached the importing cluster itself, not the source.
         package var isFromTarget: Bool { self.code == S3Error.Code.importFromItself.rawValue }
 
         package var error: RemoteError {
@@ -58,7 +60,7 @@ package final class RemoteClient: Sendable {
     }
 
     private let signer: RequestSigner
-    /// The headers of every request.
+    /// Headers that are added to every request.
     private let headers: [HeaderField]
     private let transport: any RemoteTransport
     package let time: any TimeSource
@@ -81,14 +83,16 @@ package final class RemoteClient: Sendable {
         self.time = time
     }
 
-    /// Whether a name can stand for a bucket in a path; other stores have wider rules than S3.
+    /// Whether a name is safe as the bucket in a request's path.
+    ///
+    /// The check is looser than S3's rules, since other stores allow more names.
     package static func isBucketName(_ name: String) -> Bool {
         name.utf8.count <= Upstream.bucketBytes && name.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9._-]*/) != nil
     }
 
-    /// Tries the key.
+    /// Sends a request to check that the store accepts the access key.
     ///
-    /// - Returns: the region that the store demands instead; nil if it accepts the signature.
+    /// - Returns: the region that the store demands instead; nil if the store accepts the signature.
     package func check() async throws(RemoteError) -> String? {
         let response = try await self.send(.get, "/")
         guard response.status != 200 else {
@@ -99,7 +103,8 @@ package final class RemoteClient: Sendable {
         if refusal.code == "AuthorizationHeaderMalformed", let region = refusal.fields?["Region"] {
             return region
         }
-        // A key may be limited to single buckets. Garage has this code for a wrong secret, too.
+        // AccessDenied can mean a valid key that is limited to single buckets. But Garage also answers a wrong secret
+        // with that code.
         guard refusal.code == "AccessDenied", refusal.fields?["Message"]?.hasPrefix("Forbidden") != true else {
             throw refusal.error
         }
@@ -118,7 +123,7 @@ package final class RemoteClient: Sendable {
         return names
     }
 
-    /// MinIO's ZIP file of users and policies, which has all secrets in clear text.
+    /// Downloads MinIO's export of users and policies, a ZIP file that has all secrets in clear text.
     package func identityExport() async throws(RemoteError) -> [UInt8] {
         try await self.content(of: try await self.send(.get, "/minio/admin/v3/export-iam"))
     }
@@ -195,7 +200,7 @@ package final class RemoteClient: Sendable {
     }
 }
 
-/// Reads a body, and ends one that only trickles: each minute of waiting has to bring 64 KiB.
+/// Reads the body of a response, and fails if the body only trickles in: each minute of waiting has to bring 64 KiB.
 struct ResponseReader: Sendable {
     private static let window = (time: Duration.seconds(60), bytes: 64 << 10)
 

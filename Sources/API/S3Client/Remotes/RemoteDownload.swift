@@ -7,7 +7,9 @@ import Wire
 
 /// A range of an object of another store; a download that breaks continues where it was.
 actor RemoteRange: BodySource {
-    /// A download continues only if its last request has brought this many bytes, or was its first.
+    /// The bytes that a request must have delivered for a broken download to be resumed.
+    ///
+    /// The first request is always resumed.
     private static let progressBytesMin: UInt64 = 64 << 10
 
     private let object: RemoteObject
@@ -17,7 +19,9 @@ actor RemoteRange: BodySource {
     private var offset: UInt64
     private var continuesFrom: UInt64 = 0
 
-    /// Without a `response` that has the range, the first read requests it.
+    /// Creates the reader of a range.
+    ///
+    /// If no `response` for the range is given, the first read sends the request.
     init(
         _ range: Range<UInt64>,
         of object: RemoteObject,
@@ -57,7 +61,7 @@ actor RemoteRange: BodySource {
             .get,
             headers: [HeaderField("range", "bytes=\(range)"), HeaderField("if-match", "\"\(etag)\"")]
         )
-        // Some stores ignore the condition or the range.
+        // Some stores ignore the condition or the range of a request, so the response's ETag and range are checked.
         let headers = response.headers
         let size = self.object.size
         let hasRange =
@@ -106,17 +110,19 @@ actor RemoteDownload: RemoteContent {
     }
 }
 
-/// The digests that a body would have got as an upload with these parts; pure.
+/// Computes the ETag and the checksums that a body would have if it were uploaded in the given parts; pure.
 private struct ContentDigests {
-    /// The algorithm of the source's checksum, if that is another, and then CRC64NVME.
+    /// The checksum algorithms to compute: that of the source's checksum if it is not CRC64NVME, and then CRC64NVME.
     private let algorithms: [Checksum.Algorithm]
     private var sizesLeft: ArraySlice<UInt64>
     private let hasParts: Bool
-    /// Of the present part, or of the whole content if that has no parts.
+    /// The checksums of the current part, or of the whole content if the content has no parts.
     private var running: [RunningChecksum]
     private var md5 = RunningChecksum(.md5)
     private var partBytes: UInt64 = 0
-    /// Of content with parts, by an algorithm whose value does not follow from theirs.
+    /// The checksum of the whole of a multipart content.
+    ///
+    /// It is needed for an algorithm whose value cannot be derived from the checksums of the parts.
     private var whole: RunningChecksum?
     private(set) var parts: [PartList.Part] = []
 
@@ -163,7 +169,8 @@ private struct ContentDigests {
         self.partBytes = 0
     }
 
-    /// The claimed checksum if the content has it, and then the CRC64NVME.
+    /// Returns the checksums to store: the source's `claimed` checksum if the content matches it, and then the
+    /// CRC64NVME.
     func checksums(confirming claimed: Checksum?) -> [Checksum] {
         func composed(
             _ field: KeyPath<PartList.Part, Checksum?>,

@@ -17,7 +17,9 @@ package struct RemoteRequest: Sendable {
 
     package enum Body: Sendable {
         case document([UInt8])
-        /// The reader returns exactly so many bytes, or throws.
+        /// A streamed body.
+        ///
+        /// The reader returns exactly `bytes` bytes, or throws.
         case content(any BodyReader, bytes: UInt64)
     }
 
@@ -27,11 +29,15 @@ package struct RemoteRequest: Sendable {
     package let body: Body?
 }
 
-/// The head of a response; dropping it ends the download of its body.
+/// The response of another store, before its body is read.
+///
+/// Releasing this value ends the download of the body.
 package struct RemoteResponse: Sendable {
     package let status: Int
     package let headers: [HeaderField]
-    /// Returns the next bytes of the body, and nil at its end; one call at a time.
+    /// Returns the next bytes of the body, and nil at the end.
+    ///
+    /// Calls must not overlap.
     package let next: @Sendable () async throws -> ByteBuffer?
 
     package init(status: Int, headers: [HeaderField], next: @escaping @Sendable () async throws -> ByteBuffer?) {
@@ -52,8 +58,8 @@ package protocol RemoteTransport: Sendable {
 
 /// Reaches other stores over S3.
 package struct S3Connector: RemoteConnector {
-    /// Returns the transport to a URL; see `RemoteRecord.authorities`.
-    package typealias Dial = @Sendable (ServerURL, _ authorities: String) throws -> any RemoteTransport
+    /// Returns the transport to a URL; see `RemoteRecord.caCertificates`.
+    package typealias Dial = @Sendable (ServerURL, _ caCertificates: String) throws -> any RemoteTransport
 
     private let time: any TimeSource
     private let dial: Dial
@@ -63,13 +69,13 @@ package struct S3Connector: RemoteConnector {
         self.dial = dial
     }
 
-    /// Sends nothing yet.
+    /// Creates a client for a remote store, without sending a request.
     package func client(
         of remote: RemoteRecord,
         importingInto target: ImportTarget? = nil
     ) throws(RemoteError) -> RemoteClient {
         guard let url = ServerURL(remote.url, allowsPlain: true),
-            let transport = try? self.dial(url, remote.authorities)
+            let transport = try? self.dial(url, remote.caCertificates)
         else {
             throw RemoteError(.sourceInvalid, "the remote's URL or certificates are not valid")
         }

@@ -66,7 +66,7 @@ extension AccessControl {
         guard authorization.verdict == .open, name.snapshot == nil else {
             return try authorization.check(.read, on: object)
         }
-        let ownership = AccessList(owner: authorization.list(of: object).owner)
+        let ownership = ACL(owner: authorization.list(of: object).owner)
         if authorization.deferred == nil, authorization.isGranted(.read, by: ownership) { return }
         guard let present = try await self.existingObject(authorization.scoped(name), version: object.name) else {
             throw S3Error(.accessDenied, "The object was deleted during this request.")

@@ -25,7 +25,7 @@ extension AccessControl {
                 PolicyEncryption(askedBy: request.headers)
                 ?? PolicyEncryption(defaultOf: access.bucket, encryptsAll: self.encryptsAll)
             guard encryption != nil || operation != .copyObject else { return }
-            context.set(encryption ?? .plain)
+            context.set(encryption ?? .unencrypted)
         }
     }
 
@@ -43,7 +43,7 @@ extension AccessControl {
 extension PolicyContext {
     /// Sets the condition keys as the creation of an upload had them.
     ///
-    /// Different headers give the same access list unless that is public, and the class STANDARD needs none. The upload
+    /// Different headers give the same ACL unless that is public, and the class STANDARD needs none. The upload
     /// does not record which were sent, so only its creation judges those.
     fileprivate mutating func set(_ upload: UploadSummary, bucketOwner: String) {
         let attributes = upload.attributes
@@ -54,7 +54,7 @@ extension PolicyContext {
             [$0]
         }
         if attributes.access.isPublic {
-            self.pending.remove(.accessList)
+            self.pending.remove(.acl)
             self.set(attributes.access, bucketOwner: bucketOwner)
         }
         if upload.storageClass != .standard {

@@ -189,16 +189,16 @@ package final class AccessControl: StoreClient {
     /// Repeats the decisions about a new object for a request that has been authorized again.
     ///
     /// `access` is the ACL with which the object is being written.
-    func checkNewObject(_ request: GatewayRequest, stillGets access: AccessList) async throws(S3Error) {
+    func checkNewObject(_ request: GatewayRequest, stillGets access: ACL) async throws(S3Error) {
         _ = try request.newLock()
         _ = try request.replica()
-        guard try await self.newObjectAccess(request) == access else { throw RequestRights.outdated }
+        guard try await self.newObjectAccess(request) == access else { throw RequestPermissions.outdated }
     }
 
     /// The ACL of the object that the request creates.
-    func newObjectAccess(_ request: GatewayRequest) async throws(S3Error) -> AccessList {
+    func newObjectAccess(_ request: GatewayRequest) async throws(S3Error) -> ACL {
         let headers = try AccessHeaders.read(request.headers)
-        var list = AccessList(owner: request.sender.recordID)
+        var list = ACL(owner: request.sender.recordID)
         let bucket: BucketSummary
         if let access = request.access {
             bucket = access.bucket
@@ -212,9 +212,9 @@ package final class AccessControl: StoreClient {
         switch ObjectOwnership(of: settings) {
         case .enforced:
             try Self.checkEnforced(headers)
-            return AccessList(owner: settings.access.owner)
+            return ACL(owner: settings.access.owner)
         case .preferred where headers == .canned("bucket-owner-full-control"):
-            return AccessList(owner: settings.access.owner)
+            return ACL(owner: settings.access.owner)
         case .preferred, .writer: break
         }
         let isByPolicy =
@@ -237,20 +237,20 @@ package final class AccessControl: StoreClient {
     }
 
     /// The ACL that the headers describe.
-    func list(_ headers: AccessHeaders?, owner: String, bucketOwner: String?) async throws(S3Error) -> AccessList {
+    func list(_ headers: AccessHeaders?, owner: String, bucketOwner: String?) async throws(S3Error) -> ACL {
         switch headers {
-        case nil: return AccessList(owner: owner)
+        case nil: return ACL(owner: owner)
         case .canned(let name):
-            return AccessList(owner: owner, grants: Self.grants(name, owner, bucketOwner))
+            return ACL(owner: owner, grants: Self.grants(name, owner, bucketOwner))
         case .grants(let named): return try await self.list(named, owner: owner)
         }
     }
 
     /// The ACL of single grants; full control of the owner becomes a flag of the list.
-    func list(_ named: [AccessHeaders.Named], owner: String) async throws(S3Error) -> AccessList {
+    func list(_ named: [AccessHeaders.Named], owner: String) async throws(S3Error) -> ACL {
         guard named.count <= Limit.grants else { throw S3Error(.malformedACLError) }
         let users = try await self.users(knowing: named)
-        var list = AccessList(owner: owner, isOwnerLimited: true)
+        var list = ACL(owner: owner, isOwnerLimited: true)
         for grant in named {
             let grantee = try Self.grantee(grant.name, users: users)
             if grantee == .user(owner), grant.permission == .fullControl {
@@ -323,7 +323,7 @@ package final class AccessControl: StoreClient {
     /// Refuses a rename or a completion whose ACL is older than the bucket's public access block.
     static let checkInherited: AccessCheck = { list, settings throws(ClusterError) in
         guard list.isBlocked(by: settings), ObjectOwnership(of: settings) != .enforced else { return }
-        let message = "The object would have a public access list, and the bucket blocks those."
+        let message = "The object would have a public ACL, and the bucket blocks those."
         throw ClusterError(.preconditionFailed, cause: S3Error(.accessDenied, message))
     }
 }

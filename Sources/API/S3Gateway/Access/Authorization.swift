@@ -54,7 +54,7 @@ package struct Authorization: Sendable {
     var deferred: DeferredDecision?
     /// Whether the sender is denied both an absent key and a private object of the bucket's owner.
     ///
-    /// The source of a live move has only those, so such a sender must cause no request to it.
+    /// The source of a live import has only those, so such a sender must cause no request to it.
     var skipsUpstream = false
     /// The values of condition keys under which the action was authorized.
     var context = PolicyContext()
@@ -99,11 +99,11 @@ package struct Authorization: Sendable {
     }
 
     /// The effective ACL of an object.
-    func list(of object: ObjectSummary) -> AccessList {
+    func list(of object: ObjectSummary) -> ACL {
         object.access.effective(enforcedOwner: self.enforcedOwner ?? (self.ignoresGrants ? object.access.owner : nil))
     }
 
-    func isGranted(_ permission: Permission, by access: AccessList) -> Bool {
+    func isGranted(_ permission: Permission, by access: ACL) -> Bool {
         access.grants(
             permission,
             to: self.sender,
@@ -122,7 +122,7 @@ package struct Authorization: Sendable {
     }
 }
 
-extension AccessList {
+extension ACL {
     /// Whether the ACL grants the user a permission.
     ///
     /// The owner may always read and write the ACL. Source: S3 User Guide, "Access control list overview".
@@ -167,12 +167,12 @@ extension ObjectSummary {
             metadata: ObjectMetadata(),
             checksums: [],
             tags: tags,
-            access: AccessList(owner: owner)
+            access: ACL(owner: owner)
         )
     }
 }
 
-extension AccessList {
+extension ACL {
     /// The ACL that counts: a private one of `enforcedOwner`, or this one if that is nil.
-    func effective(enforcedOwner: String?) -> AccessList { enforcedOwner.map { AccessList(owner: $0) } ?? self }
+    func effective(enforcedOwner: String?) -> ACL { enforcedOwner.map { ACL(owner: $0) } ?? self }
 }

@@ -5,9 +5,9 @@ package import StoreModel
 
 /// Decides whether an identity may perform an action on a resource; pure.
 ///
-/// Problem: requests, sources of copies, jobs, snapshots and the console all need rights, and a path that decides for
-/// itself misses a rule. Idea: each of them only describes what it wants, and ``authorize(_:_:on:context:)`` applies
-/// the rules in this order:
+/// Problem: requests, sources of copies, jobs, snapshots and the console all need permissions, and a path that decides
+/// for itself misses a rule. Idea: each of them only describes what it wants, and ``authorize(_:_:on:context:)``
+/// applies the rules in this order:
 ///
 ///     1. the root key may do everything
 ///     2. the policy of a key or a session refuses all that it does not allow
@@ -15,7 +15,7 @@ package import StoreModel
 ///     4. an Allow of the user's policies permits
 ///     5. an Allow of the bucket's policy permits, within the bucket's public access block, and
 ///        so does the bucket's consent to a replication
-///     6. otherwise the access list of the bucket or the object decides, or ownership
+///     6. otherwise the ACL of the bucket or the object decides, or ownership
 ///
 /// Invariant: any identity other than root is refused unless a rule allows the action. Only this type knows who is
 /// exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision needs. Source: docs/reference/s3.md,
@@ -37,7 +37,7 @@ package enum Authorizer {
         case service
         /// A bucket or one of its snapshots, or a key in it; nil if the bucket has not been read.
         case bucket(BucketAccess?, key: ObjectKey? = nil)
-        /// What no policy and no access list can grant, such as a job.
+        /// What no policy and no ACL can grant, such as a job.
         ///
         /// `owner` is the user's id in stored records.
         case property(of: String)
@@ -48,7 +48,7 @@ package enum Authorizer {
     /// Source: S3 API Reference, "PutBucketPolicy".
     private static let ofPolicies: Set<String> = ["s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"]
 
-    /// The action that an access list gives only to the bucket's owner, since nothing undoes it.
+    /// The action that an ACL gives only to the bucket's owner, since nothing undoes it.
     ///
     /// Source: S3 User Guide, "Mapping of ACL permissions and access policy permissions".
     private static let destruction = "s3:DeleteObjectVersion"

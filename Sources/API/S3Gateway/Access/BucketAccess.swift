@@ -4,7 +4,7 @@ import S3Protocol
 import StoreModel
 import Synchronization
 
-/// The rules of one bucket as one request has read them: access list, policy and settings.
+/// The rules of one bucket as one request has read them: ACL, policy and settings.
 ///
 /// ``Authorizer`` decides by them. The value also has the sender's own policies, and the request's budget of policy
 /// steps.
@@ -27,7 +27,7 @@ package final class BucketAccess: Sendable {
 
     /// The users of `credentials` are read only if a policy applies.
     ///
-    /// Only a request that `mayReplicate` gets the rights of an accepted source.
+    /// Only a request that `mayReplicate` gets the permissions of an accepted source.
     package init(
         _ bucket: BucketSummary,
         for sender: S3User?,
@@ -70,7 +70,7 @@ package final class BucketAccess: Sendable {
 
     /// This access control for a snapshot of the bucket.
     ///
-    /// A snapshot needs the rights for old versions, and grants of its objects do not count.
+    /// A snapshot needs the permissions for old versions, and grants of its objects do not count.
     func readingSnapshot(_ facts: SnapshotFacts) -> BucketAccess {
         BucketAccess(self, snapshot: facts)
     }

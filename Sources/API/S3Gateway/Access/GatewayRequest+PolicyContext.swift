@@ -76,10 +76,10 @@ extension GatewayRequest {
     /// What the new object takes from its source or its upload, whatever the headers say.
     func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
         if operation.continuesUpload {
-            return [.tags, .accessList, .storageClass, .websiteRedirect, .lock]
+            return [.tags, .acl, .storageClass, .websiteRedirect, .lock]
         }
         if operation == .renameObject {
-            return [.tags, .accessList, .storageClass, .websiteRedirect]
+            return [.tags, .acl, .storageClass, .websiteRedirect]
         }
         return operation == .copyObject && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []
     }

@@ -59,7 +59,7 @@ final class SourceAuthorization: Sendable {
         // The name of a snapshot may stand for another one by now, or for a bucket.
         guard new.name.bucket.name == self.name.bucket.name, new.name.snapshot == self.name.snapshot,
             let object = self.checked.withLock({ $0 })
-        else { throw RequestRights.outdated }
+        else { throw RequestPermissions.outdated }
         try new.check(object)
         try await self.control.checkStillReads(object, at: new.name, by: new.reading)
     }
@@ -79,7 +79,7 @@ final class SourceAuthorization: Sendable {
         var action = Authorizer.Action(self.operation)
         action.further = self.operation.furtherActions(self.request, hasVersion: false)
         if takesTags { action.further.append("s3:PutObjectTagging") }
-        if inherited.contains(.accessList), !self.reading.list(of: object).grants.isEmpty {
+        if inherited.contains(.acl), !self.reading.list(of: object).grants.isEmpty {
             action.further.append("s3:PutObjectAcl")
         }
         for property in inherited {
@@ -87,8 +87,9 @@ final class SourceAuthorization: Sendable {
         }
         let key = self.request.resource.key
         if !inherited.isEmpty { try self.request.authorize(action, key: key, context: context) }
-        if self.operation.continuesUpload, context.isPlain, let kind = object.encryption?.kind, kind != .customer {
-            // A plain upload keeps such a part encrypted, so its object may get SSE-S3.
+        if self.operation.continuesUpload, context.isUnencrypted, let kind = object.encryption?.kind, kind != .customer
+        {
+            // An unencrypted upload keeps such a part encrypted, so its object may get SSE-S3.
             var encrypted = context
             encrypted.set(.managed)
             try self.request.authorize(action, key: key, context: encrypted)
@@ -109,7 +110,7 @@ final class SourceAuthorization: Sendable {
         context.pending.remove(property)
         switch property {
         case .tags: context.set(requestTags: object.tags)
-        case .accessList: context.set(self.reading.list(of: object), bucketOwner: bucketOwner)
+        case .acl: context.set(self.reading.list(of: object), bucketOwner: bucketOwner)
         case .storageClass:
             let key = "s3:x-amz-storage-class"
             if object.storageClass != .standard || context[key] != nil {
@@ -121,7 +122,7 @@ final class SourceAuthorization: Sendable {
         case .encryption:
             // A copy decrypts content under a customer's key, and a rename carries it as it is.
             let source = PolicyEncryption(of: object.encryption, in: self.control.store)
-            context.set(source == .customer && self.operation == .copyObject ? .plain : source)
+            context.set(source == .customer && self.operation == .copyObject ? .unencrypted : source)
         case .lock: assertionFailure("No object inherits the lock of its source.")
         }
     }
@@ -143,7 +144,7 @@ extension PolicyContext {
     /// Sets the values of the headers that would give an object this access control list.
     ///
     /// The request's own canned list stays if it is the same.
-    mutating func set(_ list: AccessList, bucketOwner: String) {
+    mutating func set(_ list: ACL, bucketOwner: String) {
         let claimed = self["s3:x-amz-acl"]?.filter(AccessHeaders.canned.contains) ?? []
         let candidates =
             claimed + (list.grants.isEmpty && claimed.isEmpty ? [] : ["private"] + AccessHeaders.canned.sorted())

@@ -98,7 +98,7 @@ extension GatewayRequest {
     ///
     /// - Throws: 400 if the headers do not fit the object's encryption, 403 for another key.
     func customerKey(toRead wrapped: WrappedKey?, _ settings: S3Settings) throws(S3Error) -> CustomerKey? {
-        // Fast path: most objects are plain, and most requests say nothing of encryption.
+        // Fast path: most objects are unencrypted, and most requests say nothing of encryption.
         let isMentioned = self.headers.indices.contains {
             self.headers[$0].prefix == .amazon && self.headers[$0].name.hasPrefix(EncryptionHeaders.algorithm)
         }
@@ -163,7 +163,7 @@ extension CustomerKey? {
 }
 
 extension ResponseHeaders {
-    /// Says how an object or an upload is encrypted; says nothing of a plain one.
+    /// Says how an object or an upload is encrypted; says nothing of an unencrypted one.
     mutating func addEncryption(_ wrapped: WrappedKey?, in store: any ObjectStore, for request: GatewayRequest) {
         guard let wrapped else { return }
         switch wrapped.kind {

@@ -9,7 +9,7 @@ package import StoreModel
 /// Headers do not say that: a default applies without any, a copy may keep the encryption of its source, and a part has
 /// that of its upload. Source: docs/operate/encryption.md, "Policies".
 package enum PolicyEncryption: Hashable, Sendable {
-    case plain
+    case unencrypted
     /// SSE-S3.
     case managed
     /// SSE-KMS, with the plain name of the key; nil if this node lacks the key.
@@ -29,18 +29,18 @@ package enum PolicyEncryption: Hashable, Sendable {
     init?(askedBy headers: [HeaderField]) {
         guard let algorithm = headers.first(EncryptionHeaders.algorithm) else {
             guard let cipher = headers.first(EncryptionHeaders.customer + "algorithm") else { return nil }
-            self = cipher == "AES256" ? .customer : .plain
+            self = cipher == "AES256" ? .customer : .unencrypted
             return
         }
         let keyID = headers.first(EncryptionHeaders.keyID)
         let request = try? EncryptionHeaders.request(algorithm: algorithm, keyID: keyID)
-        self = request.map { PolicyEncryption($0) } ?? .plain
+        self = request.map { PolicyEncryption($0) } ?? .unencrypted
     }
 
     /// The encryption of an existing object or upload.
     package init(of key: WrappedKey?, in store: any ObjectStore) {
         switch key?.kind {
-        case nil: self = .plain
+        case nil: self = .unencrypted
         case .managed?: self = .managed
         case .named?: self = .named(key.flatMap(store.keyName))
         case .customer?: self = .customer
@@ -56,7 +56,7 @@ package enum PolicyEncryption: Hashable, Sendable {
 
 extension PolicyContext {
     /// Whether the condition keys describe an object without encryption.
-    var isPlain: Bool {
+    var isUnencrypted: Bool {
         self[PolicyConditionKey.encryption] == nil && self[PolicyConditionKey.customerAlgorithm] == nil
     }
 
@@ -66,7 +66,7 @@ extension PolicyContext {
         var algorithm: String?
         var keyName: String?
         switch encryption {
-        case .plain, .customer: break
+        case .unencrypted, .customer: break
         case .managed: algorithm = "AES256"
         case .named(let name):
             algorithm = "aws:kms"

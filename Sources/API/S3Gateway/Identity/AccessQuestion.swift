@@ -154,7 +154,7 @@ package struct AccessQuestion: Sendable {
             to: request,
             rules: access.rules,
             bucketPolicy: access.bucketDecision(on: request, of: user) == .silent ? nil : access.policy,
-            otherRight: owner == user.recordID ? "ownership" : "an access list"
+            otherRight: owner == user.recordID ? "ownership" : "an ACL"
         )
     }
 
@@ -191,7 +191,7 @@ package struct AccessQuestion: Sendable {
         return Answer(
             isAllowed: false,
             reason: boundary.map { "\($0.origin), which does not allow it" }
-                ?? "default: no statement, access list or ownership allows it"
+                ?? "default: no statement, ACL or ownership allows it"
         )
     }
 }

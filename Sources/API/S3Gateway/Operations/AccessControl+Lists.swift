@@ -8,8 +8,8 @@ extension AccessControl {
     /// Longest AccessControlPolicy document, in bytes: 100 grants.
     private static let bytesMax = 64 << 10
 
-    func accessList(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
-        let list: AccessList
+    func acl(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let list: ACL
         if request.resource.key == nil {
             list = try await self.bucket(request).settings.access
         } else {
@@ -23,7 +23,7 @@ extension AccessControl {
         return .xml(Self.document(list, users: await self.credentials.users()))
     }
 
-    func setAccessList(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+    func setACL(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let headers = try AccessHeaders.read(request.headers)
         let body = try await request.wholeBody(bytesMax: Self.bytesMax)
         // A policy has judged the headers, so the list of a body must not take effect instead.
@@ -41,7 +41,7 @@ extension AccessControl {
             owner = summary.access.owner
             opened = summary.version
         }
-        let list: AccessList
+        let list: ACL
         if body.isEmpty {
             guard let headers else { throw Self.missingList }
             list = try await self.list(headers, owner: owner, bucketOwner: settings.access.owner)
@@ -62,7 +62,7 @@ extension AccessControl {
 
     private static let missingList = S3Error(.missingSecurityHeader, nil, [.init("MissingHeaderName", "x-amz-acl")])
 
-    private func list(parsing body: [UInt8], owner: String) async throws(S3Error) -> AccessList {
+    private func list(parsing body: [UInt8], owner: String) async throws(S3Error) -> ACL {
         let policy = try XMLNode(parsing: body)
         guard policy.name == "AccessControlPolicy",
             let list = policy.children.first(where: { $0.name == "AccessControlList" })
@@ -97,7 +97,7 @@ extension AccessControl {
         return try await self.list(named, owner: owner)
     }
 
-    private static func document(_ list: AccessList, users: UserDirectory) -> [UInt8] {
+    private static func document(_ list: ACL, users: UserDirectory) -> [UInt8] {
         var grants = list.grants
         // Last, as in Ceph; S3 guarantees no order.
         if !list.isOwnerLimited { grants.append(Grant(.user(list.owner), .fullControl)) }

@@ -58,7 +58,7 @@ package final class BucketOperations: StoreClient {
 
     /// Creating one's own bucket again succeeds, as in us-east-1 of S3: clients do so before uploads.
     ///
-    /// A repetition changes nothing. So it fails if it has tags, or if it states an access list, an ownership or object
+    /// A repetition changes nothing. So it fails if it has tags, or if it states an ACL, an ownership or object
     /// lock that the bucket does not have. Settings and tags are in the bucket's first record, so that it is never
     /// visible without them.
     func createBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
@@ -74,7 +74,7 @@ package final class BucketOperations: StoreClient {
         )
         do throws(S3Error) {
             try await self.withS3Errors(request.subject) { [settings] () throws(ClusterError) in
-                let bucket = BucketReference(request.bucket, id: nil, rights: request.rights)
+                let bucket = BucketReference(request.bucket, id: nil, permissions: request.permissions)
                 try await self.store.createBucket(bucket, settings: settings)
             }
         } catch  where error.code == .bucketAlreadyOwnedByYou {

@@ -139,7 +139,7 @@ final class KeepAliveResponse: Sendable {
     /// Whether the target's metadata has a quorum, without which the work cannot succeed.
     private func hasMajority() async -> Bool {
         do throws(ClusterError) {
-            // A named version is never requested from the source of a live move.
+            // A named version is never requested from the source of a live import.
             _ = try await self.store.open(self.target, version: .id(.unstored))
             return true
         } catch { return error.code != .quorumUnavailable && error.code != .notReady }

@@ -87,7 +87,7 @@ extension ObjectOperations {
                 zip(deletions, again).allSatisfy({
                     !$0.deletion.bypassesGovernance || $1.deletion.bypassesGovernance
                 })
-            else { throw RequestRights.outdated }
+            else { throw RequestPermissions.outdated }
         }
         var results = refusals
         let deleted = await self.store.delete(deletions.map(\.deletion))

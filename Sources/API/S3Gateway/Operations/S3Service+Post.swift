@@ -37,12 +37,15 @@ extension S3Service {
             sender: sender,
             exchange: request.exchange,
             record: request.record,
-            rights: request.rights,
+            permissions: request.permissions,
             received: request.received,
             region: request.region,
             isForm: true
         )
-        let summary = try await self.putFile(reader, request: try await posted.rights.authorize(posted, as: .putObject))
+        let summary = try await self.putFile(
+            reader,
+            request: try await posted.permissions.authorize(posted, as: .putObject)
+        )
         return self.response(form.success, request: posted, summary: summary)
     }
 

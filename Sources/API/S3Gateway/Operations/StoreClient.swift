@@ -23,7 +23,7 @@ extension StoreClient {
     /// - Throws: `bucketNotFound`, also if the request has read another bucket of that name.
     package func bucket(_ name: BucketName, for request: GatewayRequest) async throws(ClusterError) -> BucketSummary {
         let bucket = try await self.store.bucket(name)
-        guard request.rights.pin(bucket.id, as: name) else {
+        guard request.permissions.pin(bucket.id, as: name) else {
             throw ClusterError(.bucketNotFound, bucket: name)
         }
         return bucket

@@ -4,11 +4,11 @@ package import StoreModel
 
 /// What the user of an accepted source may do in the bucket, unless a policy denies it.
 ///
-/// It destroys no version, changes no setting, and writes, edits and deletes only replicas. The rights stand in no
+/// It destroys no version, changes no setting, and writes, edits and deletes only replicas. The permissions stand in no
 /// policy, so they end with the consent and with the bucket.
 extension AcceptedSource {
     static let actions = [
-        ReplicaHeader.action, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload", "s3:PutObjectTagging",
+        RemoteCopyHeader.action, "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload", "s3:PutObjectTagging",
         "s3:PutObjectVersionTagging", "s3:PutObjectRetention", "s3:PutObjectLegalHold", "s3:GetObject",
         "s3:GetObjectVersion", "s3:GetObjectTagging", "s3:GetObjectVersionTagging", "s3:GetObjectRetention",
         "s3:GetObjectLegalHold", "s3:ListBucket", "s3:ListBucketVersions",
@@ -29,8 +29,8 @@ extension GatewayRequest {
     ///
     /// It also refuses a late edit, which was meant for an earlier replica.
     func checkMayEdit(_ object: ObjectSummary) throws(S3Error) {
-        if let mark = ReplicaHeader.mark(in: self.headers), mark != object.replica {
-            throw .preconditionFailed(ReplicaHeader.name)
+        if let mark = RemoteCopyHeader.mark(in: self.headers), mark != object.replica {
+            throw .preconditionFailed(RemoteCopyHeader.name)
         }
         guard let access = self.access, access.isReplicating, object.replica == nil,
             !access.isOwned(by: self.sender.user)
@@ -43,7 +43,7 @@ extension GatewayRequest {
     /// Each request that adds or deletes an object has to have the header of replicas.
     func mayBeOfReplication(_ operation: S3Operation) -> Bool {
         if [.putObject, .copyObject, .completeMultipartUpload, .deleteObject].contains(operation) {
-            return self.headers.first(ReplicaHeader.name) != nil
+            return self.headers.first(RemoteCopyHeader.name) != nil
         }
         return [.createMultipartUpload, .uploadPart, .uploadPartCopy].contains(operation)
             || !["s3:PutObject", "s3:DeleteObject"].contains(operation.action(hasVersion: false))

@@ -45,7 +45,7 @@ package final class CheckedBody: BodySource {
     private let bytesMax: UInt64
     private let record: RequestRecord
     /// Nil for the raw body of a form, whose sender is not known yet.
-    private let rights: RequestRights?
+    private let permissions: RequestPermissions?
     /// Never contended: a body has one reader.
     private let progress: Mutex<Progress>
 
@@ -59,7 +59,7 @@ package final class CheckedBody: BodySource {
         bytesMax: UInt64,
         isOptional: Bool = false,
         record: RequestRecord,
-        rights: RequestRights? = nil
+        permissions: RequestPermissions? = nil
     ) throws(S3Error) {
         let isChunked = sender.payload.isChunked
         let announced = try Self.announced(headers, isChunked: isChunked, isOptional: isOptional)
@@ -82,7 +82,7 @@ package final class CheckedBody: BodySource {
         self.raw = raw
         self.bytesMax = bytesMax
         self.record = record
-        self.rights = rights
+        self.permissions = permissions
         self.isChunked = chunks != nil
         let digests = BodyDigests(checks, payload: sender.payload)
         self.progress = Mutex(Progress(chunks: chunks, digests: digests))
@@ -96,7 +96,7 @@ package final class CheckedBody: BodySource {
         self.raw = raw
         self.bytesMax = Limit.objectBytes
         self.record = request.record
-        self.rights = request.rights
+        self.permissions = request.permissions
         self.isChunked = false
         self.progress = Mutex(Progress(digests: BodyDigests(checks, payload: .unsigned)))
     }
@@ -115,7 +115,7 @@ package final class CheckedBody: BodySource {
             progress.digests.update(content)
         }
         self.record.update { $0.bytesIn += UInt64(content.readableBytes) }
-        try await self.rights?.checkUpload()
+        try await self.permissions?.checkUpload()
         return content
     }
 

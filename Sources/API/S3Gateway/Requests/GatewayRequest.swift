@@ -16,7 +16,7 @@ package final class GatewayRequest: Sendable {
     package let sender: Principal
     package let exchange: HTTPExchange
     package let record: RequestRecord
-    let rights: RequestRights
+    let permissions: RequestPermissions
     package let received: CalendarTime
     /// When the request was authorized again; nil if it has not waited.
     let renewed: CalendarTime?
@@ -43,7 +43,7 @@ package final class GatewayRequest: Sendable {
         sender: Principal,
         exchange: HTTPExchange,
         record: RequestRecord,
-        rights: RequestRights,
+        permissions: RequestPermissions,
         received: CalendarTime,
         renewed: CalendarTime? = nil,
         region: String,
@@ -62,7 +62,7 @@ package final class GatewayRequest: Sendable {
         self.sender = sender
         self.exchange = exchange
         self.record = record
-        self.rights = rights
+        self.permissions = permissions
         self.received = received
         self.renewed = renewed
         self.region = region
@@ -97,7 +97,7 @@ package final class GatewayRequest: Sendable {
             sender: sender,
             exchange: self.exchange,
             record: self.record,
-            rights: self.rights,
+            permissions: self.permissions,
             received: self.received,
             renewed: renewed,
             region: self.region,
@@ -131,7 +131,7 @@ package final class GatewayRequest: Sendable {
 
     /// The same for any bucket that the request has read, such as the source of a copy.
     package func reference(to bucket: BucketName) -> BucketReference {
-        var reference = self.rights.reference(to: bucket, for: self.sender.user)
+        var reference = self.permissions.reference(to: bucket, for: self.sender.user)
         if self.access?.isReplicating == true { reference.ticket = self.replicaTicket }
         return reference
     }
@@ -165,7 +165,7 @@ package final class GatewayRequest: Sendable {
             bytesMax: bytesMax,
             isOptional: isOptional,
             record: self.record,
-            rights: self.rights
+            permissions: self.permissions
         )
     }
 
@@ -173,7 +173,7 @@ package final class GatewayRequest: Sendable {
     ///
     /// - Precondition: the handler has changed nothing yet, since a late body starts it again.
     package func wholeBody(bytesMax: Int, ignoresChecksums: Bool = false) async throws(S3Error) -> [UInt8] {
-        try await self.rights.document(of: self) { () throws(S3Error) in
+        try await self.permissions.document(of: self) { () throws(S3Error) in
             try await self.readBody(bytesMax: bytesMax, ignoresChecksums: ignoresChecksums)
         }
     }
@@ -227,10 +227,10 @@ extension GatewayRequest {
     package func onRenewal(
         _ recheck: @escaping @Sendable (GatewayRequest, _ hasNewRules: Bool) async throws(S3Error) -> Void
     ) {
-        self.rights.onRenewal(recheck)
+        self.permissions.onRenewal(recheck)
     }
 
     /// Authorizes the request again if its authorization has expired; a handler calls this before a change that does
     /// not go through a `BucketReference`.
-    package func confirmPermissions() async throws(ClusterError) { try await self.rights.confirm() }
+    package func confirmPermissions() async throws(ClusterError) { try await self.permissions.confirm() }
 }

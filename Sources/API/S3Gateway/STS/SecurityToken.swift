@@ -24,7 +24,7 @@ package struct WebIdentity: Hashable, Sendable {
 /// Bytes: docs/protocol/identities.md, "Tokens".
 package struct SessionClaims: Hashable, Sendable {
     package enum Parent: Hashable, Sendable {
-        /// A permanent key, and the role that narrows its rights.
+        /// A permanent key, and the role that narrows its permissions.
         case key(String, role: String? = nil)
         case web(WebIdentity)
     }

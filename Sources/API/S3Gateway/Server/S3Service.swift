@@ -107,20 +107,20 @@ package final class S3Service: HTTPResponder {
         let identity = ResponseIdentity(self.environment.random)
         let started = self.environment.time.now
         let record = RequestRecord(self.environment.time)
-        let rights = RequestRights(
+        let permissions = RequestPermissions(
             since: started,
             control: self.accessControl,
             time: self.environment.time,
             checkSession: checkSession
         )
-        defer { rights.end() }
+        defer { permissions.end() }
         let inFlight = self.instruments.begin()
         defer { self.instruments.end() }
         self.overload.update(inFlight: inFlight)
         await RequestContext.$current.withValue(identity.context) {
             do throws(S3Error) {
                 guard inFlight <= self.settings.requestsMax else { throw S3Error(.slowDown) }
-                let request = try await self.read(head, exchange: exchange, record: record, rights: rights)
+                let request = try await self.read(head, exchange: exchange, record: record, permissions: permissions)
                 try await self.answer(request, identity: identity, from: started)
             } catch {
                 // The bucket is not known yet; a page may read that its link has expired.
@@ -206,7 +206,7 @@ package final class S3Service: HTTPResponder {
         _ head: HTTPRequestHead,
         exchange: HTTPExchange,
         record: RequestRecord,
-        rights: RequestRights
+        permissions: RequestPermissions
     ) async throws(S3Error) -> GatewayRequest {
         let headers = [HeaderField](head.headers)
         let hostCount = headers.count(named: "host")
@@ -250,7 +250,7 @@ package final class S3Service: HTTPResponder {
             sender: sender,
             exchange: exchange,
             record: record,
-            rights: rights,
+            permissions: permissions,
             received: received,
             region: self.settings.region,
             receivedBody: receivedBody,
@@ -273,13 +273,13 @@ package final class S3Service: HTTPResponder {
             $0.operation = operation
             $0.isShort = operation.traits.contains(.short)
         }
-        let request = try await request.rights.authorize(resolved, as: operation)
+        let request = try await request.permissions.authorize(resolved, as: operation)
         try RefusedHeaders.check(request.headers, of: operation)
         if !request.target.query.isEmpty { try RefusedHeaders.checkQuery(of: request) }
         let result: GatewayResponse
         do throws(S3Error) {
             func handle() async throws(S3Error) -> GatewayResponse {
-                try await request.rights.run(request) { request throws(S3Error) in
+                try await request.permissions.run(request) { request throws(S3Error) in
                     try await operation.handler(self, request, identity)
                 }
             }
@@ -319,7 +319,7 @@ package final class S3Service: HTTPResponder {
     private func download(_ response: HTTPResponse, for request: GatewayRequest) async {
         let refusal = await withTaskGroup(of: S3Error?.self) { group in
             group.addTask {
-                let refusal = await request.rights.watchDownload()
+                let refusal = await request.permissions.watchDownload()
                 if refusal != nil, !Task.isCancelled { await request.exchange.reset() }
                 return refusal
             }

@@ -50,7 +50,7 @@ extension GatewayRequest {
             sender: self.sender,
             exchange: self.exchange,
             record: self.record,
-            rights: self.rights,
+            permissions: self.permissions,
             received: self.received,
             region: self.region,
             receivedBody: self.receivedBody,
@@ -144,8 +144,8 @@ extension ResponseHeaders {
     /// Says that a bucket can have snapshots, and what it is a fork of.
     mutating func addSnapshotHeaders(of bucket: BucketSummary) {
         self.add(name: SnapshotHeaders.enable, value: "true")
-        guard let origin = bucket.origin else { return }
-        self.add(name: SnapshotHeaders.forkSource, value: origin.bucket.text)
-        self.add(name: SnapshotHeaders.forkVersion, value: origin.created.snapshotVersion)
+        guard let forkSource = bucket.forkSource else { return }
+        self.add(name: SnapshotHeaders.forkSource, value: forkSource.bucket.text)
+        self.add(name: SnapshotHeaders.forkVersion, value: forkSource.created.snapshotVersion)
     }
 }

@@ -97,14 +97,14 @@ extension S3Operation {
         "GetBucketAcl", route: .bucket(.GET, "acl"), action: "s3:GetBucketAcl",
         authority: .bucket(.readAccess), effect: .none
     ) { gateway, request, _ throws(S3Error) in
-        try await gateway.accessControl.accessList(request)
+        try await gateway.accessControl.acl(request)
     }
 
     static let putBucketAcl = S3Operation(
         "PutBucketAcl", route: .bucket(.PUT, "acl"), action: "s3:PutBucketAcl",
         authority: .bucket(.writeAccess), effect: .none
     ) { gateway, request, _ throws(S3Error) in
-        try await gateway.accessControl.setAccessList(request)
+        try await gateway.accessControl.setACL(request)
     }
 
     /// The CORS preflight request of a browser.

@@ -87,7 +87,7 @@ extension S3Operation {
         "GetObjectAcl", route: .object(.GET, "acl"), action: "s3:GetObjectAcl",
         versionAction: "s3:GetObjectVersionAcl", authority: .object(.readAccess), effect: .none
     ) { gateway, request, _ throws(S3Error) in
-        try await gateway.accessControl.accessList(request)
+        try await gateway.accessControl.acl(request)
     }
 
     static let putObjectAcl = S3Operation(
@@ -95,7 +95,7 @@ extension S3Operation {
         versionAction: "s3:PutObjectVersionAcl", authority: .object(.writeAccess), effect: .none,
         traits: [.refusesMarker]
     ) { gateway, request, _ throws(S3Error) in
-        try await gateway.accessControl.setAccessList(request)
+        try await gateway.accessControl.setACL(request)
     }
 
     package static let getObjectTagging = S3Operation(

@@ -31,7 +31,7 @@ package struct BlockEntry: Hashable, Sendable, BinaryRecord {
     package let storedBytes: Int
     /// CRC32C of the block as stored.
     package let checksum: UInt32
-    /// The tag of an encrypted block; nil for a plain one.
+    /// The tag of an encrypted block; nil for an unencrypted one.
     package let tag: AuthenticationTag?
 
     package init(codec: BlockCodec, storedBytes: Int, checksum: UInt32, tag: AuthenticationTag? = nil) {

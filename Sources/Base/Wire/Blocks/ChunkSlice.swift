@@ -75,7 +75,7 @@ package struct ChunkSlice: Hashable, Sendable {
     /// The content of encrypted blocks, which their tags verify in place of the checksums.
     ///
     /// `decrypt` gets the position of a block in this slice, its entry, the length of its content and its stored bytes.
-    /// It appends the plain bytes to the last argument, and returns whether the block is authentic.
+    /// It appends the unencrypted bytes to the last argument, and returns whether the block is authentic.
     ///
     /// - Throws: ``BlockError/notAuthentic(block:)`` or ``BlockError/undecodable(block:)``.
     package func content(

@@ -81,6 +81,6 @@ extension BucketRegistry {
 extension BucketRecord {
     /// - Throws: `replicaOnly` if only its replication changes the bucket.
     package func checkTakesClients(as name: BucketName) throws(ClusterError) {
-        if self.settings.isReplicaOnly { throw ClusterError(replicaOnly: name) }
+        if self.settings.takesOnlyRemoteCopies { throw ClusterError(replicaOnly: name) }
     }
 }

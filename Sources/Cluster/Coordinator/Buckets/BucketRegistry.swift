@@ -29,7 +29,7 @@ package final class BucketRegistry: Sendable {
     package func createBucket(_ bucket: some BucketSelector, settings: BucketSettings) async throws(ClusterError) {
         let name = bucket.reference.name
         try await self.withRoom(for: name, of: settings.access.owner) { () throws(ClusterError) in
-            try await bucket.reference.confirmRights()
+            try await bucket.reference.confirmPermissions()
             try await self.create(name, settings: settings)
         }
     }
@@ -103,7 +103,7 @@ package final class BucketRegistry: Sendable {
     ) async throws(ClusterError) -> BucketChange.Outcome {
         for _ in 0..<Self.attemptsMax {
             let active = try await self.metadata.writableBucket(bucket)
-            try await bucket.confirmRights()
+            try await bucket.confirmPermissions()
             let outcome = try await self.metadata.writer.change(.bucket(bucket.name), try make(active)).outcome
             guard case .unchanged(let found?) = outcome, found.id == active.id, found.state != .deleting else {
                 return outcome
@@ -126,7 +126,7 @@ package final class BucketRegistry: Sendable {
         let began = self.metadata.environment.time.now
         let outcome = try await self.changeActive(bucket) { .set($0.id, setting) }
         guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }
-        guard outcome != .refusedForMove else { throw ClusterError(.bucketMovesLive) }
+        guard outcome != .refusedForImport else { throw ClusterError(.bucketMovesLive) }
         if case .refusedForPoints(let reason) = outcome {
             throw ClusterError(.snapshotConflict, reason)
         }
@@ -138,7 +138,7 @@ package final class BucketRegistry: Sendable {
         if self.metadata.settings.injects(.subscriptionWithoutFence), case .document(.notification, _) = setting {
             return
         }
-        if self.metadata.settings.injects(.firstCopyWithoutBarrier), case .document(.replication, _) = setting {
+        if self.metadata.settings.injects(.initialSyncWithoutBarrier), case .document(.replication, _) = setting {
             return
         }
         #endif

@@ -62,7 +62,7 @@ package enum CopyMethod: Hashable, Sendable {
 ///
 ///     source                  target asks for nothing    target asks for encryption
 ///     plain                   kept (there is none)       replaced
-///     partly plain            kept                       replaced
+///     partly unencrypted            kept                       replaced
 ///     under a cluster key     kept                       rewrapped
 ///     under a customer's key  replaced, by none          rewrapped
 ///
@@ -71,7 +71,7 @@ enum KeyChange: Sendable {
     case kept
     /// The stored bytes stay, and another key wraps their content key.
     case rewrapped(WrappedKey, by: EncryptionRequest)
-    /// The target has other stored bytes: under a new content key, or plain.
+    /// The target has other stored bytes: under a new content key, or unencrypted.
     case replaced
 
     init(source: Version, request: CopyRequest, encryption wanted: EncryptionRequest?) {

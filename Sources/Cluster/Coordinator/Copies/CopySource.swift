@@ -68,7 +68,7 @@ struct ObjectBody: BodySource {
 
 extension ObjectLocation {
     /// Describes a version of this key as the source of a copy.
-    func origin(of version: Version) -> CopyOrigin? {
-        CopyOrigin(version, at: self.name.key, in: self.name.bucket.name)
+    func copySource(of version: Version) -> CopiedObject? {
+        CopiedObject(version, at: self.name.key, in: self.name.bucket.name)
     }
 }

@@ -13,8 +13,8 @@ import StoreModel
 /// takes the first of these methods that applies:
 ///
 ///     method      when                                          what moves
-///     rewrite     plain content is to be encrypted, or content  all bytes, through this node
-///                 under a customer's key is to be plain
+///     rewrite     unencrypted content is to be encrypted, or content  all bytes, through this node
+///                 under a customer's key is to be unencrypted
 ///     inline      the source is so short that its version       those bytes, in the new version
 ///                 holds the bytes
 ///     reference   the storage class stays the same, and the     nothing
@@ -142,7 +142,7 @@ package final class ObjectCopier: Sendable {
     // A method that stores chunks first revalidates a cached bucket, since it would move them in vain if the bucket is
     // gone. For the others the commit finds that out.
 
-    /// Reads the source through this node, and stores it again: under a new key, or plain.
+    /// Reads the source through this node, and stores it again: under a new key, or unencrypted.
     private func rewrite(
         _ content: DraftContent,
         plan: Plan,
@@ -270,7 +270,7 @@ package final class ObjectCopier: Sendable {
             version.keptTime = time
             version.listsMilliseconds = plan.version.listsMilliseconds
         }
-        draft.recordOrigin(plan.source.origin(of: plan.version))
+        draft.recordCopySource(plan.source.copySource(of: plan.version))
         return try await draft.commit(
             version,
             if: request.condition,

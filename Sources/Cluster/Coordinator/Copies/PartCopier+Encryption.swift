@@ -10,9 +10,9 @@ import StoreModel
 extension PartCopier {
     /// The content keys of a part copy.
     struct Keys: Sendable {
-        /// Nil if the source is plain.
+        /// Nil if the source is unencrypted.
         var source: ContentKey?
-        /// Nil if the part is to be plain.
+        /// Nil if the part is to be unencrypted.
         var target: ContentKey?
 
         /// The ETag of a part that has the same bytes as one with this ETag in the source.
@@ -22,7 +22,7 @@ extension PartCopier {
         }
     }
 
-    /// Unwraps the keys; content under a cluster key stays encrypted, also in a plain upload.
+    /// Unwraps the keys; content under a cluster key stays encrypted, also in an unencrypted upload.
     ///
     /// - Throws: `wrongCustomerKey`, `keyUnavailable`.
     func keys(from version: Version, to upload: Upload, _ request: CopyPartRequest) throws(ClusterError) -> Keys {
@@ -38,7 +38,7 @@ extension PartCopier {
 
     /// The source's chunks that contain the part, and the part's extents in them.
     ///
-    /// - Returns: no extents for a plain part; nil if the part cannot consist of these chunks.
+    /// - Returns: no extents for an unencrypted part; nil if the part cannot consist of these chunks.
     func chunks(of content: SharedContent, plan: Plan) async throws(ClusterError) -> (CoveringRuns, [Extent]?) {
         let none = CoveringRuns(content.segments, 0..<0)
         guard let source = plan.keys.source else {

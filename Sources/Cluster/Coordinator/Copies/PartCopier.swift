@@ -13,8 +13,8 @@ import StoreModel
 /// Problem: clients copy large objects in hundreds of parts, and the copy should still move no content. Idea: a part
 /// names the source's chunks, and the upload references the source once for all its parts. Where that is not possible,
 /// ``CopyMethod`` has the target's replicas pull the bytes. They pass through the coordinator only if the content is
-/// inline, the part is empty or has too many runs, a checksum has to be computed, or the part changes between plain and
-/// encrypted.
+/// inline, the part is empty or has too many runs, a checksum has to be computed, or the part changes between
+/// unencrypted and encrypted.
 ///
 /// Invariant: a part names chunks of another manifest only after its upload references that manifest (rule R1).
 ///
@@ -164,9 +164,9 @@ final class PartCopier: Sendable {
             range: part.range
         )
         record.extents = part.extents
-        if plan.target.bucket.settings[.replication] != nil, let origin = plan.source.origin(of: plan.version) {
-            record.origin = origin
-            record.originOffset = plan.range.lowerBound
+        if plan.target.bucket.settings[.replication] != nil, let copySource = plan.source.copySource(of: plan.version) {
+            record.copySource = copySource
+            record.copySourceOffset = plan.range.lowerBound
         }
         let stored = try await self.writer.commit(
             record,

@@ -41,7 +41,7 @@ package final class ObjectDeleter: Sendable {
             marker: self.metadata.newVersion(),
             isNull: false,
             modified: self.metadata.ballots.now(),
-            access: AccessList(owner: request.owner)
+            access: ACL(owner: request.owner)
         )
         if let replica = request.replica {
             guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
@@ -142,7 +142,7 @@ package final class ObjectDeleter: Sendable {
         at target: ObjectLocation
     ) async throws(ClusterError) -> QuotaReservation? {
         let settings = target.bucket.settings
-        let isRemembered = settings.isMovingIn && request.version ?? .null == .null
+        let isRemembered = settings.isImporting && request.version ?? .null == .null
         guard isRemembered || request.version == nil && settings.versioning != .never else { return nil }
         do throws(ClusterError) {
             return try await self.metadata.admitVersion(of: 0, at: target)
@@ -201,7 +201,7 @@ package final class ObjectDeleter: Sendable {
             // Only a single deletion of an absent null version follows the rules UP-1 and JOB-8.
             let batchesNull =
                 bucket.map {
-                    !$0.settings.isMovingIn && $0.undecidedBelow == nil && $0.freeze == nil
+                    !$0.settings.isImporting && $0.undecidedBelow == nil && $0.freeze == nil
                 } ?? false
             let versions = left.prefix(DeleteVersionsChange.countMax).prefix {
                 $0.version != nil && ($0.version != .null || batchesNull)

@@ -130,7 +130,7 @@ final class ObjectRenamer: Sendable {
             throw ClusterError(.bucketKeepsVersions)
         }
         #if INJECTED_BUGS
-        if self.metadata.settings.injects(.renameDuringLiveMove) {
+        if self.metadata.settings.injects(.renameDuringLiveImport) {
             return (try await self.plan(request, in: found.bucket), found.bucket)
         }
         #endif
@@ -169,7 +169,7 @@ final class ObjectRenamer: Sendable {
         var version = draft.version(of: content, like: plan.version)
         // At its new key a replica is the write of a client.
         version.replica = nil
-        draft.recordOrigin(plan.source.origin(of: plan.version))
+        draft.recordCopySource(plan.source.copySource(of: plan.version))
         let incoming = IncomingVersion(version, from: plan.request.source, plan.version.id, fence: plan.record.fence)
         async let promise = self.metadata.promise(plan.source.key)
         let prepared = try await self.prepare(incoming, plan: plan, in: draft)

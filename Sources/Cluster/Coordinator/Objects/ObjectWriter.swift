@@ -7,7 +7,7 @@ import Register
 import Runtime
 import StoreModel
 
-/// Puts objects, and edits the tags, access lists and locks of their versions.
+/// Puts objects, and edits the tags, ACLs and locks of their versions.
 ///
 ///     put ─► VersionDraft.store ─► VersionDraft.commit ─► MetadataClient.change
 final class ObjectWriter: Sendable {
@@ -167,7 +167,7 @@ final class ObjectWriter: Sendable {
         if let refusal = condition.refusal(on: record.current) { throw ClusterError(refusal) }
     }
 
-    /// Changes tags, access list or lock of a version.
+    /// Changes tags, ACL or lock of a version.
     func edit(
         _ name: ObjectName,
         _ version: VersionName?,

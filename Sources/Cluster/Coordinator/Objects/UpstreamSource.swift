@@ -6,7 +6,7 @@ package import StoreModel
 /// Another store that answers for the keys which an online import has not brought into its bucket yet.
 ///
 /// The store calls its upstream source only for a bucket whose settings have `readsThrough`. Each call throws
-/// `needsUpstream` if the other store fails. Source: docs/protocol/imports.md, "Live moves".
+/// `needsUpstream` if the other store fails. Source: docs/protocol/imports.md, "Live imports".
 package protocol UpstreamSource: Sendable {
     /// Opens an object that ``VersionArchive/lookUp(_:version:)`` has reported as not imported yet.
     ///
@@ -50,15 +50,15 @@ extension UpstreamSource {
 }
 
 extension BucketRecord {
-    /// Refuses what would see only those keys of a live move that have arrived (rule UP-8).
+    /// Refuses what would see only those keys of a live import that have arrived (rule UP-8).
     package func checkHasAllKeys() throws(ClusterError) {
         if self.settings.readsThrough { throw ClusterError(.bucketMovesLive) }
     }
 
     /// Each write of an import calls this with the generation that its accept carries (rule UP-7).
     package func checkAcceptsImports() throws(ClusterError) {
-        guard self.settings.moveState == .open else {
-            throw ClusterError(.cancelled, "the move has ended")
+        guard self.settings.upstreamState == .open else {
+            throw ClusterError(.cancelled, "the import has ended")
         }
     }
 }

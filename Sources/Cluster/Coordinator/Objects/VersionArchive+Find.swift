@@ -11,7 +11,7 @@ extension VersionArchive {
     /// Reads a version of an object; the newest one if `name` is nil.
     ///
     /// - Throws: `objectNotFound`, `versionNotFound` or `versionIsMarker`; `internalError` if inline content does not
-    ///   have the size that the version states; `needsUpstream` if the source of a live move answers for the key.
+    ///   have the size that the version states; `needsUpstream` if the source of a live import answers for the key.
     func version(_ name: VersionName?, of target: ObjectLocation) async throws(ClusterError) -> Version {
         if let snapshot = target.name.snapshot {
             return try await self.version(name, of: target, in: snapshot)
@@ -152,9 +152,9 @@ extension ObjectLocation {
         return version
     }
 
-    /// Whether the source of a live move answers for the key that has this record.
+    /// Whether the source of a live import answers for the key that has this record.
     fileprivate func isAtSource(_ record: ObjectRecord) -> Bool {
-        record.effectiveOrigin == .untouched && self.bucket.settings.readsThrough && !self.name.skipsUpstream
+        record.effectiveImportState == .untouched && self.bucket.settings.readsThrough && !self.name.skipsUpstream
     }
 }
 

@@ -73,7 +73,7 @@ extension UploadSummary {
 }
 
 extension Keyring {
-    /// The key of an upload that encrypts all its parts; nil for a plain one.
+    /// The key of an upload that encrypts all its parts; nil for an unencrypted one.
     func key(of upload: Upload, with customer: CustomerKey?) throws(ClusterError) -> ContentKey? {
         guard upload.isEncrypted, let wrapped = upload.key else { return nil }
         return try self.unwrap(wrapped, with: customer)

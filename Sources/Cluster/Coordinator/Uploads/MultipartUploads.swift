@@ -158,7 +158,7 @@ final class MultipartUploads: Sendable {
         do throws(ClusterError) {
             if let failure = staged.failure { throw failure }
             try await self.addKey(to: &upload, for: request, in: target.bucket)
-            try await request.name.bucket.confirmRights()
+            try await request.name.bucket.confirmPermissions()
             let change = UploadRegisterChange.create(upload)
             let outcome = try await self.metadata.change(target.upload(upload.id), change, terms)
             self.end(staged, discarding: !outcome.isApplied)
@@ -170,7 +170,7 @@ final class MultipartUploads: Sendable {
         }
     }
 
-    /// Gives an upload its content key; a plain one gets a key for parts from encrypted sources.
+    /// Gives an upload its content key; an unencrypted one gets a key for parts from encrypted sources.
     private func addKey(
         to upload: inout Upload,
         for request: CreateUploadRequest,
@@ -261,7 +261,7 @@ final class MultipartUploads: Sendable {
     /// Closes an upload; the garbage collector removes its parts.
     func abortUpload(_ name: UploadName) async throws(ClusterError) {
         let (target, _) = try await self.metadata.openUpload(name)
-        try await name.object.bucket.confirmRights()
+        try await name.object.bucket.confirmPermissions()
         guard try await self.metadata.uploads.abort(name.id, of: target) else {
             throw ClusterError(.uploadNotFound)
         }

@@ -80,7 +80,7 @@ struct UploadAssembly: Hashable, Sendable {
                 extents.join(extent)
             }
         }
-        // Also plain extents are needed: the chunks of their part may hold other bytes.
+        // Also unencrypted extents are needed: the chunks of their part may hold other bytes.
         return (segments, parts.contains { !$0.extents.isEmpty } ? extents : [])
     }
 

@@ -37,7 +37,7 @@ final class UploadCompleter: Sendable {
         var stableEpoch: UInt64?
         /// Identifies the tries of the request; nil if it has no token.
         var attempt: RequestTry?
-        var replica: ReplicaAttributes?
+        var replica: RemoteCopyAttributes?
         /// The change number that the upload's manifest had before the parts were read.
         var manifestChange: UInt64 = 1
         /// The present settings of the bucket, if ``target`` has a cached record.
@@ -309,7 +309,7 @@ final class UploadCompleter: Sendable {
     ) async throws(ClusterError) -> Version {
         precondition(assembly.plan.isEmpty, "No part changes after its list is sealed.")
         // The seal is final, so it counts as a change.
-        try await plan.target.name.bucket.confirmRights()
+        try await plan.target.name.bucket.confirmPermissions()
         let id = draft.id
         let now = self.metadata.ballots.now()
         async let entered = outcome { () throws(ClusterError) in
@@ -330,7 +330,7 @@ final class UploadCompleter: Sendable {
             modified: now,
             replica: plan.replica
         )
-        draft.recordOrigin(CopyOrigin(ofParts: assembly.parts.compactMap { plan.parts[$0.number] }))
+        draft.recordCopySource(CopiedObject(ofParts: assembly.parts.compactMap { plan.parts[$0.number] }))
         let result = try await draft.complete(
             upload,
             with: version,

@@ -16,7 +16,7 @@ package struct DraftContent: Sendable {
     /// See ``Version/parts``.
     package var parts: [PartRun] = []
     var stored: VersionContent
-    /// Nil if the stored bytes are plain.
+    /// Nil if the stored bytes are unencrypted.
     var encryption: VersionEncryption?
 }
 

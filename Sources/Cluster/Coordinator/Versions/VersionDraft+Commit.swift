@@ -29,7 +29,7 @@ extension VersionDraft {
         of content: DraftContent,
         attributes: ObjectAttributes,
         modified: HybridTime,
-        replica: ReplicaAttributes? = nil
+        replica: RemoteCopyAttributes? = nil
     ) throws(ClusterError) -> Version {
         var version = Version(
             id: self.id,
@@ -186,7 +186,7 @@ extension VersionDraft {
         }
     }
 
-    /// Adds a version of another store, if the key still has this origin (rule UP-2).
+    /// Adds a version of another store, if the key still has this copy source (rule UP-2).
     ///
     /// It gets no default retention. `isNull` is nil if the bucket's versioning decides that.
     ///
@@ -194,11 +194,11 @@ extension VersionDraft {
     package func commit(
         imported version: Version,
         isNull: Bool?,
-        after origin: KeyOrigin
+        after importState: ImportState
     ) async throws(ClusterError) -> ImportChange.Outcome {
         try await self.propose(version) { terms throws(ClusterError) in
             var terms = terms
-            terms.keepsOrigin = true
+            terms.keepsImportState = true
             return try await self.metadata.change(self.target, terms) { bucket in
                 try bucket.checkAcceptsImports()
                 try bucket.checkAccepts(version.lock)
@@ -206,7 +206,7 @@ extension VersionDraft {
                 var version = version
                 version.isNull = isNull ?? !bucket.keepsVersions
                 try await self.metadata.keyring.renew(&version)
-                return ImportChange(.add(version), after: origin)
+                return ImportChange(.add(version), after: importState)
             }
         }
     }
@@ -218,7 +218,7 @@ extension VersionDraft {
     package func replaceContent(_ lost: ManifestID, by version: Version) async throws(ClusterError) -> Bool {
         let outcome = try await self.propose(version) { terms throws(ClusterError) in
             var terms = terms
-            terms.keepsOrigin = true
+            terms.keepsImportState = true
             return try await self.manifests.archive.change(self.target, terms) { bucket throws(ClusterError) in
                 try bucket.checkAcceptsImports()
                 return ReplaceContentChange(of: lost, by: version)
@@ -246,7 +246,7 @@ extension VersionDraft {
         // The guard raises the reference's ceiling to cover each ballot of the change (rule R2).
         let own = self.reference.map { self.manifests.referenceGuard($0) }
         var terms = WriteTerms(promised: self.promised, reference: own)
-        if let origin = self.origin { terms.origin = { origin } }
+        if let copySource = self.copySource { terms.copySource = { copySource } }
         if let entry { terms.reference = ReferenceGuard(all: [entry, own].compactMap { $0 }) }
         do throws(ClusterError) {
             let outcome = try await self.metadata.makingRoom(at: self.target) { () throws(ClusterError) in
@@ -280,8 +280,9 @@ extension VersionDraft {
             // A client may have deleted the object since (rule RESTORE-4).
             throw ClusterError(.cancelled, "the job of the fork has ended")
         }
-        let isPlain = version.encryption == nil && !version.isMarker
-        if isPlain, bucket.settings.encryption?.hasDefault == true, before.settings.encryption?.hasDefault != true {
+        let isUnencrypted = version.encryption == nil && !version.isMarker
+        if isUnencrypted, bucket.settings.encryption?.hasDefault == true, before.settings.encryption?.hasDefault != true
+        {
             // The client sends the content again, and the new default then applies.
             throw ClusterError(.busy, "the bucket has got a default encryption")
         }

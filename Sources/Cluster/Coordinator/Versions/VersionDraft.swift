@@ -38,7 +38,7 @@ package final class VersionDraft {
 
     let id: VersionID
     let target: ObjectLocation
-    private(set) var origin: CopyOrigin?
+    private(set) var copySource: CopiedObject?
     let room: Room
     let manifests: ManifestStore
     var state = State.unproposed
@@ -125,8 +125,8 @@ package final class VersionDraft {
     }
 
     /// Names the source of a copy, so that replication can send it as a copy.
-    func recordOrigin(_ origin: @autoclosure () -> CopyOrigin?) {
-        if self.target.bucket.settings[.replication] != nil { self.origin = origin() }
+    func recordCopySource(_ copySource: @autoclosure () -> CopiedObject?) {
+        if self.target.bucket.settings[.replication] != nil { self.copySource = copySource() }
     }
 
     /// Takes over the reference that keeps the version's content; nil if that has stayed inline.

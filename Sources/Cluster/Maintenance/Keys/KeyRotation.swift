@@ -254,7 +254,7 @@ struct KeyRotation: MaintenancePart {
         let new = try await self.keyring.renewed(old)
         guard new != old else { return }
         let change = EditChange(version.name, .key(new), ifStill: version.id)
-        let terms = WriteTerms(ignoresFreeze: true, keepsOrigin: true)
+        let terms = WriteTerms(ignoresFreeze: true, keepsImportState: true)
         let outcome = try await self.metadata.makingRoom(at: target) { () throws(ClusterError) in
             try await self.manifests.archive.change(target, terms) { _ in change }
         } refusal: {

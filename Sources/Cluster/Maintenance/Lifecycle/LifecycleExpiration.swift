@@ -86,7 +86,7 @@ package final class LifecycleExpiration: MaintenancePart {
             for (name, bucket) in buckets {
                 guard bucket.settings[.lifecycle] != nil else { continue }
                 await self.scanBucket(name, id: bucket.id, into: &pass) {
-                    .judged(bucket.id, prefix: $0)
+                    .forLifecycle(bucket.id, prefix: $0)
                 }
                 await self.scanBucket(name, id: bucket.id, into: &pass) {
                     .uploads(bucket.id, prefix: UploadRowName.shifted($0), delimiter: nil)
@@ -144,11 +144,11 @@ extension LifecycleExpiration {
                 return
             }
             guard bucket.id == id, bucket.state == .active, bucket.settings[.lifecycle] != nil,
-                !bucket.settings.isMovingIn
+                !bucket.settings.isImporting
             else { return }
             guard let rules = bucket.settings.lifecycle else {
                 // Reported once, with the objects.
-                guard case .judged = subject([]) else { return }
+                guard case .forLifecycle = subject([]) else { return }
                 self.recordFailure("its rules cannot be decoded", of: "bucket \(name)", into: &pass)
                 self.logger.warning("lifecycle rules not readable: set them again", metadata: ["bucket": "\(name)"])
                 return
@@ -326,7 +326,7 @@ extension LifecycleExpiration {
                 marker: id,
                 isNull: bucket.settings.versioning == .suspended,
                 modified: self.metadata.ballots.now(),
-                access: AccessList(owner: bucket.settings.access.owner)
+                access: ACL(owner: bucket.settings.access.owner)
             )
             var change = ExpireChange(
                 target.name.key,
@@ -335,7 +335,7 @@ extension LifecycleExpiration {
                 behind: bucket.settings.versioning == .never ? nil : marker
             )
             change.start = start
-            change.sparesCurrent = bucket.settings.isReplicaOnly
+            change.sparesCurrent = bucket.settings.takesOnlyRemoteCopies
             change.sparesUnsent = bucket.settings.replication?.rule(for: target.name.key) != nil
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.unsentVersionExpires) { change.sparesUnsent = false }

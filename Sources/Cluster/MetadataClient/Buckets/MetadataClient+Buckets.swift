@@ -165,7 +165,7 @@ extension MetadataClient {
     }
 }
 
-/// The admin API and background work have the rights to all buckets, so a name suffices for them.
+/// The admin API and background work have the permissions to all buckets, so a name suffices for them.
 extension BucketName: BucketSelector {
     package var reference: BucketReference { BucketReference(self, id: nil) }
 }

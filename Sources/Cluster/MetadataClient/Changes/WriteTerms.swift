@@ -17,14 +17,14 @@ package struct WriteTerms: Sendable {
     package var deadline: Duration?
     /// Whether the change is allowed during a rollback, since it changes nothing that one restores.
     var ignoresFreeze: Bool
-    /// Whether the change is not that of a client, and so leaves the `KeyOrigin` to an import.
-    package var keepsOrigin: Bool
+    /// Whether the change is not that of a client, and so leaves the `ImportState` to an import.
+    package var keepsImportState: Bool
     /// Whether a bucket with recovery points allows the change, since it ends no current version.
     package var needsNoTicket = false
     /// Whether events call the new version a copy.
     package var isCopy = false
     /// The source of that copy, if the bucket replicates; a closure keeps the terms small.
-    package var origin: (@Sendable () -> CopyOrigin?)?
+    package var copySource: (@Sendable () -> CopiedObject?)?
 
     package init(
         generation: UInt64 = 0,
@@ -33,7 +33,7 @@ package struct WriteTerms: Sendable {
         mayYield: Bool = false,
         deadline: Duration? = nil,
         ignoresFreeze: Bool = false,
-        keepsOrigin: Bool = false
+        keepsImportState: Bool = false
     ) {
         self.generation = generation
         self.promised = promised
@@ -41,7 +41,7 @@ package struct WriteTerms: Sendable {
         self.mayYield = mayYield
         self.deadline = deadline
         self.ignoresFreeze = ignoresFreeze
-        self.keepsOrigin = keepsOrigin
+        self.keepsImportState = keepsImportState
     }
 }
 

@@ -74,7 +74,7 @@ package struct ChangeForwarder: Sendable {
         )
         request.receiver = receiver
         request.closed = context.closed
-        request.marksOrigin = context.origins == .marked
+        request.marksImportState = context.importStates == .marked
         request.feed = context.feed?.encoded
         request.number = self.incarnations.nextNumber()
         request.ceiling = terms.reference?.ceiling

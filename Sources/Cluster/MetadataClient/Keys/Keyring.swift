@@ -91,7 +91,7 @@ package struct Keyring: Sendable {
         return wrapper
     }
 
-    /// A new content key for an object in a bucket; nil if the object stays plain.
+    /// A new content key for an object in a bucket; nil if the object stays unencrypted.
     ///
     /// - Throws: `customerKeyBlocked`, and as ``wrapper(for:)``.
     package func newKey(
@@ -103,7 +103,7 @@ package struct Keyring: Sendable {
         return ContentKey(wrappedBy: try await self.wrapper(for: request), self.metadata.environment.random)
     }
 
-    /// The key that encrypts secrets and part copies into plain uploads; nil until one is active.
+    /// The key that encrypts secrets and part copies into unencrypted uploads; nil until one is active.
     package func defaultWrapper() async throws(ClusterError) -> WrappingKey? {
         guard !self.keys.isEmpty, try await self.record().current(named: KeyVersion.defaultName) != nil else {
             return nil

@@ -37,12 +37,12 @@ struct ChangeRetries {
         self.began = now
     }
 
-    /// Whether each attempt confirms the rights of the request (rule AUTH-3).
+    /// Whether each attempt confirms the permissions of the request (rule AUTH-3).
     ///
-    /// The import of a live move serves all clients. The register of an upload is also changed to clean up, so the
-    /// creation and the abort of an upload confirm their rights themselves.
-    var needsRights: Bool {
-        if case .upload = self.location.key { false } else { !self.terms.keepsOrigin }
+    /// The import of a live import serves all clients. The register of an upload is also changed to clean up, so the
+    /// creation and the abort of an upload confirm their permissions themselves.
+    var needsPermissions: Bool {
+        if case .upload = self.location.key { false } else { !self.terms.keepsImportState }
     }
 
     /// Sets the options of the next proposal of a change that can be forwarded.
@@ -60,9 +60,9 @@ struct ChangeRetries {
     mutating func fenced(_ bucket: BucketRecord, at now: MonotonicInstant) throws(ClusterError) {
         self.fences += 1
         guard self.fences < MetadataClient.fencesMax else { throw ClusterError(.busy) }
-        // The request has not asked the source of a live move that has begun meanwhile (rule UP-3).
+        // The request has not asked the source of a live import that has begun meanwhile (rule UP-3).
         guard self.bucket.settings.readsThrough || !bucket.settings.readsThrough else {
-            throw ClusterError(.busy, "a live move has begun")
+            throw ClusterError(.busy, "a live import has begun")
         }
         self.bucket = bucket
         self.restart(at: now)

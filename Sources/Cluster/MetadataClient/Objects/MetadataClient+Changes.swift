@@ -117,18 +117,18 @@ extension MetadataClient {
             do {
                 let change = try await make(retries.bucket)
                 var context = WriteContext(of: retries.bucket)
-                if terms.keepsOrigin { context.origins = .kept }
+                if terms.keepsImportState { context.importStates = .kept }
                 context.feed = try self.feed(at: target.key, in: retries.bucket, terms: terms)
                 #if INJECTED_BUGS
                 if self.settings.injects(.renameArrivesWithoutEvent), change is PrepareRenameChange {
                     context.feed = nil
                 }
                 if self.settings.injects(.deletionNotRemembered), change is DeleteChange {
-                    context.origins = .removed
+                    context.importStates = .removed
                 }
                 #endif
                 let mutation = ObjectMutation(change, context: context)
-                if retries.needsRights { try await target.name.bucket.confirmRights() }
+                if retries.needsPermissions { try await target.name.bucket.confirmPermissions() }
                 switch try await propose(mutation, &retries) {
                 case .executed(let outcome): return outcome
                 case .pending(let rename): try await self.end(rename, before: &retries)
@@ -156,32 +156,34 @@ extension MetadataClient {
         return FeedContext(
             of: key,
             rules: try bucket.settings.notificationRules(),
-            replication: self.replication(of: key, in: bucket, origin: terms.origin?()),
+            replication: self.replication(of: key, in: bucket, copySource: terms.copySource?()),
             at: now,
             isCopy: terms.isCopy
         )
     }
 
-    private func replication(of key: ObjectKey, in bucket: BucketRecord, origin: CopyOrigin?) -> ReplicationContext? {
+    private func replication(of key: ObjectKey, in bucket: BucketRecord, copySource: CopiedObject?)
+        -> ReplicationContext?
+    {
         #if INJECTED_BUGS
         if self.settings.injects(.destructionPassedOn) {
-            var context = ReplicationContext(of: key, in: bucket, origin: origin)
+            var context = ReplicationContext(of: key, in: bucket, copySource: copySource)
             context?.hasVersions = false
             return context
         }
         if self.settings.injects(.destructionNotMirrored),
-            var context = ReplicationContext(of: key, in: bucket, origin: origin)
+            var context = ReplicationContext(of: key, in: bucket, copySource: copySource)
         {
             if context.scope == .mirror, context.hasVersions { context.scope = .objects }
             return context
         }
         if self.settings.injects(.unsentWriteLeavesNoGap) {
-            var context = ReplicationContext(of: key, in: bucket, origin: origin)
+            var context = ReplicationContext(of: key, in: bucket, copySource: copySource)
             context?.ordersDeletions = false
             return context
         }
         #endif
-        return ReplicationContext(of: key, in: bucket, origin: origin)
+        return ReplicationContext(of: key, in: bucket, copySource: copySource)
     }
 
     /// Forwards a change to the key's affinity node if the key is contended.

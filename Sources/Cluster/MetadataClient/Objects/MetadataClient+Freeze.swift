@@ -28,7 +28,7 @@ extension MetadataClient {
 
     /// Why the location must not be written in the generation of this record; nil if it may.
     func refusal(at target: ObjectLocation, by bucket: BucketRecord, _ terms: WriteTerms) -> ClusterError? {
-        if !terms.keepsOrigin, !terms.needsNoTicket, let refusal = self.refusal(at: target, byEpochOf: bucket) {
+        if !terms.keepsImportState, !terms.needsNoTicket, let refusal = self.refusal(at: target, byEpochOf: bucket) {
             return refusal
         }
         return terms.ignoresFreeze ? nil : self.refusal(at: target, byFreezeOf: bucket)

@@ -10,10 +10,10 @@ package struct RemoteObject: Hashable, Sendable {
     package let size: UInt64
     /// In whole seconds, except in lists.
     package let modified: HybridTime
-    /// The access list is empty.
+    /// The ACL is empty.
     package var attributes = ObjectAttributes(metadata: ObjectMetadata())
     package var checksum: Checksum?
-    /// SSE-S3, or SSE-KMS with the name of the other store's key; nil if the object is plain.
+    /// SSE-S3, or SSE-KMS with the name of the other store's key; nil if the object is unencrypted.
     package var encryption: EncryptionRequest?
 
     package init(etag: String?, size: UInt64, modified: HybridTime) {

@@ -42,7 +42,7 @@ package protocol RemoteStore: Sendable {
     /// Starts to read a version; nil as in ``describe(_:version:copy:)``.
     func open(_ key: ObjectKey, version: String?) async throws(RemoteError) -> (any RemoteContent)?
 
-    // Only live moves need the following.
+    // Only live imports need the following.
 
     /// Describes the object of a key that a client has chosen, and never that of a similar key.
     func find(_ key: ObjectKey) async throws(RemoteError) -> RemoteObject?

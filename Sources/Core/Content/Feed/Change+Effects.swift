@@ -55,7 +55,7 @@ extension EditChange {
         guard case .edited(let version) = outcome else { return [] }
         return switch self.edit {
         case .tags(let tags): [ObjectEffect(tags.isEmpty ? .tagDeletion : .tagging, of: version)]
-        case .access: [ObjectEffect(.accessList, of: version)]
+        case .access: [ObjectEffect(.acl, of: version)]
         case .legalHold, .retention, .key: []
         }
     }

@@ -1,7 +1,7 @@
 import Register
 package import StoreModel
 
-/// What a change needs in order to leave its events, and its note for replication, in its record.
+/// What a change needs in order to leave its events, and its pending replication, in its record.
 ///
 ///     recipients: u32 count, each a subscriber and its types u16 | sender | time u64 | copy u8
 ///     | context of replication?
@@ -57,7 +57,7 @@ package final class FeedContext: Sendable, BinaryRecord {
         guard !entries.isEmpty || effect != nil else { return decision }
         var record = try ObjectRecord(body: body)
         guard entries.isEmpty || !record.outbox.isFull else { return nil }
-        if let effect { self.replication?.note(effect, in: &record, ballot: ballot, at: self.time) }
+        if let effect { self.replication?.record(effect, in: &record, ballot: ballot, at: self.time) }
         if record.incoming != nil {
             assert(entries.count <= 1, "A rename has one effect at its target.")
             record.outbox.offered = entries.first

@@ -1,10 +1,10 @@
 package import Register
 package import StoreModel
 
-/// One write of an import: a compare-and-swap on the key's origin.
+/// One write of an import: a compare-and-swap on the key's import state.
 ///
-/// Each write counts in the origin, so the comparison fails after any change by a client or by another runner. Source:
-/// docs/protocol/imports.md, rule UP-2.
+/// Each write counts in the import state, so the comparison fails after any change by a client or by another runner.
+/// Source: docs/protocol/imports.md, rule UP-2.
 package struct ImportChange: RegisterChange, PagedChange {
     package enum Step: Hashable, Sendable {
         /// Adds a version or a delete marker as the newest one; it keeps its time and its lock.
@@ -17,17 +17,17 @@ package struct ImportChange: RegisterChange, PagedChange {
     package enum Outcome: Hashable, Sendable {
         /// The key's newest version afterwards.
         case done(newest: Version?)
-        /// The key has another origin than the expected one; nothing changes.
+        /// The key has another import state than the expected one; nothing changes.
         case overtaken
         case refused(WriteRefusal)
     }
 
     let step: Step
-    private let expected: KeyOrigin
+    private let expected: ImportState
     package var authority = LockAuthority.none
 
-    /// `expected` is the origin that was read before the source was asked.
-    package init(_ step: Step, after expected: KeyOrigin) {
+    /// `expected` is the import state that was read before the source was asked.
+    package init(_ step: Step, after expected: ImportState) {
         precondition(expected != .local, "The import leaves the keys of clients alone.")
         self.step = step
         self.expected = expected
@@ -46,13 +46,13 @@ package struct ImportChange: RegisterChange, PagedChange {
         pages: inout PageSet
     ) throws(RecordError) -> ChangeDecision<Outcome> {
         var record = try ObjectRecord(value)
-        guard record.effectiveOrigin == self.expected else { return .keep(.overtaken) }
+        guard record.effectiveImportState == self.expected else { return .keep(.overtaken) }
         switch self.apply(to: &record, at: ballot, &pages) {
         case .dropped: break
         case .above(let ceiling): return .retry(above: ceiling)
         case .refused(let refusal): return .keep(.refused(refusal))
         }
-        record.origin = self.expected.next
+        record.importState = self.expected.next
         return record.decision(Outcome.done(newest: record.newest), orIfTooLong: .refused(.tooManyVersions)).checked(
             after: value,
             at: ballot
@@ -86,17 +86,17 @@ package struct ImportChange: RegisterChange, PagedChange {
     }
 }
 
-/// Gives a key without versions an origin, or takes it away.
-package enum OriginChange: RegisterChange {
+/// Gives a key without versions an import state, or takes it away.
+package enum ImportStateChange: RegisterChange {
     /// Makes a key known to later runs, although the source may not list it.
     case name
-    /// Turns a remembered deletion or a named key into a tombstone, after the move (rule UP-7).
+    /// Turns a remembered deletion or a named key into a tombstone, after the import (rule UP-7).
     case forget
 
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Void> {
         var record = try ObjectRecord(value)
-        guard record.versions.isEmpty, (record.origin == nil) == (self == .name) else { return .keep(()) }
-        record.origin = self == .name ? .untouched : nil
+        guard record.versions.isEmpty, (record.importState == nil) == (self == .name) else { return .keep(()) }
+        record.importState = self == .name ? .untouched : nil
         return record.decision(()).checked(after: value, at: ballot)
     }
 }

@@ -1,6 +1,6 @@
 package import StoreModel
 
-// These are all changes that concern replication. Recoveries, compactions, access lists and rotations of keys do not.
+// These are all changes that concern replication. Recoveries, compactions, ACLs and rotations of keys do not.
 // Source: docs/protocol/replication.md.
 
 extension PutChange {

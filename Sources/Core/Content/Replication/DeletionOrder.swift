@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// Decides from the notes of a bucket which deletions may be sent; pure.
+/// Decides from the pending replications of a bucket which deletions may be sent; pure.
 ///
 /// Problem: programs write the data of old objects into a new one, and then delete the old ones. If the deletion
 /// arrives first, the target has neither. Idea: a deletion waits for all earlier writes. One of those may be deleted
@@ -34,24 +34,24 @@ package struct DeletionOrder: Sendable {
     package private(set) var firstWrite = UInt64.max
     /// The same for the writes whose transfer has not begun.
     package private(set) var firstIdleWrite = UInt64.max
-    /// When a note has last got a problem.
+    /// When a pending replication has last got a problem.
     package private(set) var lastFailure: UInt64 = 0
-    /// The latest time for which a note waits, at which a gap ends, or of a release.
+    /// The latest time for which a pending replication waits, at which a gap ends, or of a release.
     package private(set) var lastBarrier: UInt64 = 0
-    /// Whether a note waits for a decision.
+    /// Whether a pending replication waits for a decision.
     package private(set) var isNeeded = false
     private var firstFailure = UInt64.max
     private var gaps: [(start: UInt64, end: UInt64)] = []
     private let released: UInt64
 
-    /// `progress` has to be read before the notes: a comparison finds writes that have none yet.
+    /// `progress` has to be read before the pending replications: a resync finds writes that have none yet.
     ///
-    /// `hasWalked` says that a first copy which cannot end has given all keys their notes. `ignoresDoubt` says the same
-    /// of the comparison that follows a doubt.
+    /// `hasWalked` says that an initial sync which cannot end has given all keys their pending replications.
+    /// `ignoresDoubt` says the same of the resync that follows a doubt.
     package init(
         by rules: ReplicationSettings,
         hasWalked: Bool,
-        progress: ComparisonProgress,
+        progress: ResyncProgress,
         ignoresDoubt: Bool = false
     ) {
         self.released = rules.released.microseconds
@@ -61,27 +61,27 @@ package struct DeletionOrder: Sendable {
             self.firstWrite = 0
             self.firstIdleWrite = 0
         }
-        // An object that was deleted before the comparison came to it has left no gap of its own.
+        // An object that was deleted before the resync came to it has left no gap of its own.
         if let end = progress.finished { self.addGap(HybridTime(microseconds: 0)...end) }
     }
 
-    package mutating func add(_ note: PendingReplication, isInFlight: Bool = false) {
-        if let barrier = note.barrier {
+    package mutating func add(_ pending: PendingReplication, isInFlight: Bool = false) {
+        if let barrier = pending.barrier {
             self.isNeeded = true
             self.lastBarrier = max(self.lastBarrier, barrier.microseconds)
         }
-        if let gap = note.gap { self.addGap(gap) }
-        self.lastFailure = max(self.lastFailure, note.failed?.microseconds ?? 0)
-        guard note.hasVersions else { return }
-        var time = note.firstWrite.microseconds
-        if let failed = note.failed, failed.microseconds <= self.released {
+        if let gap = pending.gap { self.addGap(gap) }
+        self.lastFailure = max(self.lastFailure, pending.failed?.microseconds ?? 0)
+        guard pending.hasVersions else { return }
+        var time = pending.firstWrite.microseconds
+        if let failed = pending.failed, failed.microseconds <= self.released {
             // The operator has released this failure, and no later change of its key.
-            guard note.changed.microseconds > self.released else { return }
+            guard pending.changed.microseconds > self.released else { return }
             time = max(time, self.released &+ Self.skewMicroseconds &+ 1)
         }
         self.firstWrite = min(self.firstWrite, time)
         if !isInFlight { self.firstIdleWrite = min(self.firstIdleWrite, time) }
-        if note.problem != nil { self.firstFailure = min(self.firstFailure, time) }
+        if pending.problem != nil { self.firstFailure = min(self.firstFailure, time) }
     }
 
     /// Adds a key whose record cannot be read. It may have a write of any age, so it counts as a failed write that
@@ -93,7 +93,7 @@ package struct DeletionOrder: Sendable {
         self.firstFailure = min(self.firstFailure, time)
     }
 
-    /// The notes whose barrier is before the result wait for no write.
+    /// The pending replications whose barrier is before the result wait for no write.
     ///
     /// The lists had all writes up to `known`.
     package func limit(known: UInt64, cut: Cut? = nil) -> UInt64 {

@@ -1,17 +1,17 @@
 package import Register
 package import StoreModel
 
-/// A change of a key's note by the sender.
+/// A change of a key's pending replication by the sender.
 package enum ReplicationChange: RegisterChange {
-    /// The note before and after the change.
+    /// The pending replication before and after the change.
     package typealias Outcome = (old: PendingReplication?, new: PendingReplication?)
 
     /// Makes the sender compare the key's object with the target.
     /// It also sends the tags and the lock of the version whose time is `edited`.
     case compare(ReplicationScope, generation: UInt64, at: HybridTime, edited: HybridTime?)
-    /// Records that a step is done: a compare-and-swap on the note that it was planned for.
+    /// Records that a step is done: a compare-and-swap on the pending replication that it was planned for.
     case acknowledge(ReplicationStep, at: HybridTime)
-    /// Removes a note, since the bucket has no rule for it in this generation.
+    /// Removes a pending replication, since the bucket has no rule for it in this generation.
     case discard(through: UInt64)
 
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
@@ -20,46 +20,46 @@ package enum ReplicationChange: RegisterChange {
         switch self {
         case .compare(let scope, let generation, let now, let edited):
             guard scope == .mirror || scope.includes(record.current) else { break }
-            var note = old ?? PendingReplication(created: ballot, generation: generation, at: now)
-            note.changes &+= 1
-            note.first = 0
-            note.generation = max(note.generation, generation)
-            if !note.hasWork { note.time = now }
-            note.compare(record, in: scope)
+            var pending = old ?? PendingReplication(created: ballot, generation: generation, at: now)
+            pending.changes &+= 1
+            pending.first = 0
+            pending.generation = max(pending.generation, generation)
+            if !pending.hasWork { pending.time = now }
+            pending.compare(record, in: scope)
             if record.current == nil {
-                note.deleted = note.deleted ?? now
-                note.confirms = true
+                pending.deleted = pending.deleted ?? now
+                pending.confirms = true
             }
-            if let edited { note.edited = (edited...edited).including(note.edited) }
-            record.replication = note
-        case .acknowledge(let step, let now) where step.note == old:
+            if let edited { pending.edited = (edited...edited).including(pending.edited) }
+            record.replication = pending
+        case .acknowledge(let step, let now) where step.pending == old:
             record.replication = step.rest
             if step.rest?.hasWork == false { record.replication?.created = ballot }
-            if step.rest?.problem != nil, step.note.problem == nil {
+            if step.rest?.problem != nil, step.pending.problem == nil {
                 record.replication?.failed = now
             }
         case .acknowledge(let step, _):
             // A key that changes faster than it is sent makes progress, too.
-            guard let sent = step.arrived, var note = old, note.created == step.note.created,
-                note.since == step.note.since
+            guard let sent = step.arrived, var pending = old, pending.created == step.pending.created,
+                pending.since == step.pending.since
             else { break }
-            note.pass(sent)
+            pending.pass(sent)
             // The only change has replaced or deleted the only version, which has now arrived.
-            if step.note.gap == nil, step.rest?.hasVersions != true, note.changes == step.note.changes &+ 1 {
-                note.gap = nil
+            if step.pending.gap == nil, step.rest?.hasVersions != true, pending.changes == step.pending.changes &+ 1 {
+                pending.gap = nil
             }
-            // A later object answers the comparison, which a hot key would keep for ever.
-            if step.note.compares, step.scope.includes(record.current), let since = note.since,
+            // A later object answers the resync, which a hot key would keep for ever.
+            if step.pending.compares, step.scope.includes(record.current), let since = pending.since,
                 record.newest?.modified ?? sent.modified >= since
             {
-                note.compares = false
+                pending.compares = false
             }
             // A rename keeps the time of its version, which may be earlier.
-            if let other = record[.null], other.id != step.nullVersion, let since = note.since {
-                note.since = min(since, other.modified)
-                note.bytes = max(note.bytes, other.size)
+            if let other = record[.null], other.id != step.nullVersion, let since = pending.since {
+                pending.since = min(since, other.modified)
+                pending.bytes = max(pending.bytes, other.size)
             }
-            record.replication = note
+            record.replication = pending
         case .discard(let generation):
             if old?.generation ?? 0 <= generation { record.replication = nil }
         }
@@ -70,7 +70,7 @@ package enum ReplicationChange: RegisterChange {
 }
 
 extension PendingReplication {
-    /// When the oldest version that waits was written; a comparison may find one of any age.
+    /// When the oldest version that waits was written; a resync may find one of any age.
     var firstWrite: HybridTime { self.compares ? HybridTime(microseconds: 0) : self.time }
 
     /// Records that the target may lack the key's object, if the scope includes that.

@@ -7,8 +7,8 @@ package import StoreModel
 package struct ReplicationStep: Sendable {
     package enum Action: Hashable, Sendable {
         case send(Version)
-        /// Gives the version's replica its tags and its lock, if the target has that replica.
-        /// A comparison sets `keepsEdits`, since it cannot tell which site has made a difference.
+        /// Gives the version's remote copy its tags and its lock, if the target has that remote copy.
+        /// A resync sets `keepsEdits`, since it cannot tell which site has made a difference.
         case update(Version, keepsEdits: Bool)
         /// The time is that of the client's deletion.
         case delete(HybridTime)
@@ -37,14 +37,14 @@ package struct ReplicationStep: Sendable {
             self.sendsHistory = self.hasVersions && targetKeepsVersions
         }
 
-        fileprivate var mark: ReplicaMark? {
+        fileprivate var mark: RemoteCopyMark? {
             if case .replica(let mark) = self.target { mark } else { nil }
         }
     }
 
-    /// The note for which the step was planned.
-    package let note: PendingReplication
-    /// Nil if only the note changes.
+    /// The pending replication for which the step was planned.
+    package let pending: PendingReplication
+    /// Nil if only the pending replication changes.
     package private(set) var action: Action?
     /// The version that the target has after the step.
     private(set) var arrived: Version?
@@ -55,7 +55,7 @@ package struct ReplicationStep: Sendable {
     package private(set) var isConfirmed = false
     private var remaining: PendingReplication
 
-    /// The note after the step; nil if nothing waits then.
+    /// The pending replication after the step; nil if nothing waits then.
     package var rest: PendingReplication? { self.remaining.isEmpty ? nil : self.remaining }
 
     /// The version whose tags and lock replace those at the target in this step.
@@ -71,23 +71,23 @@ package struct ReplicationStep: Sendable {
     /// `attempt` is the step that has failed. Its version waits from now on, even if it is older than the replication,
     /// and later versions wait behind it (rule REPL-11).
     package init(
-        refusing note: PendingReplication,
+        refusing pending: PendingReplication,
         in attempt: ReplicationStep?,
         as problem: ReplicationProblem,
         detail: String
     ) {
-        self.note = note
-        self.remaining = note
+        self.pending = pending
+        self.remaining = pending
         self.remaining.problem = problem
         self.remaining.detail = detail
         guard case .send(let version)? = attempt?.action else { return }
-        let others = attempt?.note == note ? nil : note.since
+        let others = attempt?.pending == pending ? nil : pending.since
         self.remaining.since = min(others ?? version.modified, version.modified)
     }
 
-    /// The step that only removes all work from the note, and with `closingGap` also its gap.
-    package init(dropping note: PendingReplication, closingGap: Bool = false) {
-        self.init(clearingProblemOf: note)
+    /// The step that only removes all work from the pending replication, and with `closingGap` also its gap.
+    package init(dropping pending: PendingReplication, closingGap: Bool = false) {
+        self.init(clearingProblemOf: pending)
         self.remaining.since = nil
         self.remaining.compares = false
         self.remaining.edited = nil
@@ -101,24 +101,25 @@ package struct ReplicationStep: Sendable {
     /// That is the version which the target has refused, or all versions that wait if the key itself has a problem.
     /// Without versions it is the edit, and else the deletion.
     package init(
-        skipping note: PendingReplication,
+        skipping pending: PendingReplication,
         of record: ObjectRecord,
         in scope: ReplicationScope,
         pages: inout PageSet
     ) {
-        self.init(clearingProblemOf: note)
+        self.init(clearingProblemOf: pending)
         self.scope = scope
-        let since = note.since ?? record.newest?.modified ?? record.modified
-        if note.hasVersions, let first = pages.firstVersion(of: record, since: since, .oldestFirst, where: self.sends),
+        let since = pending.since ?? record.newest?.modified ?? record.modified
+        if pending.hasVersions,
+            let first = pages.firstVersion(of: record, since: since, .oldestFirst, where: self.sends),
             let last = pages.firstVersion(of: record, since: since, .newestFirst, where: self.sends)
         {
-            let end = note.problem == .refused ? first : last
+            let end = pending.problem == .refused ? first : last
             let times = first.modified...max(first.modified, end.modified)
-            self.remaining.skipped = times.including(note.skipped)
+            self.remaining.skipped = times.including(pending.skipped)
             self.remaining.pass(end)
             guard end.id == last.id else { return }
         }
-        if note.hasVersions {
+        if pending.hasVersions {
             self.remaining.since = nil
             self.remaining.compares = false
         } else if self.remaining.edited.take() == nil {
@@ -128,29 +129,34 @@ package struct ReplicationStep: Sendable {
     }
 
     /// The step that only ends the wait for a round, in a bucket that has no points any more.
-    package init(releasing note: PendingReplication) {
-        self.note = note
-        self.remaining = note
+    package init(releasing pending: PendingReplication) {
+        self.pending = pending
+        self.remaining = pending
         self.remaining.confirms = false
     }
 
-    private init(clearingProblemOf note: PendingReplication) {
-        self.note = note
-        self.remaining = note
+    private init(clearingProblemOf pending: PendingReplication) {
+        self.pending = pending
+        self.remaining = pending
         self.remaining.problem = nil
         self.remaining.detail = ""
     }
 
     /// The result is void if `pages` lacks some afterwards.
-    package init(for note: PendingReplication, of record: ObjectRecord, in situation: Situation, pages: inout PageSet) {
-        self.init(clearingProblemOf: note)
+    package init(
+        for pending: PendingReplication,
+        of record: ObjectRecord,
+        in situation: Situation,
+        pages: inout PageSet
+    ) {
+        self.init(clearingProblemOf: pending)
         self.nullVersion = record[.null]?.id
         self.scope = situation.settings.scope
-        if let since = note.since {
+        if let since = pending.since {
             self.planVersions(since: since, of: record, in: situation, pages: &pages)
-        } else if note.compares {
+        } else if pending.compares {
             self.planComparison(of: record, in: situation, pages: &pages)
-        } else if let times = note.edited {
+        } else if let times = pending.edited {
             let version = pages.firstVersion(of: record, since: times.lowerBound, .oldestFirst) {
                 situation.settings.scope.includes($0)
             }
@@ -178,14 +184,14 @@ package struct ReplicationStep: Sendable {
     /// Every such step of an epoch leads to the same state, so a late one does no harm. The result is void if `pages`
     /// lacks some afterwards. Source: docs/protocol/recovery-points.md, POINT-6.
     package init(
-        confirming note: PendingReplication,
+        confirming pending: PendingReplication,
         of record: ObjectRecord,
         at generation: UInt64,
         in situation: Situation,
         pages: inout PageSet
     ) {
-        self.note = note
-        self.remaining = note
+        self.pending = pending
+        self.remaining = pending
         self.nullVersion = record[.null]?.id
         self.scope = .mirror
         self.isConfirmed = true
@@ -197,7 +203,7 @@ package struct ReplicationStep: Sendable {
             }
             var next = goal
             if situation.mark?.version != goal.id {
-                if situation.sendsHistory, let since = note.since {
+                if situation.sendsHistory, let since = pending.since {
                     let start = max(since, situation.mark?.time.next ?? since)
                     let oldest = pages.firstVersion(of: record, since: start, .oldestFirst) { [self] in
                         self.sends($0) && !$0.needsCustomerKey
@@ -206,7 +212,7 @@ package struct ReplicationStep: Sendable {
                 }
                 self.action = .send(next)
                 self.isConfirmed = next.id == goal.id
-            } else if note.confirms || note.compares {
+            } else if pending.confirms || pending.compares {
                 self.action = .update(goal, keepsEdits: false)
             }
             // A later rename may have brought a version with an earlier time.
@@ -215,13 +221,13 @@ package struct ReplicationStep: Sendable {
                 self.remaining.pass(next)
             }
         } else if situation.mark != nil {
-            self.action = .delete(min(note.deleted ?? record.modified, record.modified))
+            self.action = .delete(min(pending.deleted ?? record.modified, record.modified))
         }
         guard situation.target != .unmarked else {
             self.fail(.conflict)
             return
         }
-        guard self.isConfirmed, note.generation <= generation else { return }
+        guard self.isConfirmed, pending.generation <= generation else { return }
         self.remaining.compares = false
         if goal != nil { self.remaining.since = nil }
         if self.remaining.since == nil {
@@ -235,7 +241,7 @@ package struct ReplicationStep: Sendable {
     }
 
     private func sends(_ version: Version) -> Bool {
-        self.scope.includes(version) && !self.note.skips(version)
+        self.scope.includes(version) && !self.pending.skips(version)
     }
 
     /// The origin of a copy stays with a gap, since it still holds the deletion of that origin.
@@ -295,7 +301,7 @@ package struct ReplicationStep: Sendable {
         self.action = nil
         self.arrived = nil
         self.isConfirmed = false
-        self.remaining = self.note
+        self.remaining = self.pending
         self.remaining.problem = problem
         self.remaining.detail = ""
     }

@@ -19,7 +19,7 @@ package struct RedundancyReport: Hashable, Sendable, BinaryRecord {
     package var isScanning = false
     /// Whether one of its disks does not answer, and has not failed yet.
     package var isStalled = false
-    /// Whether all its further disks are full, draining or out of service.
+    /// Whether all its data disks are full, draining or out of service.
     package var takesNoChunks = false
     /// The partitions in which it knows of a damaged row of its own.
     package var damagedPartitions: Set<PartitionID> = []

@@ -1,7 +1,7 @@
 /// The record of one bucket.
 ///
 ///     version u8 = 1 or 5 | state u8 | id u64 | generation u64 | created u64 | settings
-///     | in version 5: fork origin? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
+///     | in version 5: fork fork source? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
 ///     | undecided below u64?
 ///
 /// The generation grows with each snapshot, each attempt to delete the bucket and each change of its versioning,
@@ -27,7 +27,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     /// Counts deleted snapshots, so that nodes know when revisions can be pruned.
     package var deletedSnapshots: UInt64 = 0
     /// Nil unless the bucket is a fork.
-    package var origin: ForkOrigin?
+    package var forkSource: ForkSource?
     /// Nil unless a rollback runs, or has just ended.
     package var freeze: WriteFreeze?
     /// Set while an absent node may have a job's write of an earlier generation (rule JOB-8).
@@ -61,7 +61,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.created = try HybridTime(from: &reader)
         self.settings = try BucketSettings(from: &reader)
         if version == 5 {
-            self.origin = try reader.readOptional()
+            self.forkSource = try reader.readOptional()
             self.deletedSnapshots = try reader.read()
             self.snapshots = try reader.readList(limit: 3 * Limit.snapshots)
             self.freeze = try reader.readOptional()
@@ -72,7 +72,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     /// A bucket that needs none of the later fields keeps the bytes of release 0.2.0.
     private var formatVersion: UInt8 {
-        let hasHadSnapshots = !self.snapshots.isEmpty || self.deletedSnapshots > 0 || self.origin != nil
+        let hasHadSnapshots = !self.snapshots.isEmpty || self.deletedSnapshots > 0 || self.forkSource != nil
         return hasHadSnapshots || self.freeze != nil || self.undecidedBelow != nil ? 5 : 1
     }
 
@@ -84,7 +84,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.created.encode(into: &writer)
         self.settings.encode(into: &writer)
         guard self.formatVersion == 5 else { return }
-        writer.writeOptional(self.origin)
+        writer.writeOptional(self.forkSource)
         writer.write(self.deletedSnapshots)
         writer.writeList(self.snapshots)
         writer.writeOptional(self.freeze)

@@ -32,8 +32,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case notification = 12
         /// ``ReplicationSettings``.
         case replication = 13
-        /// A ``ComparisonProgress``.
-        case comparison = 14
+        /// A ``ResyncProgress``.
+        case resync = 14
         /// An ``AcceptedSource``.
         case acceptedSource = 15
         /// A ``PointTarget``.
@@ -43,7 +43,7 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
 
         /// The kinds that a backup restores; the others depend on the records of keys.
         package static let restored = Self.allCases.filter {
-            ![.upstream, .comparison, .pointTarget, .rounds].contains($0)
+            ![.upstream, .resync, .pointTarget, .rounds].contains($0)
         }
 
         /// The list of these rules for all kinds; a new kind does not compile without its line.
@@ -54,7 +54,7 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .lifecycle: Traits(format: .first, bindsWrites: true)
             case .objectLock, .encryption, .upstream, .notification, .replication, .pointTarget:
                 Traits(format: .second, bindsWrites: true)
-            case .snapshotSchedule, .code, .comparison, .acceptedSource, .rounds:
+            case .snapshotSchedule, .code, .resync, .acceptedSource, .rounds:
                 Traits(format: .second, bindsWrites: false)
             }
         }
@@ -93,15 +93,15 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
 
 /// The settings of one bucket.
 ///
-///     versioning u8 (0 never on, 1 enabled, 2 suspended) | access list
+///     versioning u8 (0 never on, 1 enabled, 2 suspended) | ACL
 ///     | documents: u32 count, each, in the order of their kinds
 package struct BucketSettings: Hashable, Sendable, BinaryRecord {
     package var versioning: Versioning
-    package var access: AccessList
+    package var access: ACL
     /// Sorted by kind, without duplicates.
     private var documents: [BucketDocument]
 
-    package init(versioning: Versioning = .never, access: AccessList = AccessList(), documents: [BucketDocument] = []) {
+    package init(versioning: Versioning = .never, access: ACL = ACL(), documents: [BucketDocument] = []) {
         self.versioning = versioning
         self.access = access
         self.documents = []
@@ -124,7 +124,7 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
         let tag: UInt8 = try reader.read()
         guard let versioning = Versioning(rawValue: tag) else { throw .unknownTag(tag) }
         self.versioning = versioning
-        self.access = try AccessList(from: &reader)
+        self.access = try ACL(from: &reader)
         self.documents = try reader.readList(limit: BucketDocument.Kind.allCases.count)
         guard Self.areOrdered(self.documents) else { throw .invalid("order of documents") }
     }
@@ -143,7 +143,7 @@ package struct BucketSettings: Hashable, Sendable, BinaryRecord {
 /// A change of one bucket setting.
 package enum BucketSetting: Hashable, Sendable {
     case versioning(Versioning)
-    case access(AccessList)
+    case access(ACL)
     /// nil removes the document.
     case document(BucketDocument.Kind, [UInt8]?)
     /// Replaces the document if it is unchanged since it was read (compare-and-swap).

@@ -128,7 +128,7 @@ extension BucketSettings {
     ///
     /// They were validated when they were set. If they cannot be decoded, no rule applies.
     package var lifecycle: LifecycleRules? {
-        self[.lifecycle].flatMap { self.isMovingIn ? nil : try? LifecycleRules(decoding: $0) }
+        self[.lifecycle].flatMap { self.isImporting ? nil : try? LifecycleRules(decoding: $0) }
     }
 }
 

@@ -10,7 +10,7 @@ package enum QuotaSubject: Hashable, Comparable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .bucket(try BucketName(from: &reader))
-        case 2: self = .user(try reader.readString(limit: AccessList.ownerBytes))
+        case 2: self = .user(try reader.readString(limit: ACL.ownerBytes))
         case let tag: throw .unknownTag(tag)
         }
     }

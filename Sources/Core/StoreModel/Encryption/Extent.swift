@@ -1,6 +1,6 @@
 /// Consecutive bytes of an encrypted object that come from one request body.
 ///
-///     data key (40 bytes; all zero for plain bytes) | offset in the body u64
+///     data key (40 bytes; all zero for unencrypted bytes) | offset in the body u64
 ///     | offset in the segments u64 | length u64
 ///
 /// The segments of an encrypted object are whole chunks, and may hold bytes that no extent uses. Source:
@@ -12,7 +12,7 @@ package struct Extent: Hashable, Sendable, BinaryRecord {
     private static let offsetMax: UInt64 = 1 << 56
     private static let noKey = [UInt8](repeating: 0, count: WrappedBytes.byteCount)
 
-    /// The data key of the body, wrapped by the content key; nil if the bytes are plain.
+    /// The data key of the body, wrapped by the content key; nil if the bytes are unencrypted.
     package var key: WrappedBytes?
     /// Where the first byte was in the body that the client sent; this determines the nonces.
     package var bodyOffset: UInt64

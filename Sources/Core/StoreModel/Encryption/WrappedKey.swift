@@ -99,7 +99,8 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
 ///     wrapped key | is partial flag | extent? | tag?
 package struct VersionEncryption: Hashable, Sendable, BinaryRecord {
     package var key: WrappedKey
-    /// Whether some extents are plain: the upload was plain, and some of its parts were copies of encrypted objects.
+    /// Whether some extents are unencrypted: the upload was unencrypted, and some of its parts were copies of encrypted
+    /// objects.
     package var isPartial = false
     /// The only extent; nil if the content is empty, or if the manifest lists several.
     package var extent: Extent?

@@ -5,7 +5,7 @@ package enum EventType: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
     case put = 1
     case post, copy, completion
     case deletion, deleteMarker
-    case tagging, tagDeletion, accessList
+    case tagging, tagDeletion, acl
     case expiry, expiryMarker
 
     /// The `eventName` of a record; a subscription has `s3:` before it.
@@ -19,7 +19,7 @@ package enum EventType: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
         case .deleteMarker: "ObjectRemoved:DeleteMarkerCreated"
         case .tagging: "ObjectTagging:Put"
         case .tagDeletion: "ObjectTagging:Delete"
-        case .accessList: "ObjectAcl:Put"
+        case .acl: "ObjectAcl:Put"
         case .expiry: "LifecycleExpiration:Delete"
         case .expiryMarker: "LifecycleExpiration:DeleteMarkerCreated"
         }

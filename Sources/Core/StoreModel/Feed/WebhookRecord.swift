@@ -1,16 +1,16 @@
 /// A receiver of events that an administrator has named.
 ///
-///     url text | authorities text | token | signing secret: a text and an optional encrypted secret each
+///     url text | CA certificates text | token | signing secret: a text and an optional encrypted secret each
 ///     | buckets: u32 count, a text each | retry seconds u32 | bound of dead letters u32
 package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     package let url: String
     /// The certificates to trust, as PEM; empty for those of the system.
-    package var authorities = ""
+    package var caCertificates = ""
     /// The bearer token of each request; empty if there is none.
     package private(set) var token: StoredSecret
     /// `whsec_` and the key of the signatures in Base64; empty if there is none.
     package private(set) var signingSecret: StoredSecret
-    /// The buckets that may subscribe: names, or beginnings of names followed by `*`.
+    /// The buckets that may subscribe: names, or prefixes followed by `*`.
     package var buckets: [String]
     /// How long an event is retried before it becomes a dead letter.
     package var retrySeconds: UInt32 = 3_600
@@ -42,7 +42,7 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.init(url: try reader.readText(), buckets: [])
-        self.authorities = try reader.readText()
+        self.caCertificates = try reader.readText()
         self.token = try StoredSecret(from: &reader, label: self.token.label)
         self.signingSecret = try StoredSecret(from: &reader, label: self.signingSecret.label)
         self.buckets = try reader.readTexts()
@@ -52,7 +52,7 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
 
     package func encode(into writer: inout ByteWriter) {
         writer.writeString(self.url)
-        writer.writeString(self.authorities)
+        writer.writeString(self.caCertificates)
         self.token.encode(into: &writer)
         self.signingSecret.encode(into: &writer)
         writer.writeTexts(self.buckets)

@@ -2,7 +2,7 @@
 ///
 ///     canonical id text | name text | account text (12 digits)
 package struct KeyUser: Hashable, Sendable, BinaryRecord {
-    /// The canonical id that access lists and policies use.
+    /// The canonical id that ACLs and policies use.
     package let id: String
     package let name: String
     package let account: String
@@ -23,9 +23,9 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
         self.account = account
     }
 
-    /// 1 to ``AccessList/ownerBytes`` printable characters.
+    /// 1 to ``ACL/ownerBytes`` printable characters.
     package static func isID(_ text: String) -> Bool {
-        (1...AccessList.ownerBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+        (1...ACL.ownerBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
 
     /// 1 to ``Limit/userNameBytes`` bytes without control characters.
@@ -38,7 +38,7 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
-        let id = try reader.readString(limit: AccessList.ownerBytes)
+        let id = try reader.readString(limit: ACL.ownerBytes)
         let name = try reader.readString(limit: Limit.userNameBytes)
         let account = try reader.readString(limit: 12)
         guard Self.isID(id), Self.isName(name), Self.isAccount(account) else {
@@ -73,7 +73,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     package var created: HybridTime
     /// From this time on the key is refused, in seconds since 1970.
     package var expiry: UInt64?
-    /// The key may do only what both this policy and the rights of its user allow.
+    /// The key may do only what both this policy and the permissions of its user allow.
     package var policy: StoredPolicy?
 
     package var secretLabel: String { self.id }

@@ -1,4 +1,4 @@
-/// The rights that the holders of certain tokens of an issuer get.
+/// The permissions that the holders of certain tokens of an issuer get.
 package struct RoleRecord: Hashable, Sendable, BinaryRecord {
     /// The pages of the console to which the role signs in.
     package enum Console: UInt8, Hashable, Sendable, BinaryRecord, CaseIterable {
@@ -74,7 +74,7 @@ package struct RoleTrust: Hashable, Sendable, BinaryRecord {
 package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// The exact value of the claim `iss`.
     package let url: String
-    /// A PEM file on every node with the authorities to trust; empty for those of the system.
+    /// A PEM file on every node with the CA certificates to trust; empty for those of the system.
     package var caFile = ""
     /// A file on every node with a token of this issuer, which Kubernetes demands; or empty.
     package var tokenFile = ""

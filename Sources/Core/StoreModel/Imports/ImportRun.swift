@@ -7,9 +7,9 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         case copy = 1
         /// Only compares.
         case check = 2
-        /// Copies what differs, and then ends the move.
+        /// Copies what differs, and then ends the import.
         case finish = 3
-        /// Ends the move without asking the source.
+        /// Ends the import without asking the source.
         case abandon = 4
     }
 
@@ -19,11 +19,11 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         case listedKeys = 1
         /// The job visits the keys that are known here, and that the source does not list.
         case unlistedKeys = 2
-        /// In a move with versions the job visits the objects that their list has omitted.
+        /// In an import with versions the job visits the objects that their list has omitted.
         case omittedKeys = 4
         /// The job fetches the content again that this cluster has lost, or reports it.
         case lostContent = 5
-        /// The job ends the move.
+        /// The job ends the import.
         case closing = 3
     }
 
@@ -35,9 +35,9 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package let mode: Mode
     /// Whether a finish deletes what has vanished from the source.
     package var deletesVanished = false
-    /// Whether a finish ends the move although keys have failed.
+    /// Whether a finish ends the import although keys have failed.
     package var acceptsLoss = false
-    /// Whether a finish ends the move although objects have the problem `opaqueETag`.
+    /// Whether a finish ends the import although objects have the problem `opaqueETag`.
     package var acceptsOpaqueETags = false
     /// Whether the bucket had no keys at the start, so that none can be unlisted.
     package var isFirst = false

@@ -1,13 +1,13 @@
 /// Another S3 store that an administrator has named, with the key for it.
 ///
-///     url | region | access key | authorities | secret: a text each | encrypted secret?
+///     url | region | access key | CA certificates | secret: a text each | encrypted secret?
 package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// Scheme, host and port.
     package let url: String
     package var region: String
     package let accessKey: String
     /// The certificates to trust, as PEM; empty for those of the system.
-    package var authorities = ""
+    package var caCertificates = ""
     package var secret: SecretText
     package var encryptedSecret: EncryptedSecret?
 
@@ -24,14 +24,14 @@ package struct RemoteRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
         self.url = try reader.readText()
         self.region = try reader.readText()
         self.accessKey = try reader.readText()
-        self.authorities = try reader.readText()
+        self.caCertificates = try reader.readText()
         self.secret = SecretText(try reader.readString(limit: Limit.accessKeyBytes))
         self.encryptedSecret = try reader.readOptional()
 
     }
 
     package func encode(into writer: inout ByteWriter) {
-        for text in [self.url, self.region, self.accessKey, self.authorities, self.secret.revealed] {
+        for text in [self.url, self.region, self.accessKey, self.caCertificates, self.secret.revealed] {
             writer.writeString(text)
         }
         writer.writeOptional(self.encryptedSecret)

@@ -3,7 +3,7 @@
 ///     state u8 | remote text | bucket text | 0, 1 (with versions) or 2 (live) u8
 ///     | hash of the rules u64 | is of this cluster u8
 ///
-/// A bucket has at most one move in its life. Source: docs/protocol/imports.md.
+/// A bucket has at most one import in its life. Source: docs/protocol/imports.md.
 package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertible {
     /// The states in their order; each begins a generation of the bucket (rule UP-7).
     package enum State: UInt8, Hashable, Sendable, BinaryRecord {
@@ -33,7 +33,7 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
     package var isInternal = false
 
     package init(remote: String, bucket: String, includesVersions: Bool, isLive: Bool = false) {
-        precondition(!includesVersions || !isLive, "A live move has no versions.")
+        precondition(!includesVersions || !isLive, "A live import has no versions.")
         self.remote = remote
         self.bucket = bucket
         self.includesVersions = includesVersions
@@ -65,21 +65,21 @@ package struct Upstream: Hashable, Sendable, BinaryRecord, CustomStringConvertib
 }
 
 extension BucketSettings {
-    /// Nil if the bucket has never had a move.
+    /// Nil if the bucket has never had an import.
     package var upstream: Upstream? { self[.upstream].flatMap { try? Upstream(decoding: $0) } }
 
     /// 0 if there are no lifecycle rules.
     package var lifecycleHash: UInt64 { self[.lifecycle].map(StableHash.value) ?? 0 }
 
     /// The state of ``upstream``, without decoding the rest: each write asks for it.
-    package var moveState: Upstream.State? { self[.upstream]?.first.flatMap(Upstream.State.init) }
+    package var upstreamState: Upstream.State? { self[.upstream]?.first.flatMap(Upstream.State.init) }
 
-    /// Whether the source of a live move answers for the keys that are untouched here.
-    package var readsThrough: Bool { self.moveState == .open && self.upstream?.isLive == true }
+    /// Whether the source of a live import answers for the keys that are untouched here.
+    package var readsThrough: Bool { self.upstreamState == .open && self.upstream?.isLive == true }
 
     /// Whether the bucket has an import that has not finished.
-    package var hasUnfinishedImport: Bool { self.moveState.map { $0 != .finished } ?? false }
+    package var hasUnfinishedImport: Bool { self.upstreamState.map { $0 != .finished } ?? false }
 
-    /// Whether an import may still write, so that changes record their ``KeyOrigin``.
-    package var isMovingIn: Bool { self.moveState.map { $0 == .open || $0 == .closed } ?? false }
+    /// Whether an import may still write, so that changes record their ``ImportState``.
+    package var isImporting: Bool { self.upstreamState.map { $0 == .open || $0 == .closed } ?? false }
 }

@@ -174,7 +174,7 @@ package struct JobSnapshot: Hashable, Sendable, BinaryRecord {
     package var undone: Range<UInt64> { self.generation + 1..<self.through + 1 }
 }
 
-/// The sender of the request that has started a job, whose rights the job has.
+/// The sender of the request that has started a job, whose permissions the job has.
 ///
 ///     access key: text | user: text | context: u32 count, each name and value: text
 package struct JobSender: Hashable, Sendable, BinaryRecord {

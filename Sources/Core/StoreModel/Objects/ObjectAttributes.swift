@@ -4,7 +4,7 @@ package struct ObjectAttributes: Hashable, Sendable {
     package var storageClass: StorageClass
     /// At most ``Limit/objectTags``.
     package var tags: [Tag]
-    package var access: AccessList
+    package var access: ACL
     /// Without a retention the new version gets the default of its bucket.
     package var lock: ObjectLock
 
@@ -12,7 +12,7 @@ package struct ObjectAttributes: Hashable, Sendable {
         metadata: ObjectMetadata,
         storageClass: StorageClass = .standard,
         tags: [Tag] = [],
-        access: AccessList = AccessList(),
+        access: ACL = ACL(),
         lock: ObjectLock = ObjectLock()
     ) {
         self.metadata = metadata

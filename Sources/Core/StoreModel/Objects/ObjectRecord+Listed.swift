@@ -32,11 +32,11 @@ extension ObjectRecord {
     /// - Returns: nil, or an error, if the record must be decoded.
     private static func onlyVersion(in body: [UInt8]) throws(RecordError) -> [UInt8]? {
         var reader = ByteReader(body)
-        // The record has one version, and no flags but that of an origin.
+        // The record has one version, and no flags but that of an import state.
         guard try reader.read(UInt8.self) == Self.formatVersion else { return nil }
         let flags: UInt8 = try reader.read()
-        if flags == Self.originFlag { _ = try KeyOrigin(from: &reader) }
-        guard flags & ~Self.originFlag == 0, try reader.read(UInt32.self) == 1 else { return nil }
+        if flags == Self.importStateFlag { _ = try ImportState(from: &reader) }
+        guard flags & ~Self.importStateFlag == 0, try reader.read(UInt32.self) == 1 else { return nil }
         let start = reader.offset
         guard try Version.skipDescription(&reader) else { return nil }
         let content = reader.offset
@@ -46,7 +46,7 @@ extension ObjectRecord {
         if try reader.readBool() { try reader.skip(UploadID.byteCount) }
         // Parts, and then tags.
         guard try reader.read(UInt32.self) == 0, try reader.read(UInt32.self) == 0 else { return nil }
-        try reader.skipASCII(limit: AccessList.ownerBytes)
+        try reader.skipASCII(limit: ACL.ownerBytes)
         let limits = reader.offset
         // Whether the owner is limited, grants, garbage.
         guard try !reader.readBool(), try reader.read(UInt32.self) == 0, try reader.read(UInt32.self) == 0 else {
@@ -80,7 +80,7 @@ extension Version {
         _ = try StorageClass(from: &reader)
         _ = try HybridTime(from: &reader)
         if flags & Self.keptTimeFlag != 0 { _ = try HybridTime(from: &reader) }
-        if flags & Self.replicaFlag != 0 { _ = try ReplicaMark(from: &reader) }
+        if flags & Self.replicaFlag != 0 { _ = try RemoteCopyMark(from: &reader) }
         for _ in 0..<ObjectMetadata.headers {
             if try reader.readBool() {
                 try reader.skipASCII(limit: ObjectMetadata.storedHeaderBytes)

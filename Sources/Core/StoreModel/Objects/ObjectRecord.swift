@@ -66,15 +66,15 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 /// The record of one object key.
 ///
 ///     version u8 = 6 | flags u8 | if bit 0: fence u64, pending rename? | if bit 1: archive root
-///     | if bit 2: since u64, revisions: bytes with a list | if bit 3: origin
+///     | if bit 2: since u64, revisions: bytes with a list | if bit 3: import state
 ///     | if bit 4: bytes with an outbox | if bit 5, or bit 6 after a failure: pending replication
 ///     | versions: u32 count, each | garbage: u32 count, each | last modified u64
 ///
 /// In a record with an archive root each version follows its sequence number.
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a bucket that was never
-/// versioned has no other. A record without versions exists only while it has garbage, revisions, an origin, events, a
-/// note for replication or a pending rename.
+/// versioned has no other. A record without versions exists only while it has garbage, revisions, an import state,
+/// events, a pending replication for replication or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.
@@ -94,10 +94,10 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     /// Oldest first, at most ``Limit/revisions``; there are none while ``since`` is 0.
     package var revisions: [Revision] = []
     /// Set during a move from another store; the first change after the move removes it.
-    package var origin: KeyOrigin?
+    package var importState: ImportState?
     package var outbox = KeyOutbox()
     /// An array keeps the large ``replication`` out of each record in memory.
-    var replicationNotes: [PendingReplication] = []
+    var pendingReplications: [PendingReplication] = []
 
     package init(
         versions: [Version],
@@ -139,8 +139,8 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             archive: head.archive
         )
         self.since = head.since
-        self.origin = head.origin
-        self.replicationNotes = head.replicationNotes
+        self.importState = head.importState
+        self.pendingReplications = head.pendingReplications
         if let bytes = head.outbox { self.outbox = try KeyOutbox(decoding: bytes) }
         if let bytes = head.revisions { self.revisions = try [Revision](decoding: bytes) }
     }
@@ -149,7 +149,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     private static let renameFlag: UInt8 = 1
     private static let archiveFlag: UInt8 = 2
     private static let snapshotFlag: UInt8 = 4
-    static let originFlag: UInt8 = 8
+    static let importStateFlag: UInt8 = 8
     static let outboxFlag: UInt8 = 16
     /// The two flags of replication are the highest ones, and a record has at most one of them.
     private static let firstInvalidFlags = Self.replicationFlag(failed: false) | Self.replicationFlag(failed: true)
@@ -162,10 +162,10 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         var since: UInt64 = 0
         /// Encoded, since most readers of a head do not need them.
         var revisions: [UInt8]?
-        var origin: KeyOrigin?
+        var importState: ImportState?
         /// Encoded, like the revisions.
         var outbox: [UInt8]?
-        var replicationNotes: [PendingReplication] = []
+        var pendingReplications: [PendingReplication] = []
 
         init(from reader: inout ByteReader) throws(RecordError) {
             let version: UInt8 = try reader.read()
@@ -183,16 +183,16 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
                 guard self.since > 0 else { throw .invalid("generation of a record") }
                 self.revisions = try reader.readBytes(limit: Limit.registerValueBytes)
             }
-            if flags & originFlag != 0 { self.origin = try KeyOrigin(from: &reader) }
+            if flags & importStateFlag != 0 { self.importState = try ImportState(from: &reader) }
             if flags & outboxFlag != 0 {
                 self.outbox = try reader.readBytes(limit: Limit.registerValueBytes)
             }
             guard flags >= replicationFlag(failed: false) else { return }
-            let note = try PendingReplication(from: &reader)
-            guard flags & replicationFlag(failed: note.hasFailed) != 0 else {
+            let replication = try PendingReplication(from: &reader)
+            guard flags & replicationFlag(failed: replication.hasFailed) != 0 else {
                 throw .invalid("problem of a replication")
             }
-            self.replicationNotes = [note]
+            self.pendingReplications = [replication]
         }
     }
 
@@ -201,9 +201,9 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         body.map { $0.count > 1 && $0[1] & Self.snapshotFlag != 0 } ?? false
     }
 
-    /// Whether an encoded record has an ``origin``.
-    package static func hasOrigin(in body: [UInt8]?) -> Bool {
-        body.map { $0.count > 1 && $0[1] & Self.originFlag != 0 } ?? false
+    /// Whether an encoded record has an ``importState``.
+    package static func hasImportState(in body: [UInt8]?) -> Bool {
+        body.map { $0.count > 1 && $0[1] & Self.importStateFlag != 0 } ?? false
     }
 
     /// Whether an encoded record has revisions, or may have some because it cannot be read.
@@ -227,7 +227,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
         writer.write(Self.formatVersion)
         writer.write(
             (isRenaming ? Self.renameFlag : 0) | (self.archive == nil ? 0 : Self.archiveFlag)
-                | (self.since == 0 ? 0 : Self.snapshotFlag) | (self.origin == nil ? 0 : Self.originFlag)
+                | (self.since == 0 ? 0 : Self.snapshotFlag) | (self.importState == nil ? 0 : Self.importStateFlag)
                 | (self.outbox.isEmpty ? 0 : Self.outboxFlag) | self.replicationFlags
         )
         if isRenaming {
@@ -240,9 +240,9 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
             writer.write(self.since)
             writer.writeBytes(self.revisions.encoded)
         }
-        self.origin?.encode(into: &writer)
+        self.importState?.encode(into: &writer)
         if !self.outbox.isEmpty { writer.writeBytes(self.outbox.encoded) }
-        for note in self.replicationNotes { note.encode(into: &writer) }
+        for replication in self.pendingReplications { replication.encode(into: &writer) }
         if self.archive != nil {
             writer.writeNumbered(self.versions)
         } else {

@@ -100,7 +100,7 @@ extension Version {
         if try reader.readBool() { try reader.skip(UploadID.byteCount) }
         _ = try reader.readList(limit: Limit.partSizes, PartRun.init(from:))
         _ = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
-        _ = try AccessList(from: &reader)
+        _ = try ACL(from: &reader)
         assert((try? Version(from: &start)) == nil || start.left == reader.left, "Decoding reads the same bytes.")
     }
 }

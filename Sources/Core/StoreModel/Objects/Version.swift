@@ -80,7 +80,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     /// Not part of the binary form: the read of a client takes it from the key's record.
     package var replicationStatus: ReplicationStatus?
     /// Nil unless the replication of another bucket has written the version.
-    package var replica: ReplicaMark?
+    package var replica: RemoteCopyMark?
     package var metadata: ObjectMetadata
     /// The checksum that clients see, and after it the CRC64NVME of the content if that is another.
     package var checksums: [Checksum]
@@ -93,9 +93,9 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     package var parts: [PartRun]
     /// At most ``Limit/objectTags``.
     package var tags: [Tag]
-    package var access: AccessList
+    package var access: ACL
     package var lock = ObjectLock()
-    /// Nil if the content is plain.
+    /// Nil if the content is unencrypted.
     package var encryption: VersionEncryption?
     /// Sequence number: the position among the versions of a key with archive pages; otherwise 0.
     ///
@@ -114,7 +114,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         upload: UploadID? = nil,
         parts: [PartRun] = [],
         tags: [Tag] = [],
-        access: AccessList = AccessList(),
+        access: ACL = ACL(),
         isNull: Bool = true
     ) {
         self.id = id
@@ -134,7 +134,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
     }
 
     /// A delete marker.
-    package init(marker id: VersionID, isNull: Bool, modified: HybridTime, access: AccessList) {
+    package init(marker id: VersionID, isNull: Bool, modified: HybridTime, access: ACL) {
         self.init(
             id: id,
             etag: "",
@@ -159,7 +159,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         let storageClass = try StorageClass(from: &reader)
         let modified = try HybridTime(from: &reader)
         let keptTime = flags & Self.keptTimeFlag == 0 ? nil : try HybridTime(from: &reader)
-        let replica = flags & Self.replicaFlag == 0 ? nil : try ReplicaMark(from: &reader)
+        let replica = flags & Self.replicaFlag == 0 ? nil : try RemoteCopyMark(from: &reader)
         let metadata = try ObjectMetadata(from: &reader)
         let checksums = try reader.readList(limit: Limit.checksums, Checksum.init(from:))
         let content = try VersionContent(from: &reader)
@@ -167,7 +167,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         let parts = try reader.readList(limit: Limit.partSizes, PartRun.init(from:))
         guard parts.isEmpty || parts.bytes == size else { throw .invalid("sizes of parts") }
         let tags = try reader.readList(limit: Limit.objectTags, Tag.init(from:))
-        let access = try AccessList(from: &reader)
+        let access = try ACL(from: &reader)
         let isMarker = flags & 2 != 0
         guard !isMarker || content == .inline([]) else {
             throw .invalid("delete marker with content")
@@ -269,7 +269,7 @@ package struct Version: Hashable, Sendable, BinaryRecord {
         version.tags = []
         version.encryption?.extent = nil
         version.encryption?.tag = nil
-        version.access = AccessList(owner: self.access.owner)
+        version.access = ACL(owner: self.access.owner)
         return version
     }
 }

@@ -149,15 +149,15 @@ extension BucketSettings {
     }
 
     /// Whether clients may only read the bucket, until its promotion (rule POINT-1).
-    package var isReplicaOnly: Bool { self.pointTarget.map { $0.state != .promoted } ?? false }
+    package var takesOnlyRemoteCopies: Bool { self.pointTarget.map { $0.state != .promoted } ?? false }
 
     /// Why the settings cannot be combined, because of recovery points; nil if they can.
     package var conflictOfPoints: String? {
-        if self.isReplicaOnly, self[.upstream] ?? self[.replication] != nil {
+        if self.takesOnlyRemoteCopies, self[.upstream] ?? self[.replication] != nil {
             return "a bucket that gets recovery points has no import, and no target of its own"
         }
         guard self.acceptedSource != nil else { return nil }
-        if self.pointTarget?.promotion != nil { return "a promoted bucket takes no replicas" }
-        return self.replication?.hasPoints == true ? "a bucket that sends recovery points takes no replicas" : nil
+        if self.pointTarget?.promotion != nil { return "a promoted bucket takes no remote copies" }
+        return self.replication?.hasPoints == true ? "a bucket that sends recovery points takes no remote copies" : nil
     }
 }

@@ -90,12 +90,12 @@ package enum RoundPhase: Hashable, Sendable {
     /// Nothing, until the target has begun the next epoch.
     case closed
 
-    /// Whether the ordinary steps of a note may be executed (rule POINT-5).
-    package func admits(_ note: PendingReplication) -> Bool {
+    /// Whether the ordinary steps of a pending replication may be executed (rule POINT-5).
+    package func admits(_ pending: PendingReplication) -> Bool {
         switch self {
         case .flowing: true
         case .draining(let snapshot):
-            note.generation <= snapshot.generation && (note.hasVersions || note.edited != nil)
+            pending.generation <= snapshot.generation && (pending.hasVersions || pending.edited != nil)
         case .confirming, .resting, .closed: false
         }
     }

@@ -36,7 +36,7 @@ extension BucketSettings {
             case .upstream: _ = try Upstream(decoding: bytes)
             case .notification: _ = try NotificationRules(decoding: bytes)
             case .replication: _ = try ReplicationSettings(decoding: bytes)
-            case .comparison: _ = try ComparisonProgress(decoding: bytes)
+            case .resync: _ = try ResyncProgress(decoding: bytes)
             case .acceptedSource: _ = try AcceptedSource(decoding: bytes)
             case .pointTarget: _ = try PointTarget(decoding: bytes)
             case .rounds: _ = try RoundState(decoding: bytes)

@@ -36,36 +36,37 @@ package enum ReplicationStatus: String, Hashable, Sendable {
     case replica = "REPLICA"
 }
 
-/// The note in a key's record that says what the target may lack (rule REPL-1).
+/// The pending replication in a key's record that says what the target may lack (rule REPL-1).
 ///
 ///     created: ballot | changes u32 | first u64 | generation u64 | time u64 | changed u64
 ///     | bytes u64 | since u64? | edited: two u64? | deleted u64? | gap: two u64?
-///     | skipped: two u64? | compares u8 | confirms u8 | copy: version id and origin?
+///     | skipped: two u64? | compares u8 | confirms u8 | copy: version id and copy source?
 ///     | failed u64? | problem u8? | detail text
 ///
-/// Changes merge into the note, so its size is bounded and a dead target blocks no write.
+/// Changes merge into the pending replication, so its size is bounded and a dead target blocks no write.
 package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package struct Copy: Hashable, Sendable {
         package let version: VersionID
-        package let origin: CopyOrigin
+        package let copySource: CopiedObject
 
-        package init(_ version: VersionID, of origin: CopyOrigin) {
+        package init(_ version: VersionID, of copySource: CopiedObject) {
             self.version = version
-            self.origin = origin
+            self.copySource = copySource
         }
     }
 
-    /// It changes whenever the note has no work left, so it differs between all of a key's notes.
+    /// It changes whenever the pending replication has no work left, so it differs between all of a key's pending
+    /// replications.
     package var created: Ballot
     /// Counts the merged changes, so that an acknowledgement notices each of them.
     package var changes: UInt32 = 0
-    /// The generation of the bucket at the first of them that a round needs; 0 after a comparison.
+    /// The generation of the bucket at the first of them that a round needs; 0 after a resync.
     package var first: UInt64
     /// The generation of the bucket at the last of them.
     package var generation: UInt64
     /// When the oldest change that waits was made.
     package var time: HybridTime
-    /// When a client has last changed the key; at first the time of the note's creation.
+    /// When a client has last changed the key; at first the time of the pending replication's creation.
     package var changed: HybridTime
     /// The size of the versions that wait.
     package var bytes: UInt64 = 0
@@ -77,9 +78,9 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package var deleted: HybridTime?
     /// From a write that may never be sent to the change that has replaced or deleted it.
     ///
-    /// The note stays until all writes up to the end have arrived (rule REPL-7).
+    /// The pending replication stays until all writes up to the end have arrived (rule REPL-7).
     package var gap: ClosedRange<HybridTime>?
-    /// An operator has given up the versions with these times; the note stays while they exist.
+    /// An operator has given up the versions with these times; the pending replication stays while they exist.
     package var skipped: ClosedRange<HybridTime>?
     /// Whether the current version is to be sent if the target's is missing or stale.
     package var compares = false
@@ -87,7 +88,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
     package var confirms = false
     /// The last version that has come from a copy or a rename.
     package var copy: Copy?
-    /// When the note has last got a ``problem``; nil if it never has.
+    /// When the pending replication has last got a ``problem``; nil if it never has.
     package var failed: HybridTime?
     /// The next change of the key clears it.
     package var problem: ReplicationProblem?
@@ -107,8 +108,8 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
 
     /// It selects one of the two indexes.
     ///
-    /// A note never returns to the first index. So a list of that one, followed by a list of the second, misses no
-    /// note.
+    /// A pending replication never returns to the first index. So a list of that one, followed by a list of the second,
+    /// misses no pending replication.
     package var hasFailed: Bool { self.failed != nil }
 
     /// Whether the target may need a request.
@@ -153,12 +154,12 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         self.compares = try reader.readBool()
         self.confirms = try reader.readBool()
         if try reader.readBool() {
-            self.copy = Copy(try VersionID(from: &reader), of: try CopyOrigin(from: &reader))
+            self.copy = Copy(try VersionID(from: &reader), of: try CopiedObject(from: &reader))
         }
         self.failed = try reader.readOptional()
         self.problem = try reader.readOptional()
         self.detail = try reader.readString(limit: ImportRun.errorBytes)
-        guard self.hasFailed || self.problem == nil else { throw .invalid("problem of a note") }
+        guard self.hasFailed || self.problem == nil else { throw .invalid("problem of a pending replication") }
     }
 
     private static func times(from reader: inout ByteReader) throws(RecordError) -> ClosedRange<HybridTime>? {
@@ -193,7 +194,7 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
         writer.write(self.confirms)
         writer.writeOptional(self.copy) {
             $1.version.encode(into: &$0)
-            $1.origin.encode(into: &$0)
+            $1.copySource.encode(into: &$0)
         }
         writer.writeOptional(self.failed)
         writer.writeOptional(self.problem)
@@ -204,13 +205,13 @@ package struct PendingReplication: Hashable, Sendable, BinaryRecord {
 extension ObjectRecord {
     /// Nil if nothing of the key waits for a target.
     package var replication: PendingReplication? {
-        get { self.replicationNotes.first }
-        set { self.replicationNotes = newValue.map { [$0] } ?? [] }
+        get { self.pendingReplications.first }
+        set { self.pendingReplications = newValue.map { [$0] } ?? [] }
     }
 
     /// The flag of the binary form that announces ``replication``; 0 without one.
     var replicationFlags: UInt8 {
-        self.replicationNotes.isEmpty ? 0 : Self.replicationFlag(failed: self.replicationNotes[0].hasFailed)
+        self.pendingReplications.isEmpty ? 0 : Self.replicationFlag(failed: self.pendingReplications[0].hasFailed)
     }
 
     static func replicationFlag(failed: Bool) -> UInt8 { failed ? 64 : 32 }
@@ -237,14 +238,15 @@ extension ObjectRecord {
         if version.encryption?.key.kind == .customer || self.replication?.skips(version) == true {
             return .failed
         }
-        if let note = self.replication, note.awaits(version) || note.edited?.contains(version.modified) == true {
-            return note.problem == nil ? .pending : .failed
+        if let pending = self.replication, pending.awaits(version) || pending.edited?.contains(version.modified) == true
+        {
+            return pending.problem == nil ? .pending : .failed
         }
-        // The first copy leaves out the old versions of deleted objects.
+        // The initial sync leaves out the old versions of deleted objects.
         guard version.modified >= rules.started || version.id == self.newest?.id else { return nil }
-        // Writes may lack their notes until all nodes have the rules, which takes seconds.
+        // Writes may lack their pending replications until all nodes have the rules, which takes seconds.
         let isEarly = version.modified.seconds < rules.started.seconds + 60
-        let progress = settings.comparison(of: rules)
+        let progress = settings.resync(of: rules)
         let isUnknown = isEarly && progress.finished == nil || progress.doubted != nil
         return isUnknown ? .pending : .completed
     }

@@ -14,7 +14,7 @@ package struct ReplicationTarget: Hashable, Sendable, BinaryRecord, CustomString
         self.prefix = Array(prefix.utf8)
     }
 
-    /// The key of an object's replica; nil if that would be too long.
+    /// The key of an object's remote copy; nil if that would be too long.
     package func key(for source: ObjectKey) -> ObjectKey? { ObjectKey(self.prefix + source.bytes) }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -66,7 +66,7 @@ package struct ReplicationRule: Hashable, Sendable, BinaryRecord {
 
 /// What a replication sends.
 package enum ReplicationScope: UInt8, Hashable, Sendable, BinaryRecord {
-    /// The objects of clients: the bucket is a target itself, and passes no replica on (REPL-4).
+    /// The objects of clients: the bucket is a target itself, and passes no remote copy on (REPL-4).
     case originals = 1
     /// All objects.
     case objects
@@ -82,7 +82,7 @@ package enum ReplicationScope: UInt8, Hashable, Sendable, BinaryRecord {
 
 /// The replication of a bucket: the bytes of its document.
 ///
-///     target | allows deletions u8 | delegated u8 | paused u8 | seconds between comparisons u32
+///     target | allows deletions u8 | delegated u8 | paused u8 | seconds between resyncs u32
 ///     | drops locks u8 | bytes per second u64 | released u64
 ///     | scope u8 | seconds between rounds u32 | role text | rules: u32 count, each
 ///     | generation u64 | started u64
@@ -99,9 +99,9 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package let isDelegated: Bool
     /// Whether changes wait, and nothing is sent.
     package var isPaused = false
-    /// The pause between two comparisons with the target.
-    package var comparisonSeconds: UInt32 = 86_400
-    /// Whether an administrator has confirmed that replicas lose their locks at this target.
+    /// The pause between two resyncs with the target.
+    package var resyncSeconds: UInt32 = 86_400
+    /// Whether an administrator has confirmed that remote copies lose their locks at this target.
     package var dropsLocks = false
     /// The limit of the content that is sent; 0 for none.
     package var bytesPerSecond: UInt64 = 0
@@ -114,9 +114,9 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     package var role = ""
     /// At most ``rulesMax``; none until the owner of a delegated bucket has put some.
     package var rules: [ReplicationRule] = []
-    /// The generation of the bucket from which on all covered writes leave a note.
+    /// The generation of the bucket from which on all covered writes leave a pending replication.
     ///
-    /// The change of the bucket replaces a 0, and so causes a first copy.
+    /// The change of the bucket replaces a 0, and so causes an initial sync.
     package internal(set) var generation: UInt64 = 0
     /// When that generation was requested.
     package private(set) var started: HybridTime
@@ -134,7 +134,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
 
     package var hasPoints: Bool { self.scope == .mirror }
 
-    /// The ``Epoch/incarnation``; it changes whenever a first copy starts.
+    /// The ``Epoch/incarnation``; it changes whenever an initial sync starts.
     package var incarnation: UInt64 {
         StableHash.value(ofWords: self.started.encoded) &+ self.generation
     }
@@ -150,7 +150,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.allowsDeletions && self.rule(for: key)?.passesDeletions == true
     }
 
-    /// Continues the replication `old` if that covers the same keys; otherwise starts a first copy.
+    /// Continues the replication `old` if that covers the same keys; otherwise starts an initial sync.
     package mutating func succeed(_ old: ReplicationSettings?, at now: HybridTime) {
         self.generation = 0
         self.started = now
@@ -166,7 +166,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         self.allowsDeletions = try reader.readBool()
         self.isDelegated = try reader.readBool()
         self.isPaused = try reader.readBool()
-        self.comparisonSeconds = try reader.read()
+        self.resyncSeconds = try reader.read()
         self.dropsLocks = try reader.readBool()
         self.bytesPerSecond = try reader.read()
         self.released = try HybridTime(from: &reader)
@@ -183,7 +183,7 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
         writer.write(self.allowsDeletions)
         writer.write(self.isDelegated)
         writer.write(self.isPaused)
-        writer.write(self.comparisonSeconds)
+        writer.write(self.resyncSeconds)
         writer.write(self.dropsLocks)
         writer.write(self.bytesPerSecond)
         self.released.encode(into: &writer)
@@ -196,30 +196,30 @@ package struct ReplicationSettings: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// How far the comparison of a bucket with its target has come: the bytes of a document.
+/// How far the resync of a bucket with its target has come: the bytes of a document.
 ///
 ///     generation u64 | number u32 | position bytes? | finished u64? | target u64? | doubted u64?
 ///     | doubts u32 | differed u64? | witnesses: u32 count, each a key
-package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
+package struct ResyncProgress: Hashable, Sendable, BinaryRecord {
     package static let witnessesMax = 2
 
     /// The ``ReplicationSettings/generation`` to which it belongs.
     package let generation: UInt64
-    /// Counts the starts, so that a checkpoint cannot replace the request for a new comparison.
+    /// Counts the starts, so that a checkpoint cannot replace the request for a new resync.
     package private(set) var number: UInt32 = 0
-    /// The last key that is done; empty at the beginning, and nil while no comparison runs.
+    /// The last key that is done; empty at the beginning, and nil while no resync runs.
     package var position: [UInt8]? = []
-    /// When the last comparison has ended; nil until the first copy has found all keys.
+    /// When the last resync has ended; nil until the initial sync has found all keys.
     package private(set) var finished: HybridTime?
     /// The identity that the target had at the last probe; nil before the first one.
     package var target: UInt64?
-    /// Since when the target may lack what it once had; nil once a comparison has ended after that.
+    /// Since when the target may lack what it once had; nil once a resync has ended after that.
     package private(set) var doubted: HybridTime?
     /// Counts the doubts.
     package private(set) var doubts: UInt32 = 0
-    /// When a comparison has found that a target with recovery points differs (rule POINT-9).
+    /// When a resync has found that a target with recovery points differs (rule POINT-9).
     ///
-    /// It is nil once a later comparison has found no difference.
+    /// It is nil once a later resync has found no difference.
     package var differed: HybridTime?
     /// Keys that have lately been sent: a target that returns with older disks lacks them.
     package var witnesses: [ObjectKey] = []
@@ -248,7 +248,7 @@ package struct ComparisonProgress: Hashable, Sendable, BinaryRecord {
         self.doubted = nil
     }
 
-    /// Whether each key that the target may lack has a note.
+    /// Whether each key that the target may lack has a pending replication.
     package var isComplete: Bool { self.finished != nil && self.doubted == nil }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -285,13 +285,13 @@ extension BucketSettings {
     }
 
     /// The progress for these settings; that of earlier ones does not count.
-    package func comparison(of replication: ReplicationSettings) -> ComparisonProgress {
-        if let stored = self[.comparison].flatMap({ try? ComparisonProgress(decoding: $0) }),
+    package func resync(of replication: ReplicationSettings) -> ResyncProgress {
+        if let stored = self[.resync].flatMap({ try? ResyncProgress(decoding: $0) }),
             stored.generation == replication.generation
         {
             return stored
         }
-        return ComparisonProgress(generation: replication.generation)
+        return ResyncProgress(generation: replication.generation)
     }
 
     /// Gives a replication that starts the generation which the change begins.
@@ -308,7 +308,7 @@ extension BucketSettings {
         var source = self.acceptedSource
         source?.since = now
         self[.acceptedSource] = source?.encoded
-        self[.comparison] = nil
+        self[.resync] = nil
         self[.rounds] = nil
         guard var replication = self.replication else { return }
         replication.isPaused = true

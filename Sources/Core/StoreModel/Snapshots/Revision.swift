@@ -98,7 +98,7 @@ extension ByteWriter {
 
 extension Version {
     /// Whether this version is `old`, or a rollback's copy of it, and has its tags and the given ACL.
-    package func isSame(as old: Version, access: AccessList) -> Bool {
+    package func isSame(as old: Version, access: ACL) -> Bool {
         (self.id == old.id || self.id.low == old.id.restoredMark) && self.tags == old.tags && self.access == access
     }
 }

@@ -129,7 +129,7 @@ extension HybridTime {
 /// The snapshot that a fork has started with.
 ///
 ///     bucket name text | time of the snapshot u64
-package struct ForkOrigin: Hashable, Sendable, BinaryRecord {
+package struct ForkSource: Hashable, Sendable, BinaryRecord {
     package let bucket: BucketName
     package let created: HybridTime
 

@@ -39,9 +39,9 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     /// Where the part is in its segments; empty unless it is encrypted, or is a copy of an object that has extents.
     package var extents: [Extent] = []
     /// The object of which the part is a range; set only in a bucket that replicates.
-    package var origin: CopyOrigin?
+    package var copySource: CopiedObject?
     /// Where that range begins, in bytes.
-    package var originOffset: UInt64 = 0
+    package var copySourceOffset: UInt64 = 0
 
     package init(
         of manifest: ManifestID,
@@ -104,8 +104,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
             })
         else { throw .invalid("replaced part") }
         if version == 9 {
-            self.origin = try reader.readOptional()
-            if self.origin != nil { self.originOffset = try reader.read() }
+            self.copySource = try reader.readOptional()
+            if self.copySource != nil { self.copySourceOffset = try reader.read() }
             self.extents = try reader.readList(limit: Limit.partRuns)
         }
         guard version == self.formatVersion else { throw .invalid("version of a part") }
@@ -118,7 +118,7 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
     }
 
     /// A part that needs none of the later fields keeps the bytes of release 0.2.0.
-    private var formatVersion: UInt8 { self.extents.isEmpty && self.origin == nil ? 5 : 9 }
+    private var formatVersion: UInt8 { self.extents.isEmpty && self.copySource == nil ? 5 : 9 }
 
     package func encode(into writer: inout ByteWriter) {
         assert(self.etag.utf8.count <= Version.etagBytes, "An ETag is bounded.")
@@ -139,8 +139,8 @@ package struct PartRecord: Hashable, Sendable, BinaryRecord {
         writer.writeList(self.replaced)
         writer.write(self.retainedBytes)
         guard self.formatVersion == 9 else { return }
-        writer.writeOptional(self.origin)
-        if self.origin != nil { writer.write(self.originOffset) }
+        writer.writeOptional(self.copySource)
+        if self.copySource != nil { writer.write(self.copySourceOffset) }
         writer.writeList(self.extents)
     }
 }

@@ -27,7 +27,7 @@ package struct ChecksumKind: Hashable, Sendable, BinaryRecord {
 ///     upload id | manifest id | ceiling ballot | storage class u8 | initiated u64
 ///     | flags u8 | checksum kind, if bit 0 | idempotency key, if bit 1
 ///     | version id?, if bit 2 | metadata
-///     | tags: u32 count, each | access list | object lock, if bit 3
+///     | tags: u32 count, each | ACL | object lock, if bit 3
 ///     | wrapped key, if bit 4; bit 5 says that all parts are encrypted
 ///
 /// Its manifest is open, too, and owns the chunks of all parts until the upload is completed or aborted. Source:
@@ -49,7 +49,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
     package var base = Base.unknown
     /// The content key of the future object.
     ///
-    /// In a cluster with keys a plain upload has one, too, for part copies of encrypted objects.
+    /// In a cluster with keys an unencrypted upload has one, too, for part copies of encrypted objects.
     package var key: WrappedKey?
     /// Whether every part is encrypted; only with a ``key``.
     package var isEncrypted = false
@@ -61,7 +61,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
 
         /// Whether the key has another current version by now.
         package func isOutdated(by record: ObjectRecord) -> Bool {
-            // An import is no write of a client; in a live move its object was visible before.
+            // An import is no write of a client; in a live import its object was visible before.
             if self == .version(nil), record.isAsImported { return false }
             return self != .unknown && self != .version(record.current?.id)
         }
@@ -100,7 +100,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
             metadata: try ObjectMetadata(from: &reader),
             storageClass: storageClass,
             tags: try reader.readList(limit: Limit.objectTags, Tag.init(from:)),
-            access: try AccessList(from: &reader),
+            access: try ACL(from: &reader),
             lock: flags & 8 != 0 ? try ObjectLock(from: &reader) : ObjectLock()
         )
         self.key = flags & 16 != 0 ? try WrappedKey(from: &reader) : nil
@@ -140,7 +140,7 @@ package struct Upload: Hashable, Sendable, BinaryRecord {
             attributes: ObjectAttributes(
                 metadata: ObjectMetadata(),
                 storageClass: self.storageClass,
-                access: AccessList(owner: self.attributes.access.owner)
+                access: ACL(owner: self.attributes.access.owner)
             ),
             idempotencyKey: self.idempotencyKey
         )

@@ -12,7 +12,7 @@ package struct SubscriptionList: Codable, Sendable {
 
 /// One page of the dead letters of a subscription, roughly oldest first.
 package struct DeadLetterList: Codable, Sendable {
-    /// The fields are those of the event's record, so the key is form-encoded.
+    /// One dead letter, with the fields of an S3 event record; as there, the key is form-encoded.
     package struct Letter: Codable, Sendable {
         package let time: String
         package let event: String
@@ -38,11 +38,11 @@ package struct DeadLetterList: Codable, Sendable {
     package let next: String?
 }
 
-/// What one request has done with a page of dead letters.
+/// The result of a request that has resent or discarded one page of dead letters.
 package struct DeadLetterProgress: Codable, Sendable {
-    /// The letters that are gone: confirmed by the receiver, or discarded.
+    /// The number of dead letters that were removed, because the receiver has confirmed them or they were discarded.
     package var removed = 0
-    /// Why other letters have stayed.
+    /// The delivery error because of which some dead letters were not removed.
     package var error: String?
     /// The parameter `after` of the next request; null at the end, or if the receiver is down.
     package var next: String?

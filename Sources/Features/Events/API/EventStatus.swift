@@ -20,7 +20,7 @@ package struct EventStatus: Hashable, Sendable, Codable {
 }
 
 extension EventsFeature {
-    /// The status of this node.
+    /// The undelivered events that this node reports in its status.
     package var status: EventStatus {
         let monitor = self.feed.monitor
         let now = self.store.metadata.environment.time.wallMicroseconds
@@ -47,7 +47,9 @@ extension EventsFeature {
 }
 
 extension EventStatus {
-    /// An event of this age is a warning, in seconds; after a crash the oldest is about 20.
+    /// An undelivered event of this age, in seconds, causes a warning.
+    ///
+    /// After a crash, events wait for about 20 seconds.
     private static let eventLagMax = 60
 
     /// The warnings that follow from the statuses of all nodes.
@@ -70,7 +72,8 @@ extension EventStatus {
                         + " \(report.deadLettersMax ?? 0) on busy keys refuse writes",
                     cure: "triolet webhook resend \(report.bucket) \(report.webhook)"
                 )
-                // One refused event of one user must not make the cluster degraded.
+                // A few dead letters are only advice: one event that a receiver refuses must not mark the cluster as
+                // degraded.
                 if report.usedRatio <= 0.5 { warning.isAdvice = true }
                 warnings.append(warning)
             }
@@ -78,7 +81,7 @@ extension EventStatus {
         }
     }
 
-    /// Renews the gauges of undelivered events; a subscription without any has no series.
+    /// Updates the gauges of undelivered events; a subscription without such events has no series.
     package func record(in registry: MetricsRegistry) {
         let reports = self.subscriptions ?? []
         func setGauge(_ name: String, value: (SubscriptionReport) -> Double) {

@@ -3,7 +3,7 @@ import NIOHTTP1
 import S3Protocol
 
 // swift-format-ignore
-/// Webhooks, and the events that they have not got.
+/// The admin endpoints of webhooks and of their undelivered events.
 extension EventsFeature {
     package static let endpoints: [any AnyEndpoint<Self>] = [
         Self.webhooks, Self.setWebhook, Self.checkWebhook, Self.deleteWebhook, Self.subscriptions, Self.deadLetters,

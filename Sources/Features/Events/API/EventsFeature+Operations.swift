@@ -7,7 +7,7 @@ package import S3Gateway
 import S3Protocol
 import StoreModel
 
-/// The subscriptions of a bucket.
+/// The S3 operations that read and change the subscriptions of a bucket.
 extension EventsFeature {
     package var operations: [S3Operation] {
         [
@@ -68,7 +68,9 @@ extension BucketOperations {
         }
     }
 
-    /// Refuses a new subscription unless it is allowed; an old one may stay, and keep its events.
+    /// Refuses a new subscription to a webhook that does not allow the bucket.
+    ///
+    /// An existing subscription may stay, so that its undelivered events are kept.
     fileprivate func checkWebhooks(
         of rules: NotificationRules,
         among webhooks: WebhookDirectory,

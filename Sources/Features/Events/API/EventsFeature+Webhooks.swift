@@ -11,16 +11,18 @@ import Runtime
 import S3Gateway
 package import StoreModel
 
-/// Webhooks, and the buckets that subscribe to them.
+/// Creates, checks and deletes webhooks, and lists the buckets that subscribe to them.
 extension EventsFeature {
     func webhooks() async throws -> WebhookList {
         let all = try await self.feed.webhooks.read().sortedByName
         return WebhookList(webhooks: all.map { WebhookDocument(name: $0.key, $0.value).listed })
     }
 
-    /// Creates or changes a webhook; neither of its secrets follows it to another URL.
+    /// Creates or changes a webhook.
     ///
-    /// - Returns: the webhook, with its signing secret only if this call has generated that.
+    /// If the URL changes, the old token and signing secret are not sent to the new URL.
+    ///
+    /// - Returns: the webhook; the signing secret is included only if this call has generated it.
     package func set(_ document: WebhookDocument, onlyIfNew: Bool = false) async throws -> WebhookDocument {
         let name = document.name
         try self.checkIsNotFixed(webhook: name)
@@ -47,7 +49,7 @@ extension EventsFeature {
         let webhook = try WebhookRecord(checking: document, changing: old)
         try AdminError.require(
             (try? self.feed.webhooks.connector?(webhook)) != nil,
-            "authorities (valid: certificates as PEM)"
+            "CA certificates (valid: certificates as PEM)"
         )
         let stored = try await self.store.protected(webhook)
         let keys = self.store.metadata.keyring.keys
@@ -79,7 +81,8 @@ extension EventsFeature {
         AdminError(.unknown, "no such webhook: \(name) (list all with: triolet webhook list)")
     }
 
-    /// What the deletion of a webhook would do to its subscribers; nil if it has none.
+    /// Describes what the deletion of a webhook would do to its subscribers; nil if no bucket subscribes to the
+    /// webhook.
     func use(ofWebhook name: String) async throws -> String? {
         guard try await self.store.servers().webhooks[name] != nil else { return nil }
         return try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all).map(
@@ -112,7 +115,8 @@ extension EventsFeature {
         throw AdminError(.conflict, "\(name) comes from MINIO_NOTIFY_WEBHOOK_*: change it there")
     }
 
-    /// All subscriptions with their dead letters, and the waiting events that nodes have reported.
+    /// Lists all subscriptions, each with its number of dead letters and with the waiting events that nodes have
+    /// reported.
     func subscriptions(adding reported: [SubscriptionReport]) async throws -> SubscriptionList {
         let all = try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all)
         let webhooks = try await self.feed.webhooks.read()
@@ -139,7 +143,7 @@ extension WebhookDocument {
         self.buckets = webhook.buckets
         self.token = webhook.token.text.revealed
         self.signingSecret = webhook.signingSecret.text.revealed
-        self.authorities = webhook.authorities
+        self.caCertificates = webhook.caCertificates
         self.retrySeconds = Int(webhook.retrySeconds)
         self.deadLettersMax = Int(webhook.deadLettersMax)
         self.arn = NotificationRule.arn(of: name)
@@ -147,9 +151,9 @@ extension WebhookDocument {
 }
 
 extension WebhookRecord {
-    /// The webhook of a document, with the values of `old` for its absent fields.
+    /// Validates the document of a webhook; fields that the document omits keep their values from `old`.
     ///
-    /// Without a signing secret in either, the token is the key of the signatures.
+    /// If neither the document nor `old` has a signing secret, events are signed with the bearer token.
     package init(checking document: WebhookDocument, changing old: WebhookRecord? = nil) throws(AdminError) {
         let token = document.token ?? old?.token.text.revealed ?? ""
         try AdminError.require(
@@ -167,10 +171,10 @@ extension WebhookRecord {
             token: token,
             signingSecret: document.signingSecret ?? old?.signingSecret.text.revealed ?? ofToken
         )
-        self.authorities = document.authorities ?? old?.authorities ?? ""
+        self.caCertificates = document.caCertificates ?? old?.caCertificates ?? ""
         self.retrySeconds = document.retrySeconds.map(UInt32.init(clamping:)) ?? (old ?? self).retrySeconds
         self.deadLettersMax = document.deadLettersMax.map(UInt32.init(clamping:)) ?? (old ?? self).deadLettersMax
-        try AdminError.checkServer(named: document.name, authorities: self.authorities)
+        try AdminError.checkServer(named: document.name, caCertificates: self.caCertificates)
         try AdminError.require(
             ServerURL(self.url, allowsPlain: true) != nil,
             "URL (valid: https://HOST/PATH or http://HOST/PATH, without a password)"
@@ -180,7 +184,7 @@ extension WebhookRecord {
                 && self.buckets.allSatisfy {
                     BucketName($0.hasSuffix("*") ? $0.dropLast() + "any" : $0) != nil
                 },
-            "buckets (valid: 1 to 1,000 names, or beginnings of names followed by *)"
+            "buckets (valid: 1 to 1,000 names, or prefixes followed by *)"
         )
         try AdminError.require(
             (1...30 * 86_400).contains(self.retrySeconds),

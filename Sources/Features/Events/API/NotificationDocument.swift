@@ -6,7 +6,7 @@ package import StoreModel
 /// Source: S3, PutBucketNotificationConfiguration.
 extension NotificationRules {
     private static let root = "NotificationConfiguration"
-    /// The stored form leaves this room for the ids of the subscribers, in bytes.
+    /// The bytes that a stored notification configuration reserves for the ids of its subscribers.
     private static let subscriberBytes = 2 << 10
 
     /// - Throws: `MalformedXML`, `InvalidArgument`; `NotImplemented` for EventBridge.
@@ -37,7 +37,7 @@ extension NotificationRules {
 }
 
 extension NotificationRule.Kind {
-    /// The element with the ARN.
+    /// The name of the XML element that holds the ARN of the rule's destination.
     fileprivate var element: String {
         switch self {
         case .queue: "Queue"
@@ -50,7 +50,9 @@ extension NotificationRule.Kind {
 extension NotificationRule {
     private static let textBytesMax = 255
     private static let eventNamesMax = 32
-    /// `mc event add` asks for these by default; they are accepted, and never sent.
+    /// `mc event add` asks for events about reads by default.
+    ///
+    /// Rules may name these events, but they are never sent.
     private static let readEvents = ["*", "Get", "Head"].map { "s3:ObjectAccessed:" + $0 }
 
     /// The ARN under which buckets subscribe to a webhook.
@@ -77,7 +79,7 @@ extension NotificationRule {
         }
     }
 
-    /// The name in `arn:aws:SERVICE:REGION:ACCOUNT:NAME` or `arn:minio:sqs:REGION:NAME:webhook`.
+    /// Extracts the webhook's name from `arn:aws:SERVICE:REGION:ACCOUNT:NAME` or `arn:minio:sqs:REGION:NAME:webhook`.
     private static func webhook(in arn: String) throws(S3Error) -> String {
         let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
         if arn.utf8.count <= Self.textBytesMax, fields.count >= 6, fields[0] == "arn" {

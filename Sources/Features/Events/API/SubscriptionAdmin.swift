@@ -8,9 +8,9 @@ import StoreModel
 
 /// Lists, resends and discards the undelivered events of one subscription, a page per request.
 struct SubscriptionAdmin {
-    /// Dead letters that are sent between two looks at the clock.
+    /// The number of dead letters that a request resends before it checks its time limit again.
     private static let batchLetters = 16
-    /// After this time a request begins no further batch.
+    /// A request stops resending dead letters after this time, and returns the position for the next request.
     private static let resendTime = Duration.seconds(5)
 
     private let store: Coordinator
@@ -70,7 +70,8 @@ struct SubscriptionAdmin {
         return progress
     }
 
-    /// Gives the subscription a new id, so that surveys remove all events of the old one.
+    /// Discards all events of a subscription by giving it a new id; background scans then remove the events of the old
+    /// id.
     func discardAll() async throws {
         let webhook = self.subscription.webhook
         var rules = try self.settings.notificationRules()

@@ -2,14 +2,15 @@
 package struct SubscriptionReport: Hashable, Sendable, Codable {
     package var bucket: String
     package var webhook: String
-    /// Events that are still retried, as nodes have counted them some seconds ago.
+    /// The number of events that are still being retried; the count is a few seconds old.
     package var waiting = 0
-    /// The age of the oldest of these.
+    /// The age of the oldest event that is still being retried, in seconds.
     package var oldestSeconds = 0
-    /// Why the last failed delivery has failed; null while no event is held up.
+    /// The error of the last failed delivery; null while no event is delayed.
     package var error: String?
     package var deadLetters = 0
-    /// Null in the status of a node that stores none of the dead letters.
+    /// The most dead letters that the subscription may have; null in the status of a node that stores no dead letter of
+    /// it.
     package var deadLettersMax: Int?
 
     package init(bucket: String, webhook: String) {
@@ -17,12 +18,14 @@ package struct SubscriptionReport: Hashable, Sendable, Codable {
         self.webhook = webhook
     }
 
-    /// The share of their bound that the dead letters take.
+    /// The number of dead letters, as a fraction of the most that the subscription may have.
     package var usedRatio: Double {
         Double(self.deadLetters) / Double(max(1, self.deadLettersMax ?? .max))
     }
 
-    /// Adds the report of another node, which counts other waiting events and the same letters.
+    /// Merges the report of another node.
+    ///
+    /// Each node counts different waiting events, but all count the same dead letters.
     package mutating func add(_ other: Self) {
         self.waiting &+= other.waiting
         self.oldestSeconds = max(self.oldestSeconds, other.oldestSeconds)
@@ -31,7 +34,7 @@ package struct SubscriptionReport: Hashable, Sendable, Codable {
         self.deadLettersMax = self.deadLettersMax ?? other.deadLettersMax
     }
 
-    /// One report for each subscription, sorted by bucket and webhook.
+    /// Merges the reports of all nodes into one for each subscription, sorted by bucket and webhook.
     package static func merged(_ reports: [Self]) -> [Self] {
         Dictionary(grouping: reports) { [$0.bucket, $0.webhook] }.values.map {
             $0.dropFirst().reduce(into: $0[0]) { $0.add($1) }

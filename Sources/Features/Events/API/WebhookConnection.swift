@@ -20,10 +20,14 @@ package final class WebhookConnection: EventSink {
     private let format: WebhookFormat
     private let time: any TimeSource
 
-    /// - Throws: if the URL or the authorities are invalid.
+    /// - Throws: if the URL or the CA certificates are invalid.
     package init(to webhook: WebhookRecord, region: String, time: any TimeSource) throws {
         guard let url = ServerURL(webhook.url, allowsPlain: true) else { throw Failure("invalid URL") }
-        self.endpoint = try HTTPEndpoint(pooledTo: url, authorities: webhook.authorities, idleTimeout: Self.timeout)
+        self.endpoint = try HTTPEndpoint(
+            pooledTo: url,
+            caCertificates: webhook.caCertificates,
+            idleTimeout: Self.timeout
+        )
         self.target = url.target
         self.format = WebhookFormat(of: webhook, region: region)
         self.time = time

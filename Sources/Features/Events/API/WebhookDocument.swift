@@ -5,21 +5,25 @@ import AdminAPI
 /// If the webhook exists, an absent field keeps its value.
 package struct WebhookDocument: Sendable, Codable, AuditedBody, CustomReflectable {
     package var name: String
-    /// Lists show it without its query, which may be a secret.
+    /// The URL of the receiver.
+    ///
+    /// Lists omit its query string, which may contain a secret.
     package var url: String?
-    /// The buckets that may subscribe: names, or beginnings of names followed by `*`.
+    /// The buckets that may subscribe: names, or prefixes followed by `*`.
     package var buckets: [String]?
     /// The bearer token; empty for none, and returned only by the export of the settings.
     package var token: String?
-    /// `whsec_` and 24 to 64 bytes in Base64; a generated one is in the response.
+    /// The secret that signs events: `whsec_` and 24 to 64 bytes in Base64.
+    ///
+    /// If the node generates the secret, the response has it.
     package var signingSecret: String?
-    /// The certificates to trust, as PEM; empty for those of the system.
-    package var authorities: String?
+    /// The CA certificates to trust, as PEM; empty to trust those of the system.
+    package var caCertificates: String?
     /// How long an event is retried before it becomes a dead letter; 3,600 by default.
     package var retrySeconds: Int?
-    /// The bound of the dead letters of each subscription; 100,000 by default.
+    /// The most dead letters that each subscription may have; 100,000 by default.
     package var deadLettersMax: Int?
-    /// The name of the webhook in a subscription; requests need none.
+    /// The ARN by which a subscription names this webhook; only responses have it.
     package var arn: String?
 
     package init(name: String, url: String?) {
@@ -27,7 +31,7 @@ package struct WebhookDocument: Sendable, Codable, AuditedBody, CustomReflectabl
         self.url = url
     }
 
-    /// For the audit log, which gets only the host: a path may be a secret, too.
+    /// The webhook for the audit log: without secrets, and with only the host of the URL, since a path may be a secret.
     package var withoutSecrets: Self {
         var document = self.listed
         document.url = self.url?.urlWithoutSecrets.split(separator: "/", omittingEmptySubsequences: false).prefix(3)
@@ -35,13 +39,13 @@ package struct WebhookDocument: Sendable, Codable, AuditedBody, CustomReflectabl
         return document
     }
 
-    /// The webhook as administrators see it.
+    /// The webhook as lists show it: without its secrets, its CA certificates and the query of its URL.
     package var listed: Self {
         var document = self
         document.url = self.url.map { String($0.prefix { $0 != "?" }) }
         document.token = nil
         document.signingSecret = nil
-        document.authorities = nil
+        document.caCertificates = nil
         return document
     }
 

@@ -5,12 +5,12 @@ import S3Gateway
 package import S3Protocol
 package import StoreModel
 
-/// The requests that deliver events to one webhook.
+/// Builds the HTTP requests that deliver events to one webhook.
 ///
 /// Source: S3, "Event message structure"; the signature is that of Standard Webhooks 1.0.
 package struct WebhookFormat: Sendable {
     private static let secretPrefix = "whsec_"
-    /// Amazon names this as principal and address of events without a client.
+    /// For an event that no client has caused, Amazon sends this text as the principal and as the source address.
     private static let service = "s3.amazonaws.com"
 
     private let region: String
@@ -20,7 +20,7 @@ package struct WebhookFormat: Sendable {
     package init(of webhook: WebhookRecord, region: String) {
         let token = webhook.token.text.revealed
         self.region = region
-        // As in MinIO, a token of two words brings its own scheme.
+        // As in MinIO, a token that contains a space is the whole header value, so "Bearer" is not put before it.
         self.authorization = token.isEmpty ? nil : SecretText(token.contains(" ") ? token : "Bearer " + token)
         self.key = Self.key(in: webhook.signingSecret.text.revealed).map(AuthenticationKey.init)
     }
@@ -29,13 +29,13 @@ package struct WebhookFormat: Sendable {
         Self.secretPrefix + Base64.text(key)
     }
 
-    /// Nil unless the text is `whsec_` and Base64.
+    /// Decodes the key in a signing secret; nil unless the text is `whsec_` followed by Base64.
     package static func key(in signingSecret: String) -> [UInt8]? {
         signingSecret.hasPrefix(Self.secretPrefix)
             ? Base64.bytes(String(signingSecret.dropFirst(Self.secretPrefix.count))) : nil
     }
 
-    /// The headers and the JSON of a POST; `seconds` is the time of this attempt, since 1970.
+    /// Returns the headers and the JSON body that deliver an event; `seconds` is the time of this attempt, since 1970.
     package func request(for message: EventMessage, at seconds: UInt64) -> (headers: [HeaderField], body: [UInt8]) {
         self.request(self.body(of: message), id: message.id.description, at: seconds)
     }
@@ -61,7 +61,7 @@ package struct WebhookFormat: Sendable {
         return (headers, body)
     }
 
-    /// Amazon's record, beside the two fields that MinIO adds.
+    /// Returns the JSON of an event: Amazon's record, and the two fields `EventName` and `Key` that MinIO adds.
     private func body(of message: EventMessage) -> [UInt8] {
         let event = message.event
         let sender = event.sender
@@ -106,7 +106,7 @@ package struct WebhookFormat: Sendable {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// A key as events have it: percent-encoded apart from slashes, with `+` for a space.
+    /// Encodes a key as S3 does in events: percent-encoded except for slashes, with `+` for a space.
     package static func formEncoded(_ key: ObjectKey) -> String {
         key.bytes.split(separator: 0x20, omittingEmptySubsequences: false).map {
             PercentEncoding.encode($0, escapingSlash: false)

@@ -4,12 +4,12 @@ package import Runtime
 
 /// The change feed of a node: it delivers the events that writes leave in their records.
 ///
-/// Problem: an event that is queued after its write is lost in a crash, and one that is queued before it may announce
-/// nothing. Idea: the transactional outbox. The event is part of the value that the write proposes, and leaves that
-/// record only after a receiver has confirmed it.
+/// Problem: an event that is queued after its write is lost in a crash, and one that is queued before it may announce a
+/// write that never happens. Idea: the transactional outbox. The event is part of the value that the write proposes,
+/// and leaves that record only after a receiver has confirmed it.
 ///
 ///     write ─► outbox ─► FeedDispatcher ─► receiver ─► acknowledgement
-///                 └► OutboxSurvey ─┘   └─► DeadLetters ─┘
+///                 └► OutboxScanner ─┘   └─► DeadLetters ─┘
 ///
 /// Invariant: while its subscription exists, each event of a chosen write is in the outbox, among the dead letters, or
 /// confirmed. Source: docs/protocol/events.md.
@@ -30,7 +30,7 @@ package struct ChangeFeed: Sendable {
 
     package var workers: [any Worker] {
         guard self.webhooks.connector != nil else { return [] }
-        return [OutboxSurvey(self.dispatcher), DeadLetterSurvey(dispatcher: self.dispatcher)]
+        return [OutboxScanner(self.dispatcher), DeadLetterScanner(dispatcher: self.dispatcher)]
     }
 
     /// Starts no further deliveries; those in flight are still acknowledged.

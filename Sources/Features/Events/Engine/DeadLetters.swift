@@ -7,11 +7,13 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// The dead-letter queues: each event in one is a register, so it is replicated as objects are.
+/// The dead-letter queues: each dead letter is a register, so it is replicated as objects are.
 ///
 /// Source: docs/protocol/events.md, rule FEED-7.
 package final class DeadLetters: Sendable {
-    /// For this time a node adds its own dead letters to a count, and misses those of the others.
+    /// How long a node reuses a count of dead letters.
+    ///
+    /// Meanwhile it adds its own new letters, and misses those of other nodes.
     private static let countAge = Duration.seconds(1)
 
     let metadata: MetadataClient
@@ -52,11 +54,11 @@ package final class DeadLetters: Sendable {
         return (letters, page.next)
     }
 
-    /// Sends dead letters again, those of each key in order, and removes the confirmed ones.
+    /// Resends dead letters, in order for each key, and removes the letters that the receiver confirms.
     ///
-    /// A letter that the receiver refuses stays, and does not hold up the later ones.
+    /// A letter that the receiver refuses stays, and does not delay the later letters.
     ///
-    /// - Returns: the number of confirmed letters, and the reason for which another one has failed.
+    /// - Returns: the number of confirmed letters, and the error of a letter that has failed.
     package func resend(
         _ letters: [DeadLetter],
         to subscription: Subscription
@@ -72,7 +74,7 @@ package final class DeadLetters: Sendable {
         return (sent.count, results.compactMap(\.failure).first)
     }
 
-    /// Sends letters one after the other, until the receiver does not answer.
+    /// Sends dead letters one after the other, and stops at the first one that the receiver does not answer.
     private static func send(
         _ letters: [DeadLetter],
         to subscription: Subscription,
@@ -92,9 +94,9 @@ package final class DeadLetters: Sendable {
         try await self.apply(registers.map { ($0, .remove) })
     }
 
-    /// Stores the first of some events, as many as the bound and the disks have room for.
+    /// Stores events as dead letters, from the first event on, as far as the subscription's limit and the disks allow.
     ///
-    /// - Returns: the number of stored events; the caller acknowledges no others.
+    /// - Returns: the number of stored events; the caller acknowledges only those.
     func store(
         _ events: ArraySlice<ChangeEvent>,
         of name: KeyBacklog.Name,
@@ -112,7 +114,9 @@ package final class DeadLetters: Sendable {
         return letters.count
     }
 
-    /// - Returns: how many of `wanted` letters fit; 0 while the present ones cannot be counted.
+    /// Reserves room for dead letters below the subscription's limit.
+    ///
+    /// - Returns: how many of `wanted` letters fit; 0 while the existing letters cannot be counted.
     private func reserve(_ wanted: Int, of id: SubscriptionID, bound: Int) async -> Int {
         let time = self.metadata.environment.time
         func take() -> Int? {

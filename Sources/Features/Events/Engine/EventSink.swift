@@ -1,9 +1,9 @@
 package import ObjectStore
 package import StoreModel
 
-/// An event, with all that its receiver is told.
+/// An event, with the bucket, key and rule that its message to the receiver names.
 package struct EventMessage: Sendable {
-    /// Each repetition has the same id.
+    /// The id of the event, which stays the same when the event is delivered again.
     package let id: EventID
     package let bucket: BucketSummary
     package let key: ObjectKey
@@ -26,13 +26,15 @@ package struct EventMessage: Sendable {
     }
 }
 
-/// A receiver has not confirmed an event, which it may have got all the same.
+/// The error of a delivery that the receiver has not confirmed.
+///
+/// The receiver may still have got the event.
 package struct DeliveryFailure: Error, Hashable, CustomStringConvertible {
     package static let notAllowed = Self("the webhook was deleted, or no longer allows the bucket")
 
-    /// The reason for operators, without secrets and without any text of the receiver.
+    /// The reason for operators; it contains no secret, and no text that the receiver has sent.
     package let description: String
-    /// Whether the receiver has answered, and so may accept other events.
+    /// Whether the receiver has answered with an error status; such a receiver is up, and may accept other events.
     package let isRefusal: Bool
 
     package init(_ description: String, isRefusal: Bool = false) {

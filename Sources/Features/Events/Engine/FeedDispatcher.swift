@@ -9,27 +9,29 @@ import Synchronization
 
 /// Delivers the events of keys in order, and acknowledges them.
 ///
-/// The node that writes the first waiting event of a key delivers it, and the node that acknowledges events goes on
-/// with those behind them. So each key has one dispatcher unless something fails. A dispatcher may give up at any time,
-/// since ``OutboxSurvey`` finds what is left. Source: docs/protocol/events.md, rules FEED-3, FEED-5 and FEED-7.
+/// The node that writes the first waiting event of a key delivers that event, and the node that acknowledges events
+/// goes on with the next ones. So each key has one dispatcher unless something fails. A dispatcher may give up at any
+/// time, since ``OutboxScanner`` finds the remaining events. Source: docs/protocol/events.md, rules FEED-3, FEED-5 and
+/// FEED-7.
 final class FeedDispatcher: OutboxObserver {
-    /// What a round has done with the oldest event of a key.
+    /// What a delivery attempt has done with the oldest waiting event of a key.
     enum Progress {
         case removed
-        /// Another dispatcher has removed it.
+        /// Another dispatcher has removed the event from the outbox.
         case overtaken
         case waiting
     }
 
     private typealias Route = (subscription: Subscription, channel: WebhookChannel)
 
-    /// The pauses before the retries of an event, while its receiver does not count as down.
+    /// The pauses before each retry of an event, unless its receiver is considered down.
     private static let retryPauses: [Duration] = [.milliseconds(50), .milliseconds(250), .seconds(1), .seconds(3)]
-    /// After this many failures in a row events may become dead letters.
+    /// After this many consecutive failed deliveries, events may become dead letters.
     private static let failuresMin = 3
-    /// After this many failures in a row only surveys retry (a circuit breaker).
+    /// After this many consecutive failed deliveries, only the periodic scan of outboxes retries (a circuit breaker).
     private static let failuresMax = 100
-    /// Acknowledgements of single events wait up to this time, and then share messages and syncs.
+    /// The acknowledgement of a single event waits up to this time, so that several acknowledgements share messages and
+    /// syncs.
     private static let batchDelay = Duration.milliseconds(20)
     private static let acknowledgementsMax = 3
 
@@ -37,9 +39,9 @@ final class FeedDispatcher: OutboxObserver {
     let deadLetters: DeadLetters
     let monitor: FeedMonitor
     let settings: FeedSettings
-    /// The number of rounds that run for each backlog.
+    /// The number of delivery attempts in progress for each backlog, which is the waiting events of one key.
     private let active = Mutex<[KeyBacklog.Name: Int]>([:])
-    /// The crowded backlogs for which ``relieve(_:)`` runs.
+    /// The backlogs in half-full outboxes for which ``relieve(_:)`` is running.
     private let relieving = Mutex<Set<KeyBacklog.Name>>([])
     private let batchTimer = SingleFlight<Bool>()
     private let stopped = Atomic(false)
@@ -71,7 +73,7 @@ final class FeedDispatcher: OutboxObserver {
         }
     }
 
-    /// Runs one round for a backlog that the local row shows as abandoned.
+    /// Tries once to deliver events that, by the local row, no other node is delivering.
     func takeOver(_ local: KeyBacklog) async throws -> Progress {
         guard !self.isActive(local.name) else { return .waiting }
         #if INJECTED_BUGS
@@ -95,7 +97,9 @@ final class FeedDispatcher: OutboxObserver {
         self.background.runLong { _ = try? await self.round(backlog, isTakeover: false) }
     }
 
-    /// Reads the chosen record (rule FEED-3); the backlog is nil unless it begins as `known` does.
+    /// Reads the key's outbox from a quorum (rule FEED-3).
+    ///
+    /// The returned backlog is nil unless its first event is still that of `known`.
     private func read(_ known: KeyBacklog) async throws(ClusterError) -> (state: RegisterState, backlog: KeyBacklog?) {
         let key = known.name.register
         let state = try await self.metadata.completed(key)
@@ -106,7 +110,8 @@ final class FeedDispatcher: OutboxObserver {
         return (state, backlog?.events[0] == known.events[0] ? backlog : nil)
     }
 
-    /// Makes room in a half-full outbox, whose dispatcher may hang or be gone.
+    /// Makes room in a half-full outbox by delivering its events or storing them as dead letters, since their
+    /// dispatcher may hang or have crashed.
     private func relieve(_ backlog: KeyBacklog) async throws(ClusterError) {
         guard let route = try await self.route(of: backlog) else {
             _ = try await self.acknowledge(backlog.events.count, of: backlog, on: nil)
@@ -121,7 +126,8 @@ final class FeedDispatcher: OutboxObserver {
         }
     }
 
-    /// The failures in a row; old ones say nothing of the receiver, and count as none.
+    /// The number of consecutive failed deliveries of a subscription; 0 if the last failure is too old to describe the
+    /// receiver.
     private func failures(of subscription: Subscription) -> Int {
         guard let failures = self.monitor.failures(of: subscription.id),
             self.time.now.elapsed(since: failures.failed) < self.settings.patience * 2
@@ -129,7 +135,7 @@ final class FeedDispatcher: OutboxObserver {
         return failures.consecutive
     }
 
-    /// Stores the first events of a backlog as dead letters, and acknowledges those that fit.
+    /// Stores the first events of a backlog as dead letters, and removes the stored events from the outbox.
     private func giveUp(
         _ events: ArraySlice<ChangeEvent>,
         of backlog: KeyBacklog,
@@ -145,13 +151,13 @@ final class FeedDispatcher: OutboxObserver {
         return try await self.acknowledge(stored, of: backlog, on: route, areLetters: true)
     }
 
-    /// Nil if the subscription has ended.
+    /// Finds the subscription of a backlog, and the channel to its receiver; nil if the subscription has ended.
     private func route(of backlog: KeyBacklog) async throws(ClusterError) -> Route? {
         guard let subscription = try await self.metadata.subscription(backlog.name.subscription) else { return nil }
         return (subscription, try await self.deadLetters.webhooks.channel(of: subscription))
     }
 
-    /// Delivers the first events of a chosen backlog, or stores them as dead letters.
+    /// Delivers the first events of a backlog that a quorum has accepted, or stores them as dead letters.
     private func round(_ backlog: KeyBacklog, isTakeover: Bool) async throws(ClusterError) -> Progress {
         let name = backlog.name
         self.active.withLock { $0[name, default: 0] += 1 }
@@ -159,12 +165,14 @@ final class FeedDispatcher: OutboxObserver {
         guard let route = try await self.route(of: backlog) else {
             return try await self.acknowledge(backlog.events.count, of: backlog, on: nil)
         }
-        // A survey bounds its own rounds, and must not starve behind new events.
+        // Events that a scan takes over need no room in the queue: the scan limits itself, and must not wait behind new
+        // events.
         let queued = isTakeover ? 0 : backlog.events.count
         guard route.channel.queue.tryTake(queued) else { return .waiting }
         defer { route.channel.queue.release(queued) }
         if self.failures(of: route.subscription) >= Self.failuresMax {
-            // Otherwise each key would first wait for its own timeout.
+            // The receiver is down, so overdue events become dead letters at once. Otherwise each key would wait for
+            // its own timeout.
             let due = self.eventsToGiveUp(in: backlog, by: route.channel.record)
             if !due.isEmpty, try await self.giveUp(due, of: backlog, on: route) != .waiting {
                 return .removed
@@ -173,13 +181,15 @@ final class FeedDispatcher: OutboxObserver {
         return try await self.deliver(backlog, on: route, isTakeover: isTakeover)
     }
 
-    /// Tries the oldest event a few times; a survey tries it once unless it would give it up.
+    /// Tries to deliver the oldest event a few times.
+    ///
+    /// A takeover tries only once, unless the event would then become a dead letter.
     private func deliver(
         _ backlog: KeyBacklog,
         on route: Route,
         isTakeover: Bool
     ) async throws(ClusterError) -> Progress {
-        // After the deadline another node would soon deliver the same events.
+        // This node stops at the deadline, because another node takes the same events over soon after it.
         let deadline = isTakeover ? nil : self.time.now.advanced(by: self.settings.takeoverDelay * 0.8)
         var backlog = backlog
         var route = route
@@ -205,9 +215,9 @@ final class FeedDispatcher: OutboxObserver {
         return .waiting
     }
 
-    /// Sends events in order, until one fails or it is time to show progress.
+    /// Sends events in order, until one fails or until the sent events should be acknowledged.
     ///
-    /// - Returns: the number of confirmed events; nil if the first could not be sent in time.
+    /// - Returns: the number of confirmed events; nil if the first event could not be sent before the deadline.
     private func send(_ backlog: KeyBacklog, on route: Route, before deadline: MonotonicInstant?) async -> Int? {
         let (subscription, channel) = route
         await channel.slots.acquire()
@@ -240,11 +250,12 @@ final class FeedDispatcher: OutboxObserver {
         return backlog.events[index]
     }
 
-    /// The first events of a backlog, as far as they become dead letters if deliveries fail.
+    /// The first events of a backlog that become dead letters if their delivery fails now.
     private func eventsToGiveUp(in backlog: KeyBacklog, by webhook: WebhookRecord) -> ArraySlice<ChangeEvent> {
         if backlog.isCrowded { return backlog.events[...] }
         let limit = Duration.seconds(webhook.retrySeconds)
-        // An old event may have waited for a cluster that was down, and not for its receiver.
+        // The receiver must have failed for the whole retry time: an event may be old only because the cluster was
+        // down.
         guard let first = self.monitor.failures(of: backlog.name.subscription)?.first,
             self.time.now.elapsed(since: first) >= limit
         else { return [] }
@@ -254,7 +265,7 @@ final class FeedDispatcher: OutboxObserver {
         }
     }
 
-    /// Removes the first `count` events from the outbox, and starts a round for the next ones.
+    /// Removes the first `count` events from the outbox, and starts the delivery of the events after them.
     private func acknowledge(
         _ count: Int,
         of backlog: KeyBacklog,

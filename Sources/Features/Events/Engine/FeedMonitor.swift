@@ -3,9 +3,9 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// What this node knows of the subscriptions whose events wait, or have become dead letters.
+/// Collects this node's counts of waiting events, dead letters and failed deliveries, for the status and the metrics.
 package final class FeedMonitor: Sendable {
-    /// The events in the outboxes for which this node is the first replica that is up.
+    /// The waiting events of one subscription, at the keys for which this node is the first replica that is up.
     package struct Backlog: Sendable {
         package let subscription: Subscription
         package var events = 0
@@ -19,11 +19,11 @@ package final class FeedMonitor: Sendable {
         package let bound: Int
     }
 
-    /// The failed deliveries of this node since it last had no event of the subscription.
+    /// This node's failed deliveries for a subscription, since the subscription last had no waiting event.
     struct Failures {
         let first: MonotonicInstant
         var last: DeliveryFailure
-        /// Failures since the last success.
+        /// The number of failed deliveries since the last successful one.
         var consecutive = 0
         var failed = MonotonicInstant.zero
         var succeeded: MonotonicInstant?
@@ -36,10 +36,10 @@ package final class FeedMonitor: Sendable {
 
     init(time: any TimeSource) { self.time = time }
 
-    /// As of the last survey of each bucket, in no order.
+    /// The waiting events that the last scan of each bucket has counted, in no order.
     package var backlogs: [Backlog] { self.backlogsByBucket.withLock { $0.values.flatMap(\.self) } }
 
-    /// The subscriptions of which this node stores a dead letter.
+    /// The counts of dead letters, for the subscriptions of which this node stores at least one.
     package internal(set) var letters: [Letters] {
         get { self.counted.withLock { $0 } }
         set { self.counted.withLock { $0 = newValue } }
@@ -50,7 +50,7 @@ package final class FeedMonitor: Sendable {
 
     func failures(of id: SubscriptionID) -> Failures? { self.failuresByID.withLock { $0[id] } }
 
-    /// Records the end of a delivery; nil stands for a success.
+    /// Records the result of a delivery; a nil `failure` is a success.
     func record(_ failure: DeliveryFailure?, of id: SubscriptionID) {
         self.failuresByID.withLock { all in
             guard let failure else {
@@ -64,7 +64,7 @@ package final class FeedMonitor: Sendable {
         }
     }
 
-    /// Records a survey, and forgets the failures of subscriptions that have recovered or ended.
+    /// Records the result of a bucket's scan, and forgets the failures of subscriptions that have recovered or ended.
     func record(_ backlogs: [Backlog], of bucket: BucketID, overdue: [SubscriptionID]) {
         self.backlogsByBucket.withLock { $0[bucket] = backlogs }
         self.failuresByID.withLock { all in
@@ -76,7 +76,7 @@ package final class FeedMonitor: Sendable {
         }
     }
 
-    /// Forgets all other buckets, of which this node has no event.
+    /// Keeps the counts of these buckets, and forgets all other buckets, for which this node stores no waiting event.
     func keep(_ buckets: Set<BucketID>) {
         self.backlogsByBucket.withLock { $0 = $0.filter { buckets.contains($0.key) } }
         self.failuresByID.withLock { $0 = $0.filter { buckets.contains($0.key.bucket) } }

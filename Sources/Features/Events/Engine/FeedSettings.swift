@@ -3,13 +3,15 @@ package import StoreModel
 
 /// Settings of the delivery of events, with defaults for production.
 package struct FeedSettings: Sendable {
-    /// The webhooks of this node's environment; they hide those of the cluster.
+    /// The webhooks that environment variables define on this node; they override stored webhooks of the same name.
     package var fixedWebhooks: [String: WebhookRecord] = [:]
-    /// How long an event is left to the node that has touched it; a delivery times out earlier.
+    /// How long other nodes wait before they take over an event from the node that delivers it; a delivery times out
+    /// earlier.
     package var takeoverDelay = Duration.seconds(15)
-    /// The pause between two surveys of the local outboxes.
-    package var surveyInterval = Duration.seconds(3)
-    /// How long a crowded outbox waits for a silent receiver, or for a silent dispatcher.
+    /// The pause between two scans of the local outboxes.
+    package var scanInterval = Duration.seconds(3)
+    /// How long a half-full outbox waits for a receiver or a dispatcher that does not respond, before the node makes
+    /// room.
     package var patience = Duration.seconds(2)
 
     package init() {}

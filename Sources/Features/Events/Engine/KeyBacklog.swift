@@ -11,15 +11,15 @@ struct KeyBacklog: Sendable {
     }
 
     let name: Name
-    /// Oldest first, and never empty.
+    /// The waiting events, oldest first; the list is never empty.
     let events: [ChangeEvent]
-    /// Whether the outbox is half full, and these events are a large share of it.
+    /// Whether the key's outbox is half full, and the events of this subscription are a large share of that outbox.
     let isCrowded: Bool
-    /// Whether the outbox is full.
+    /// Whether the key's outbox is full, so that writes to the key have to wait.
     let blocksWrites: Bool
     private let touched: HybridTime
 
-    /// Nil if no event waits.
+    /// Returns nil if the outbox has no event for the subscription.
     init?(_ name: Name, in outbox: KeyOutbox) {
         let entries = outbox.entries.filter {
             $0.subscribers.contains(name.subscription.subscriber)
@@ -44,7 +44,9 @@ struct KeyBacklog: Sendable {
         }
     }
 
-    /// Whether no node has taken on these events for so long; a time in the future counts alike.
+    /// Whether no node has begun to deliver these events for at least `duration`.
+    ///
+    /// A time in the future counts like one in the past.
     func isUntouched(for duration: Duration, by time: any TimeSource) -> Bool {
         let now = time.wallMicroseconds
         let touched = self.touched.microseconds

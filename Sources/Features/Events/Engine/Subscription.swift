@@ -8,7 +8,7 @@ package import StoreModel
 package final class Subscription: Sendable {
     package let id: SubscriptionID
     package let webhook: String
-    /// Never empty in a record that a change of the bucket has written.
+    /// The bucket's rules that name this webhook; a valid bucket record has at least one.
     package let rules: [NotificationRule]
     private let summary: BucketSummary
     let generation: UInt64
@@ -36,7 +36,9 @@ package final class Subscription: Sendable {
         self.generation = record.generation
     }
 
-    /// Names the first rule that asks for the event, or any if the rules have changed since.
+    /// Builds the message of an event.
+    ///
+    /// The message names the first rule that matches the event, or the first rule at all if the rules have changed.
     func message(_ event: ChangeEvent, of key: ObjectKey) -> EventMessage {
         let rule = self.rules.first { $0.types.includes(event.effect.type) && $0.covers(key) } ?? self.rules.first
         return EventMessage(event, of: key, in: self.summary, for: self.id, rule: rule?.id ?? "")
@@ -44,9 +46,10 @@ package final class Subscription: Sendable {
 }
 
 extension MetadataClient {
-    /// Nil if the subscription has ended for good: a bucket at least as new lacks it (rule FEED-6).
+    /// Finds a subscription; nil if it has ended for good, which a bucket record at least as new as the subscription
+    /// shows (rule FEED-6).
     ///
-    /// Unless `isFresh` is set, a cached bucket may show a subscription that has just ended.
+    /// Unless `isFresh` is set, a cached bucket record may still show a subscription that has just ended.
     func subscription(_ id: SubscriptionID, isFresh: Bool = false) async throws(ClusterError) -> Subscription? {
         let least = max(id.subscriber.generation, self.local.fence(of: id.bucket))
         guard let record = try await self.subscribingBucket(id.bucket, atLeast: isFresh ? .max : least) else {
@@ -58,7 +61,7 @@ extension MetadataClient {
         }.first { $0.id == id }
     }
 
-    /// See `bucket(withID:atLeast:)`.
+    /// Reads the record of a bucket at or after a generation; nil if the bucket is deleted.
     func subscribingBucket(_ id: BucketID, atLeast generation: UInt64) async throws(ClusterError) -> BucketRecord? {
         #if INJECTED_BUGS
         if self.settings.injects(.staleBucketDiscardsEvents) {

@@ -5,25 +5,28 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// The way from this node to one receiver, with bounds of its own (a bulkhead).
+/// Sends this node's events to one receiver.
+///
+/// Each receiver has its own limits, so a slow receiver delays no other (a bulkhead).
 final class WebhookChannel: Sendable {
-    /// Requests of one node that a receiver has at the same time.
+    /// The most requests that one node sends to one receiver at the same time.
     static let requestsMax = 16
-    /// Events that wait in memory; further ones wait in their outboxes for a survey.
+    /// The most events that wait in memory for one receiver; further events stay in their outboxes until a scan finds
+    /// them.
     private static let queuedMax = 4_096
     private static let logPause = Duration.seconds(60)
 
     private struct State {
         var requests = 0
-        /// Since then requests are in flight, and none was answered.
+        /// The time since which requests have been in flight without any answer; nil if no request is in flight.
         var silentSince: MonotonicInstant?
-        /// The time of a slow answer, which each faster one shortens by a tenth.
+        /// The duration of a recent slow answer; each faster answer reduces it by a tenth.
         var slowest = Duration.zero
         var logged: MonotonicInstant?
     }
 
     let record: WebhookRecord
-    /// Each unit of the limiter stands for one event.
+    /// Limits the events that wait in memory; each unit of the limiter is one event.
     let queue = MemoryLimiter(bytes: WebhookChannel.queuedMax)
     let slots = AsyncSemaphore(permits: WebhookChannel.requestsMax)
     private let name: String
@@ -45,7 +48,8 @@ final class WebhookChannel: Sendable {
         self.logger = logger
     }
 
-    /// Whether the receiver answers nothing for so long, and for twice its usual time.
+    /// Whether the receiver has answered no request for at least `least`, and for at least twice its usual response
+    /// time.
     func isSilent(forAtLeast least: Duration) -> Bool {
         self.state.withLock { state in
             state.silentSince.map {
@@ -54,7 +58,9 @@ final class WebhookChannel: Sendable {
         }
     }
 
-    /// - Precondition: the caller has one of the ``slots``.
+    /// Sends one event to the receiver.
+    ///
+    /// - Precondition: the caller holds one of the ``slots``.
     /// - Returns: nil if the receiver has confirmed the event.
     func send(_ message: EventMessage) async -> DeliveryFailure? {
         guard let receiver = self.receiver, self.record.allows(message.bucket.name) else { return .notAllowed }

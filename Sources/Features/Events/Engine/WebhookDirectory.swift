@@ -9,7 +9,8 @@ import Synchronization
 
 /// The webhooks of the cluster, and a cache of the channels to their receivers.
 package final class WebhookDirectory: Sendable {
-    /// A node that has missed the notice of a change learns of it after this time.
+    /// The longest time for which webhooks are cached, so that a node which has missed the announcement of a change
+    /// still learns of it.
     private static let ageMax = Duration.seconds(5)
 
     private struct Cache {
@@ -24,7 +25,7 @@ package final class WebhookDirectory: Sendable {
     private let logger: Logger
     private let cache = Mutex(Cache())
     private let refreshes = SingleFlight<Bool>()
-    /// Stands for each webhook that was deleted; all its deliveries fail.
+    /// The channel that is used for a deleted webhook; every delivery through it fails.
     private let closed: WebhookChannel
 
     init(metadata: MetadataClient, connector: WebhookConnector?, settings: FeedSettings, logger: Logger) {
@@ -57,7 +58,7 @@ package final class WebhookDirectory: Sendable {
 
     /// - Throws: `quorumUnavailable` if the webhooks cannot be read.
     func channel(of subscription: Subscription) async throws(ClusterError) -> WebhookChannel {
-        // The first refresh that this waits for may have begun before a change.
+        // The loop runs twice, because a refresh that is already in progress may have begun before the last change.
         for _ in 0..<2 where !self.isValid {
             await self.refreshes.run(true) { await self.refresh() }
         }
@@ -81,7 +82,7 @@ package final class WebhookDirectory: Sendable {
             records[$0.key] == $0.value.record
         }
         for (name, record) in records.sortedByName where channels[name] == nil {
-            // The same call has validated the webhook before it was stored.
+            // The connector does not fail here: it has accepted the same webhook before that webhook was stored.
             let sink = try? self.connector?(record)
             channels[name] = WebhookChannel(
                 name,

@@ -40,7 +40,7 @@ async function edit(old) {
         }),
         field("Bearer token", { name: "token", type: "password", hint: optional }),
         old && checkbox("Remove the present token; a new URL never gets it", { name: "drops" }),
-        field("CA certificates", { name: "authorities", rows: 3, hint: `For a private CA, as PEM. ${optional}` }),
+        field("CA certificates", { name: "ca_certificates", rows: 3, hint: `For a private CA, as PEM. ${optional}` }),
     ], {
         action: "Save",
         async submit(values) {

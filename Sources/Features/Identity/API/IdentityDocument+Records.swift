@@ -5,7 +5,7 @@ import S3Protocol
 package import StoreModel
 
 extension IdentityDocument {
-    /// All stored identities, with the client secrets of issuers.
+    /// Builds the document of all stored identities, including the client secrets of issuers.
     package init(_ identities: Identities) {
         self.init(
             policies: identities.policies.sortedByName.map { Policy(name: $0.key, $0.value) },
@@ -103,7 +103,7 @@ extension IdentityDocument.Role.Console {
 }
 
 extension RoleRecord {
-    /// The conditions of one role, and the bytes of each.
+    /// The most conditions that one role may have, and the most bytes of each condition.
     private static let conditionsMax = (count: 64, bytes: 1_024)
 
     init(checking role: IdentityDocument.Role) throws(AdminError) {
@@ -122,7 +122,7 @@ extension RoleRecord {
         self.console = role.console?.stored ?? .off
     }
 
-    /// A public issuer gives a token for any audience to all its users, so a role must select some.
+    /// Requires conditions that select users: a public issuer gives any of its users a token for any audience.
     private static func check(conditions: [String]) throws(AdminError) {
         let (count, bytes) = Self.conditionsMax
         let pairs = conditions.map {

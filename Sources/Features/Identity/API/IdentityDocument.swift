@@ -7,11 +7,11 @@ import AdminAPI
 package struct IdentityDocument: Sendable, Codable, AuditedBody {
     package struct Policy: Sendable, Codable {
         package var name: String
-        /// The JSON text.
+        /// The policy, as JSON text.
         package var document: String
-        /// Whether it has the meaning that it has in MinIO.
+        /// Whether the policy is evaluated by MinIO's rules, which allow more than Amazon's for some actions.
         package var minio: Bool?
-        /// Only in responses.
+        /// Whether Triolet has defined this policy; only responses have the field.
         package var builtIn: Bool?
 
         package init(name: String, document: String) {
@@ -20,10 +20,12 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         }
     }
 
-    /// A field that a request omits stays as it is.
+    /// A user.
+    ///
+    /// If a request omits a field, that field keeps its value.
     package struct User: Sendable, Codable {
         package var name: String
-        /// By default id and account follow from the name.
+        /// The canonical id of the user; by default the id and the account are derived from the name.
         package var id: String?
         package var account: String?
         package var policies: [String]?
@@ -48,7 +50,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var caFile: String?
         package var tokenFile: String?
         package var scopes: [String]?
-        /// No response has it, except the export of the settings.
+        /// The client secret for the sign-in to the console; only the export of the settings returns it.
         package var clientSecret: String?
 
         package init(name: String, url: String) {
@@ -67,7 +69,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
     }
 
     package struct Role: Sendable, Codable {
-        /// The pages of the console to which a role signs in.
+        /// Which pages of the console the holders of a role may use.
         package enum Console: String, Sendable, Codable, CaseIterable {
             case off, buckets, cluster
         }
@@ -75,13 +77,13 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var name: String
         package var issuer: String
         package var audience: String
-        /// Conditions, each `CLAIM=PATTERN`.
+        /// The conditions that a token has to meet, each of the form `CLAIM=PATTERN`.
         package var claims: [String]
         package var policies: [String]?
         package var policyClaim: String?
         package var sessionSeconds: Int?
         package var console: Console?
-        /// If a request omits it, it stays as it is.
+        /// Whether the role is disabled; if a request omits the field, the role keeps its state.
         package var disabled: Bool?
 
         package init(name: String, issuer: String, audience: String, claims: [String]) {
@@ -121,10 +123,10 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
 
 /// Body of `PATCH /v1/identities/KIND/NAME`: changes of one user, group or role.
 package struct IdentityPatch: Sendable, Codable {
-    /// Names of policies.
+    /// The names of the policies to attach.
     package var attach: [String]?
     package var detach: [String]?
-    /// Names of users; the first member creates its group.
+    /// The names of the users to add to the group; a group that does not exist is created.
     package var addMembers: [String]?
     package var removeMembers: [String]?
     package var disabled: Bool?
@@ -144,10 +146,10 @@ package struct IdentityPatch: Sendable, Codable {
     }
 }
 
-/// `GET /v1/explanation`.
+/// The response of `GET /v1/explanation`: whether a request would be allowed, and why.
 package struct ExplanationReport: Sendable, Codable {
     package var allowed: Bool
-    /// What decides: `statement 2 (Home) of the policy team`.
+    /// The rule that decides the request, for example `statement 2 (Home) of the policy team`.
     package var reason: String
 
     package init(allowed: Bool, reason: String) {
@@ -156,9 +158,9 @@ package struct ExplanationReport: Sendable, Codable {
     }
 }
 
-/// `GET /v1/issuers/NAME/check`.
+/// The response of `GET /v1/issuers/NAME/check`.
 package struct IssuerReport: Sendable, Codable {
-    /// The public keys that the node has just fetched.
+    /// The number of public keys that the node has just fetched from the issuer.
     package var keys: Int
 
     package init(keys: Int) { self.keys = keys }

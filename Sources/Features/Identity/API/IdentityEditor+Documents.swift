@@ -6,7 +6,7 @@ import StoreModel
 extension IdentityEditor {
     // MARK: Whole entries
 
-    /// Refuses a document that names an entry which exists.
+    /// Refuses a document that would replace an existing entry.
     func checkAreNew(_ document: IdentityDocument) throws(AdminError) {
         let present = self.identities
         let taken: [(IdentityKind, String?)] = [
@@ -24,7 +24,8 @@ extension IdentityEditor {
     mutating func set(_ policy: StoredPolicy, named name: String) throws(AdminError) {
         try Self.check(name, of: .policies)
         guard policy != self.identities.policies[name] ?? StoredPolicy.builtIn[name] else { return }
-        // Scripts for MinIO do replace these, and expect the narrower document to count.
+        // A built-in policy cannot be changed. The request fails, because scripts for MinIO replace such policies and
+        // rely on the narrower version.
         guard StoredPolicy.builtIn[name] == nil || policy.isWidened else {
             throw AdminError(.conflict, "the policy \(name) is built in: choose another name")
         }
@@ -115,7 +116,7 @@ extension IdentityEditor {
         }
     }
 
-    /// Refuses to detach a policy that a user has only through a group, which would revoke nothing.
+    /// Refuses to detach a policy that a user has only through a group, since the user would keep the permissions.
     private func checkNotInherited(_ policies: [String], by user: UserRecord) throws(AdminError) {
         let name = user.user.name
         for (groupName, group) in self.identities.groups.sortedByName where group.members.contains(name) {
@@ -143,7 +144,7 @@ extension IdentityEditor {
 
     private mutating func deleteUser(_ name: String) throws(AdminError) {
         let user = try self.existingUser(name).user
-        // Its keys would stay valid, and lose their restrictions.
+        // A user of the users file cannot be deleted: its keys would stay valid, and would lose their restrictions.
         guard !self.settings.users.contains(where: { $0.user.name == name || $0.user.id == user.id }) else {
             throw AdminError(.conflict, "\(name) is in the users file: disable it, or remove it there first")
         }
@@ -154,7 +155,7 @@ extension IdentityEditor {
         }
     }
 
-    /// The record of a user, who may have only keys so far.
+    /// Returns the record of a user; a user who has keys but no record yet gets a new record.
     func existingUser(_ name: String) throws(AdminError) -> UserRecord {
         if let record = self.identities.users[name] { return record }
         guard self.roster.hasUser(named: name) else { throw .absent(name, of: .users) }
@@ -162,7 +163,7 @@ extension IdentityEditor {
     }
 
     private static func check(_ name: String, of kind: IdentityKind) throws(AdminError) {
-        // MinIO's clients and claims separate such names by commas.
+        // A name must not contain a comma, because MinIO's clients and the claims of tokens separate names by commas.
         guard KeyRoster.isNewName(name), !name.contains(",") else {
             throw AdminError(.invalid, "invalid \(kind.singular) name (expected 1 to 64 letters, digits and +=.@_-)")
         }

@@ -3,7 +3,7 @@ import AdminCore
 import NIOHTTP1
 
 // swift-format-ignore
-/// Policies, users, groups, issuers and roles.
+/// The admin endpoints of policies, users, groups, issuers and roles.
 extension IdentityFeature {
     package static let endpoints: [any AnyEndpoint<Self>] = [
         Self.identities, Self.setIdentities, Self.changeIdentity, Self.deleteIdentity,

@@ -10,9 +10,10 @@ import S3Protocol
 package import StoreModel
 import Synchronization
 
-/// Policies, users, groups, issuers and roles.
+/// Reads and changes policies, users, groups, issuers and roles for the admin endpoints.
 extension IdentityFeature {
-    /// All identities without secrets, also built-in policies and users that have only keys.
+    /// Lists all identities without their secrets, including the built-in policies and the users that exist only
+    /// through their keys.
     func identities() async throws -> IdentityDocument {
         let record = try await self.store.accessKeys()
         var identities = record.identities
@@ -31,7 +32,7 @@ extension IdentityFeature {
         return document
     }
 
-    /// Creates or replaces all entries of a document, or none, and adds keys in the same change.
+    /// Creates or replaces all entries of a document and adds `keys`, in one atomic change.
     package func set(_ document: IdentityDocument, adding keys: [AccessKey] = [], onlyIfNew: Bool = false) async throws
     {
         let policies = try await self.store.metadata.environment.threads.run {

@@ -3,7 +3,7 @@ package import ArgumentParser
 import Coordinator
 package import S3Gateway
 
-/// Users, groups, policies, issuers and roles: their admin endpoints, and STS and `mc admin` on the S3 port.
+/// The admin endpoints of users, groups, policies, issuers and roles, and the APIs STS and `mc admin` on the S3 port.
 ///
 /// The gateway itself verifies session tokens and evaluates policies. Source: docs/protocol/identities.md.
 package struct IdentityFeature: FeatureAPI {
@@ -13,9 +13,9 @@ package struct IdentityFeature: FeatureAPI {
 
     let tokens: SecurityTokenService
     let access: NodeAccess
-    /// The operations about whose actions an administrator may ask for an explanation.
+    /// The S3 operations whose actions `triolet policy explain` accepts.
     let explained: OperationTable
-    /// The setting `s3.minio_admin`.
+    /// Whether the node answers `mc admin`; this is the setting `s3.minio_admin`.
     let answersMinIOAdmin: Bool
 
     package init(tokens: SecurityTokenService, access: NodeAccess, explained: OperationTable, answersMinIOAdmin: Bool) {

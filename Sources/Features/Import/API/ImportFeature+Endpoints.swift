@@ -19,13 +19,13 @@ extension ImportFeature {
 
     static let imports = Endpoint<EmptyBody, ImportList>(
         .GET, "/v1/imports", access: .token,
-        .init("listImports", "List the buckets that move in, or have moved in."),
+        .init("listImports", "List the buckets that are being imported, or were imported."),
         asksOtherServer: true
     ) { feature, _ in try await feature.imports() }
 
     static let planImport = Endpoint<ImportRequest, ImportPlan>(
         .POST, "/v1/imports/{bucket}/plan", access: .token,
-        .init("planImport", "Say what a move would do, and count a page of its keys."),
+        .init("planImport", "Say what an import would do, and count a page of its keys."),
         asksOtherServer: true
     ) { feature, call in
         try await ImportPlanner(call.body, into: call.names[0], of: feature).plan()
@@ -33,7 +33,7 @@ extension ImportFeature {
 
     static let beginImport = Endpoint<ImportRequest, ImportReport>(
         .PUT, "/v1/imports/{bucket}", access: .token,
-        .init("beginImport", "Create the bucket of a move with the settings of its source."),
+        .init("beginImport", "Create the bucket of an import with the settings of its source."),
         asksOtherServer: true
     ) { feature, call in
         try await ImportPlanner(call.body, into: call.names[0], of: feature).begin()
@@ -57,13 +57,13 @@ extension ImportFeature {
 
     static let importStatus = Endpoint<EmptyBody, ImportReport>(
         .GET, "/v1/imports/{bucket}", access: .token,
-        .init("getImport", "Get a move, with the progress or the report of its last run."),
+        .init("getImport", "Get an import, with the progress or the report of its last run."),
         asksOtherServer: true
     ) { feature, call in try await feature.importStatus(of: call.names[0], cancels: false) }
 
     static let cancelImport = Endpoint<EmptyBody, ImportReport>(
         .DELETE, "/v1/imports/{bucket}/run", access: .token,
-        .init("cancelImport", "Ask the run to stop; the move stays open."),
+        .init("cancelImport", "Ask the run to stop; the import stays open."),
         asksOtherServer: true
     ) { feature, call in try await feature.importStatus(of: call.names[0], cancels: true) }
 }

@@ -12,7 +12,7 @@ import S3Gateway
 import S3Protocol
 import StoreModel
 
-/// The runs of imports, and the import of users.
+/// Starts and reports the runs of imports, and imports the users of a MinIO.
 extension ImportFeature {
     // MARK: Runs
 
@@ -22,7 +22,7 @@ extension ImportFeature {
         return ImportList(imports: self.reports(of: buckets, jobs: jobs))
     }
 
-    /// The moves that have not finished; without any it reads no jobs.
+    /// Reports the imports that have not finished; the jobs are read only if there is such an import.
     package func openImports() async throws -> [ImportReport] {
         let open = try await self.store.metadata.listing().buckets(keeping: [.upstream]).filter {
             $1.settings.hasUnfinishedImport
@@ -40,7 +40,8 @@ extension ImportFeature {
     }
 
     func importStatus(of bucket: String, cancels: Bool) async throws -> ImportReport {
-        // In this order a job that has finished its move is never shown with an open one.
+        // The jobs are read before the bucket, so that a job which has finished the import is never shown beside an
+        // open import.
         let jobs = try await self.registry.jobs.jobs()
         let (name, id, upstream) = try await self.move(of: bucket)
         let job = jobs.importing(id)
@@ -103,7 +104,7 @@ extension ImportFeature {
 
     // MARK: Users
 
-    /// Adds what MinIO has and this cluster lacks, in one change.
+    /// Adds the users, keys, groups and policies of a MinIO that this cluster lacks, in one atomic change.
     func importUsers(of name: String, by request: UserImportRequest) async throws -> UserImportReport {
         let remote = try await self.remotes.remote(name)
         let archive: [UInt8]
@@ -149,9 +150,9 @@ extension AdminError {
     fileprivate init(_ refusal: ImportRegistry.Refusal, of name: BucketName) {
         switch refusal {
         case .notBegun:
-            self.init(.unknown, "\(name) has no move (list all with: triolet import status)")
+            self.init(.unknown, "\(name) has no import (list all with: triolet import status)")
         case .finished:
-            self.init(.conflict, "the move of \(name) has ended, and no run follows that")
+            self.init(.conflict, "the import of \(name) has ended, and no run follows that")
         case .running:
             self.init(.conflict, "\(name) has a run (see: triolet import status \(name) --watch)")
         case .tooManyJobs: self.init(.unavailable, "too many jobs are active")

@@ -14,7 +14,7 @@ import S3Gateway
 import StoreModel
 import Synchronization
 
-/// Finds out what a move would do, and begins it.
+/// Computes the plan of an import, which says what the import would do, and begins the import.
 struct ImportPlanner: Sendable {
     static let internalWarning =
         "INTERNAL: the remote's address leads to this cluster, so the source is a bucket here, and"
@@ -29,14 +29,14 @@ struct ImportPlanner: Sendable {
     private static let liveWarning =
         "LIVE: stop all writers of the source first, and keep it reachable at its address until the"
         + " finish. Refused keys get 503. Versioning, snapshots, renames and jobs wait."
-    /// Objects that are inspected at a time.
+    /// The number of source objects that a plan inspects in parallel.
     private static let parallelRequests = 16
 
     private let request: ImportRequest
     private let name: BucketName
     private let feature: ImportFeature
     private let source: RemoteBucket
-    /// The settings of the bucket here; nil if it does not exist.
+    /// The settings of the target bucket in this cluster; nil if that bucket does not exist.
     private let present: BucketSettings?
 
     init(_ request: ImportRequest, into bucket: String, of feature: ImportFeature) async throws {
@@ -62,7 +62,7 @@ struct ImportPlanner: Sendable {
         ImportPlan(bucket: self.name.text, source: "\(self.request.remote)/\(self.request.source)")
     }
 
-    /// Begins the move, unless it has begun.
+    /// Begins the import; it does nothing if the import has already begun.
     func begin() async throws {
         var plan = self.emptyPlan
         let settings = try await self.settings(from: RemoteSettings(of: self.source, for: self.name), notingIn: &plan)
@@ -72,7 +72,9 @@ struct ImportPlanner: Sendable {
         try await self.feature.registry.begin(self.name, settings: settings)
     }
 
-    /// One page of the plan; a position is whether versions are listed, and the list's cursor.
+    /// Computes one page of the plan.
+    ///
+    /// The position of a page consists of whether versions are listed, and the cursor of the source's list.
     func plan() async throws -> ImportPlan {
         var plan = self.emptyPlan
         if let after = self.request.after {
@@ -87,7 +89,7 @@ struct ImportPlanner: Sendable {
         guard plan.obstacles.isEmpty else { return plan }
         let includesVersions = settings.upstream?.includesVersions == true
         if let key = try await self.count(from: nil, includesVersions: includesVersions, into: &plan) {
-            try await found.checkRights(on: key)
+            try await found.checkPermissions(on: key)
         }
         plan.losses += found.losses
         if found.settings.versioning != .never {
@@ -98,7 +100,7 @@ struct ImportPlanner: Sendable {
                 plan.losses.append("Old versions, also locked ones: only the first run can include them (--versions).")
             }
         }
-        plan.losses.append("Owners, access lists, quotas, open uploads, and storage classes that are not here.")
+        plan.losses.append("Owners, ACLs, quotas, open uploads, and storage classes that are not here.")
         plan.warnings += try await self.warnings(about: settings)
         plan.roomBytes = try await self.room(under: settings)
         return plan
@@ -106,7 +108,7 @@ struct ImportPlanner: Sendable {
 
     /// Returns a sentence for each setting that differs from the source's.
     ///
-    /// - Throws: ``AdminError`` if the move must not end yet.
+    /// - Throws: ``AdminError`` if the import must not end yet.
     func compareSettings(before run: RunRequest) async throws -> [String] {
         var plan = self.emptyPlan
         let found = try await RemoteSettings(of: self.source, for: self.name)
@@ -130,23 +132,24 @@ struct ImportPlanner: Sendable {
         return plan.losses
     }
 
-    /// Refuses a run of a move that has begun with a bucket of this cluster, if its address has come to lead elsewhere
-    /// (rule UP-11).
+    /// Refuses a run if the import has begun with a bucket of this cluster as its source, and the remote's address now
+    /// leads to another store (rule UP-11).
     ///
-    /// Such a run would import the keys of another store, and a finish against this cluster would later delete them as
-    /// vanished.
+    /// Such a run would import the other store's keys. A later finish against this cluster would then delete those
+    /// keys, because the source lacks them.
     func checkSourceIsHere() async throws {
         guard try await !self.isSourceHere() else { return }
         throw AdminError(
             .conflict,
-            "the move has begun with the bucket \(self.request.source) of this cluster, and the"
-                + " remote no longer leads to it: abandon the move, and import into a new bucket"
+            "the import has begun with the bucket \(self.request.source) of this cluster, and the"
+                + " remote no longer leads to it: abandon the import, and import into a new bucket"
         )
     }
 
     // MARK: Settings
 
-    /// The settings of the bucket once the move has begun; those that it has here stay.
+    /// The settings that the target bucket has once the import has begun: its own settings, and those of the source
+    /// where it has none.
     private func settings(from found: RemoteSettings, notingIn plan: inout ImportPlan) async throws -> BucketSettings {
         let roster = try await self.feature.access.roster()
         let owner = try self.request.owner.map(roster.recordID)
@@ -162,10 +165,11 @@ struct ImportPlanner: Sendable {
         if self.request.versions == true || self.request.live == true, found.unreadable.contains("versioning") {
             plan.obstacles.append("The remote's key may not read whether the bucket has versions.")
         }
-        var settings = self.present ?? BucketSettings(access: AccessList(owner: owner ?? ""))
+        var settings = self.present ?? BucketSettings(access: ACL(owner: owner ?? ""))
         let hasBegun = settings.upstream != nil
         if let obstacle = try await self.obstacle(to: upstream) { plan.obstacles.append(obstacle) }
-        // Any user may create a bucket with the name, and wait for the data.
+        // An existing bucket must have the expected owner, because any user could have created a bucket of this name to
+        // receive the data.
         if settings.access.owner != owner ?? (hasBegun ? settings.access.owner : "") {
             let user = roster.user(settings.access.owner)
             plan.obstacles.append(
@@ -179,7 +183,7 @@ struct ImportPlanner: Sendable {
         if theirs.versioning != settings.versioning {
             plan.losses.append("The versioning \"\(theirs.versioning)\": the bucket keeps its own.")
             if settings.versioning == .never {
-                plan.losses.append("Old versions: a move into a new bucket would have them.")
+                plan.losses.append("Old versions: an import into a new bucket would have them.")
             }
         } else if settings.versioning != .never {
             plan.settings.append("versioning (\(settings.versioning))")
@@ -198,7 +202,7 @@ struct ImportPlanner: Sendable {
         if self.request.live == true, !hasBegun {
             if settings.versioning != .never {
                 plan.obstacles.append(
-                    "A live move is only for buckets without versions, there and here:"
+                    "A live import is only for buckets without versions, there and here:"
                         + " do not import live (--live), and switch the clients after the finish."
                 )
             } else if try await !self.source.listsInOrder() {
@@ -207,10 +211,11 @@ struct ImportPlanner: Sendable {
         }
         if !hasBegun {
             upstream.isInternal = try await self.isSourceHere()
-            // Live moves that read from each other would pass each request on until its timeout.
+            // The source must not be in a live import itself: two such imports could forward a request to each other
+            // until it times out.
             if upstream.isInternal, upstream.isLive, try await self.localSource()?.record.settings.readsThrough == true
             {
-                plan.obstacles.append("The source is in a live move itself: finish that first.")
+                plan.obstacles.append("The source is in a live import itself: finish that first.")
             }
             settings[.upstream] = upstream.encoded
         }
@@ -223,7 +228,8 @@ struct ImportPlanner: Sendable {
         return try await self.feature.access.existingBucket(name).map { (name, $0) }
     }
 
-    /// Whether the source is a bucket of this cluster: it then refuses an import into itself.
+    /// Whether the source is a bucket of this very cluster, which the source shows by refusing a probe as an import
+    /// into itself.
     private func isSourceHere() async throws -> Bool {
         guard let (name, bucket) = try await self.localSource() else { return false }
         let own = ImportTarget(name, id: bucket.id)
@@ -251,10 +257,11 @@ struct ImportPlanner: Sendable {
             return "The import has not begun live (--live): that needs a new bucket."
         }
         return wanted.includesVersions && !upstream.includesVersions
-            ? "The move has begun without old versions: those need a new bucket." : nil
+            ? "The import has begun without old versions: those need a new bucket." : nil
     }
 
-    /// Replaces the key of a default encryption by the default key, if this cluster lacks it.
+    /// Replaces the key that the source's default encryption names by this cluster's default key, if this cluster lacks
+    /// the named key.
     private func chooseKey(in settings: inout BucketSettings, notingIn plan: inout ImportPlan) async throws {
         guard var encryption = settings.encryption, let request = EncryptionRequest(encryption) else { return }
         do throws(ClusterError) { try await self.store.checkEncryption(request) } catch {
@@ -300,7 +307,7 @@ struct ImportPlanner: Sendable {
         return warnings
     }
 
-    /// See ``ImportPlan/roomBytes``; compression can only add to it.
+    /// Estimates ``ImportPlan/roomBytes``; compression can only increase the room.
     private func room(under settings: BucketSettings) async throws -> UInt64 {
         let free = await self.feature.freeBytes()
         let code = self.store.layout?.code(of: settings)
@@ -309,7 +316,7 @@ struct ImportPlanner: Sendable {
             (try? await self.store.usage(of: self.name)).map {
                 UInt64(clamping: $0.bytes &+ $0.oldBytes)
             } ?? 0
-        // In a small cluster each node has a part of every object, so the fullest one decides.
+        // In a small cluster every node stores a part of every object, so the fullest node limits the room.
         let sum = free.count <= stored ? (free.min() ?? 0) * UInt64(free.count) : free.reduce(0, +)
         let quotas = try await self.store.metadata.quotas().filter {
             [.bucket(self.name), .user(settings.access.owner)].contains($0.subject)
@@ -323,7 +330,7 @@ struct ImportPlanner: Sendable {
         return room
     }
 
-    /// The bytes that the other buckets of a user take of its quota.
+    /// The bytes of a user's quota that the user's other buckets take.
     private func otherBytes(of owner: String) async throws -> UInt64 {
         let others = try await self.store.metadata.listing().buckets().filter { name, bucket in
             name != self.name && bucket.settings.access.owner == owner
@@ -335,9 +342,9 @@ struct ImportPlanner: Sendable {
 
     // MARK: Keys
 
-    /// Counts and inspects a page of the source.
+    /// Counts the keys in one page of the source's list, and inspects their objects.
     ///
-    /// - Returns: one of its keys.
+    /// - Returns: one key of that page.
     private func count(
         from cursor: [UInt8]?,
         includesVersions: Bool,
@@ -369,7 +376,9 @@ struct ImportPlanner: Sendable {
         return page.keys.first?.key
     }
 
-    /// Describes the newest object of a key; nil once the source has failed, which may take long.
+    /// Requests the headers of a key's newest object.
+    ///
+    /// After the source has failed once it returns nil at once, since each failure may take long.
     private func inspect(
         _ entry: RemoteKey,
         hasFailed: borrowing Atomic<Bool>

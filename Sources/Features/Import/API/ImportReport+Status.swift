@@ -1,12 +1,12 @@
 package import AdminAPI
 
 extension ImportReport {
-    /// Names each move that has not finished, since its source must not be erased yet.
+    /// Returns a warning for each import that has not finished, since its source must not be erased yet.
     ///
-    /// Only a live one whose run has failed degrades the health: its clients notice nothing while the source answers,
-    /// and nothing starts another run.
+    /// Only a live import whose run has failed degrades the cluster's health: its clients notice nothing while the
+    /// source answers, and no other run starts automatically.
     ///
-    /// - Parameter moves: nil if they cannot be read; the report then says so.
+    /// - Parameter moves: The unfinished imports; nil if they cannot be read, which the warning then says.
     package static func warnings(about moves: [ImportReport]?) -> [StatusWarning] {
         guard let moves else {
             var warning = StatusWarning(
@@ -36,7 +36,7 @@ extension ImportReport {
 
     private var degradesHealth: Bool { self.live && self.failure != nil }
 
-    /// Renews the gauges of the moves that have not finished.
+    /// Updates the gauges of the imports that have not finished.
     package static func record(_ moves: [ImportReport], in registry: MetricsRegistry) {
         func setGauge(_ name: String, isSet: (ImportReport) -> Bool) {
             registry.replaceGauge(

@@ -2,12 +2,12 @@ import AdminAPI
 import S3Gateway
 import StoreModel
 
-/// `GET /v1/imports`.
+/// The response of `GET /v1/imports`.
 package struct ImportList: Sendable, Codable {
     package var imports: [ImportReport]
 }
 
-/// A key that an import does not simply copy.
+/// A key that an import cannot copy as it is, and the reason.
 package struct KeyProblem: Sendable, Codable {
     package var key: String
     package var code: String
@@ -20,40 +20,40 @@ package struct KeyProblem: Sendable, Codable {
     }
 }
 
-/// One page of the plan of a move; only the first one has the sentences and the room.
+/// One page of the plan of an import; only the first page has the obstacles, settings, losses and available room.
 package struct ImportPlan: Sendable, Codable {
     package static let problemsMax = 20
 
     package var bucket: String
-    /// `REMOTE/BUCKET`.
+    /// The source of the import, as `REMOTE/BUCKET`.
     package var source: String
-    /// Why the move cannot begin or go on.
+    /// Why the import cannot begin or go on.
     package var obstacles: [String] = []
-    /// What the bucket gets of its source.
+    /// The settings that the target bucket takes over from the source bucket.
     package var settings: [String] = []
-    /// What is not taken over.
+    /// One sentence for each setting or kind of data that the import does not take over.
     package var losses: [String] = []
     package var warnings: [String] = []
-    /// The bytes of objects for which disks and quotas have room, with those that have moved.
+    /// How many bytes of objects fit into the disks and quotas, including the objects that are already imported.
     package var roomBytes: UInt64?
 
     package var keys: UInt64 = 0
-    /// Objects, old versions and delete markers.
+    /// The number of current objects, old versions and delete markers together.
     package var versions: UInt64 = 0
     package var bytes: UInt64 = 0
-    /// The keys whose newest object was inspected, and what was found among those.
+    /// The number of keys whose newest object was inspected; the fields below count what was found among those keys.
     package var inspected: UInt64 = 0
     package var encrypted: UInt64 = 0
     package var lockedForGood: UInt64 = 0
     package var refused: UInt64 = 0
-    /// The last end of a COMPLIANCE retention among them, in seconds since 1970.
+    /// The latest end of a COMPLIANCE retention among the inspected objects, in seconds since 1970.
     package var lockedUntil: UInt64?
-    /// The first ones of the refused keys.
+    /// The first few keys that the source has refused to show.
     package var problems: [KeyProblem] = []
-    /// Null on the last page.
+    /// The position of the next page of the plan; null on the last page.
     package var next: String?
 
-    /// Adds a later page.
+    /// Adds the counts and problems of a later page to this plan.
     package mutating func add(_ page: ImportPlan) {
         for sum in [\Self.keys, \.versions, \.bytes, \.inspected, \.encrypted, \.lockedForGood, \.refused] {
             self[keyPath: sum] += min(page[keyPath: sum], .max - self[keyPath: sum])
@@ -66,19 +66,19 @@ package struct ImportPlan: Sendable, Codable {
     }
 }
 
-/// The move of a bucket.
+/// The state of the import of one bucket.
 package struct ImportReport: Sendable, Codable {
     package var bucket: String
-    /// `REMOTE/BUCKET`.
+    /// The source of the import, as `REMOTE/BUCKET`.
     package var source: String
     package var versions: Bool
-    /// Whether the source answers for what has not arrived, for as long as the move is open.
+    /// Whether the import is live: while it is open, keys that have not arrived yet are read from the source.
     package var live: Bool
-    /// `open`, `closing` or `finished`.
+    /// The state of the import: `open`, `closing` or `finished`.
     package var state: String
-    /// The last run; null if the cluster remembers none.
+    /// The last run of the import; null if the cluster has no record of a run.
     package var run: RunReport?
-    /// Settings that differ from the source's; only in the response to the start of a run.
+    /// One sentence for each setting that differs from the source's; only the response to the start of a run has them.
     package var warnings: [String]?
 
     init(of bucket: BucketName, from upstream: Upstream, job: JobRecord?, at now: HybridTime) {
@@ -90,7 +90,7 @@ package struct ImportReport: Sendable, Codable {
         self.run = job.flatMap { RunReport($0, at: now) }
     }
 
-    /// Why the last run of an unfinished move needs an administrator; nil if it does not.
+    /// Why the last run of an unfinished import needs an administrator's attention; nil if the run has no failure.
     package var failure: String? {
         guard let run = self.run, self.state != "finished" else { return nil }
         if run.state == "stalled" { return "The cluster cannot store the progress of the run." }
@@ -99,24 +99,25 @@ package struct ImportReport: Sendable, Codable {
     }
 }
 
-/// The progress or the result of one run of a move.
+/// The progress or the result of one run of an import.
 package struct RunReport: Sendable, Codable {
-    /// The bytes that take as long as one more key does, for the estimate of the time left.
+    /// For the estimate of the remaining time, each key counts as this many bytes in addition to its content.
     private static let bytesPerKey = 100_000.0
-    /// A run counts as stalled after so long without a heartbeat, as on disks without a free byte.
+    /// A run is reported as stalled after this many seconds without a heartbeat, which happens when all disks are full.
     private static let silentSecondsMax: UInt64 = 30
 
     package var id: String
-    /// `copy`, `check`, `finish` or `abandon`.
+    /// The kind of run: `copy`, `check`, `finish` or `abandon`.
     package var mode: String
-    /// One of `counting`, `running`, `stalled`, `done`, `cancelled` and `failed`; or `waiting` for the source, or
-    /// `sealing` while the end of a move waits for all nodes.
+    /// The state of the run: `counting`, `running`, `stalled`, `done`, `cancelled` or `failed`.
+    ///
+    /// It is `waiting` while the source is down, and `sealing` while the end of the import waits for all nodes.
     package var state: String
     package var totalKeys: UInt64
     package var totalBytes: UInt64
     package var processedKeys: UInt64
     package var processedBytes: UInt64
-    /// From 0 to 1.
+    /// The progress of the run, from 0 to 1.
     package var fraction: Double
     package var seconds: Double
     package var secondsLeft: Double?
@@ -124,26 +125,30 @@ package struct RunReport: Sendable, Codable {
     package var copiedKeys: UInt64
     package var copiedBytes: UInt64
     package var unchangedKeys: UInt64
-    /// Keys that clients have changed or deleted here.
+    /// The number of keys that clients have changed or deleted in this cluster, and that the import leaves alone.
     package var localKeys: UInt64
-    /// Imported keys that the source has lost, and those of them that were deleted instead.
+    /// The number of imported keys that the source no longer has; the next field counts such keys that the run has
+    /// deleted here.
     package var vanishedKeys: UInt64
     package var deletedKeys: UInt64
-    /// Named or listed keys that the source does not have.
+    /// The number of keys that were listed, or named by an administrator, but that the source does not have.
     package var absentKeys: UInt64
-    /// In a check these include the keys that differ.
+    /// The number of keys that have failed; in a check it includes the keys that differ from the source.
     package var failedKeys: UInt64
-    /// Copied and unchanged versions, by the proof that they have had when they arrived; all three are 0 if
-    /// `lostVersions` is not.
+    /// The number of copied and unchanged versions that were verified by MD5 on arrival; the next two fields count the
+    /// other proofs.
+    ///
+    /// All three are 0 if `lostVersions` is not 0.
     package var verifiedByMd5: UInt64
     package var verifiedByChecksum: UInt64
     package var verifiedByLength: UInt64
-    /// Versions whose content this cluster had lost: those that have arrived again, and the others.
+    /// The number of versions whose content this cluster had lost and has fetched again; the next field counts those
+    /// that are still lost.
     package var refetchedVersions: UInt64
     package var lostVersions: UInt64
-    /// Why the job waits, or has ended early.
+    /// Why the run is waiting, or has ended early.
     package var failure: String?
-    /// The first keys with a problem; the log of the job's node has all.
+    /// The first keys with a problem; the log of the node that runs the job names all such keys.
     package var problems: [KeyProblem]
 
     init?(_ job: JobRecord, at now: HybridTime) {
@@ -188,7 +193,7 @@ package struct RunReport: Sendable, Codable {
         self.problems = progress.report.map { KeyProblem($0.problem, of: $0.key) }
     }
 
-    /// The keys that have failed, and in a check those that have vanished.
+    /// The number of keys that have failed; in a check it includes the keys that have vanished from the source.
     package var differingKeys: UInt64 {
         self.failedKeys + (self.mode == "check" ? self.vanishedKeys : 0)
     }
@@ -198,15 +203,15 @@ package struct RunReport: Sendable, Codable {
     }
 }
 
-/// What an import of users creates, or has created.
+/// The users, keys, groups and policies that an import of users creates, or would create.
 package struct UserImportReport: Sendable, Codable {
     package var users: [String] = []
-    /// The access keys of users and of service accounts.
+    /// The ids of the new access keys, of users and of service accounts.
     package var keys: [String] = []
     package var groups: [String] = []
     package var policies: [String] = []
-    /// What is not taken over, or arrives disabled.
+    /// One sentence for each identity that is not imported, or is imported disabled.
     package var losses: [String] = []
-    /// Among them are the policies that reach existing buckets.
+    /// Warnings, for example about imported policies that grant access to buckets which already exist here.
     package var warnings: [String] = []
 }

@@ -4,17 +4,20 @@ import StoreModel
 /// Body of `PUT /v1/imports/BUCKET`, and of the request for its plan.
 package struct ImportRequest: Sendable, Codable {
     package var remote: String
-    /// The bucket of the remote.
+    /// The name of the source bucket at the remote.
     package var source: String
-    /// Whether old versions and delete markers move, too; the beginning of a move fixes that.
+    /// Whether old versions and delete markers are imported, too; this cannot change once the import has begun.
     package var versions: Bool?
-    /// Whether clients see the keys of the source at once; the beginning fixes that, too.
+    /// Whether the import is live, so that clients see the source's keys at once; this cannot change once the import
+    /// has begun.
     package var live: Bool?
-    /// The user who owns the bucket; by default root.
+    /// The user who will own the target bucket; by default root.
     package var owner: String?
-    /// For a plan: the `next` of the page before.
+    /// In a request for a plan: the field `next` of the previous page.
     package var after: String?
-    /// For a plan: whether the objects of this page are inspected; those of the first one are.
+    /// In a request for a plan: whether the objects of this page are inspected.
+    ///
+    /// The objects of the first page always are.
     package var inspect: Bool?
 
     package init(remote: String, source: String) {
@@ -27,12 +30,12 @@ package struct ImportRequest: Sendable, Codable {
 package struct NamedKeys: Sendable, Codable, AuditedBody {
     package static let countMax = 500
 
-    /// At most ``countMax`` keys, percent-encoded.
+    /// The keys, percent-encoded; at most ``countMax``.
     package var keys: [String]
 
     package init(keys: [String]) { self.keys = keys }
 
-    /// The audit log is no place for the names of all objects.
+    /// The audit log gets this request without its keys, which may be the names of all objects in a bucket.
     package var withoutSecrets: Self { NamedKeys(keys: []) }
 }
 
@@ -51,22 +54,24 @@ package struct RunRequest: Sendable, Codable {
         }
     }
 
-    /// Stores end a download that is slower, in bytes per second.
+    /// The lowest bandwidth limit, in bytes per second; stores abort a download that is slower.
     package static let rateMin: UInt64 = 64 << 10
 
     package var mode: Mode
-    /// The limit of the content that is read; at least ``rateMin``.
+    /// The bandwidth limit for reading content from the source; at least ``rateMin``.
     package var bytesPerSecond: UInt64?
-    /// The sums of the plan, which spare the job its own count; they only serve the progress.
+    /// The number of keys that the plan has counted.
+    ///
+    /// With it the job does not count the keys again; it is used only to show progress.
     package var totalKeys: UInt64?
     package var totalBytes: UInt64?
-    /// For a finish: whether keys that have vanished from the source are deleted.
+    /// In a finish: whether keys that have vanished from the source are deleted here.
     package var delete: Bool?
-    /// For a finish: whether the move ends although keys fail.
+    /// In a finish: whether the import ends even if keys fail.
     package var acceptLoss: Bool?
-    /// For a finish: whether the move ends although objects have the problem `OpaqueETag`.
+    /// In a finish: whether the import ends even if objects have the problem `OpaqueETag`.
     package var acceptOpaqueEtags: Bool?
-    /// For a finish from MinIO: that all keys which its lists omit have been named.
+    /// In a finish from MinIO: confirms that the administrator has named all keys which MinIO's lists omit.
     package var keysComplete: Bool?
 
     package init(mode: Mode) { self.mode = mode }

@@ -5,28 +5,30 @@ import S3Gateway
 package import S3Protocol
 package import StoreModel
 
-/// The settings of another store's bucket, as far as a bucket here can have them.
+/// The settings of a bucket at another store, translated into the settings of a bucket here.
 package struct RemoteSettings: Sendable {
-    /// The documents that are not taken over.
+    /// The kinds of bucket configuration that an import does not take over.
     private static let unsupported: [(subresource: String, root: String)] = [
         ("notification", "NotificationConfiguration"), ("replication", "ReplicationConfiguration"),
         ("website", "WebsiteConfiguration"), ("logging", "BucketLoggingStatus"),
     ]
 
-    /// Without an owner; the name of a key for encryption is that of the other store.
+    /// The translated settings.
+    ///
+    /// They have no owner, and a default encryption still names the key of the other store.
     package private(set) var settings = BucketSettings()
-    /// Each is a sentence about something that is not taken over.
+    /// One sentence for each setting that is not taken over.
     package private(set) var losses: [String] = []
-    /// The subresources that the remote's key may not read.
+    /// The subresources of the source bucket that the remote's access key may not read.
     package private(set) var unreadable: [String] = []
     private let source: RemoteBucket
 
-    /// Reads the settings, each by the rules of its PUT to a bucket named `target`.
+    /// Reads the settings of the source, and validates each as if a client had sent it for the bucket `target`.
     package init(of source: RemoteBucket, for target: BucketName) async throws(RemoteError) {
         self.source = source
         try await self.readVersioning()
         self.settings[.objectLock] = try await self.read("object-lock") { body throws(S3Error) in
-            // Some stores answer with an empty document.
+            // The value has to be checked, because some stores answer with an empty document if object lock is off.
             try XMLNode(parsing: body)["ObjectLockEnabled"] == "Enabled"
                 ? LockDocument.configuration(in: body).encoded : nil
         }
@@ -57,8 +59,9 @@ package struct RemoteSettings: Sendable {
         }
     }
 
-    /// Notes what the remote's key may not read of an object: stores omit that without an error.
-    package mutating func checkRights(on key: ObjectKey) async throws(RemoteError) {
+    /// Records which attributes of an object the remote's access key may not read, since stores omit those attributes
+    /// without an error.
+    package mutating func checkPermissions(on key: ObjectKey) async throws(RemoteError) {
         let place = RemoteBucket.Place(bucket: self.source, key: key, version: nil)
         for subresource in ["tagging"] + (self.settings.hasObjectLock ? ["retention", "legal-hold"] : [])
         where try await place.send(.get, query: [(subresource, "")], headers: []).status == 403 {
@@ -81,7 +84,8 @@ package struct RemoteSettings: Sendable {
         }
     }
 
-    /// The stored form of a document; nil if the bucket has none, or after a loss is noted.
+    /// Reads one configuration of the source bucket in its stored form; nil if the bucket has none, or if it is
+    /// recorded as a loss.
     private mutating func read(
         _ subresource: String,
         parse: ([UInt8]) throws(S3Error) -> [UInt8]?
@@ -91,7 +95,8 @@ package struct RemoteSettings: Sendable {
         guard response.status == 200 else {
             let refusal = await client.refusal(in: response)
             if response.status == 404, refusal.code.isEmpty {
-                // Garage answers so for absent lifecycle rules, and a proxy if its store is down.
+                // This answer is ambiguous: Garage sends it for absent lifecycle rules, and a proxy sends it if its
+                // store is down. A list tells which.
                 _ = try await self.source.list(.probe, from: nil)
                 return nil
             }
@@ -104,7 +109,8 @@ package struct RemoteSettings: Sendable {
             return nil
         }
         let body = try await client.content(of: response)
-        // A store that does not know the parameter lists the bucket.
+        // A store that does not know the subresource answers with a list of the bucket, which means that there is no
+        // such setting.
         guard !body.isEmpty, (try? XMLNode(parsing: body, limits: .remote))?.name != "ListBucketResult" else {
             return nil
         }
@@ -120,7 +126,7 @@ package struct RemoteSettings: Sendable {
         }
     }
 
-    /// The policy with the resources of the new bucket.
+    /// Rewrites a bucket policy so that its resources name the target bucket instead of the source bucket.
     private static func policy(_ body: [UInt8], renaming old: String, to new: BucketName) -> [UInt8] {
         let arn = Array("arn:aws:s3:::\(old)".utf8)
         return JSONValue(object: body)?.normalized { text in
@@ -130,9 +136,10 @@ package struct RemoteSettings: Sendable {
         }.encoded ?? body
     }
 
-    /// The lifecycle rules that are valid here, each whole or not at all.
+    /// Keeps the lifecycle rules that are valid here; a rule is kept or dropped as a whole.
     ///
-    /// Only transitions are left out of a rule: they say where an object is, not how long it lasts.
+    /// Only transitions are removed from a rule, because they change where an object is stored, and not when it
+    /// expires.
     private static func rules(in body: [UInt8], dropped: inout [String]) throws(S3Error) -> [UInt8]? {
         let rules = try XMLNode(parsing: body).all("Rule")
         guard rules.count <= Limit.lifecycleRules else { throw S3Error(.malformedXML) }
@@ -160,7 +167,8 @@ package struct RemoteSettings: Sendable {
 }
 
 extension RemoteBucket {
-    /// Whether the store answers that the client's import has reached its own cluster.
+    /// Whether the store refuses a request as an import into its own cluster, which shows that the source is this
+    /// cluster.
     package func refusesOwnImport() async throws(RemoteError) -> Bool {
         let response = try await self.client.send(.get, "/\(self.name)", query: [("versioning", "")])
         let refusal = await self.client.refusal(in: response)
@@ -181,7 +189,8 @@ extension RemoteBucket {
 }
 
 extension JSONValue {
-    /// The value with sorted lists of strings, whose order MinIO changes from answer to answer.
+    /// Returns the JSON value with its lists of strings sorted, because MinIO changes their order from one response to
+    /// the next.
     package func normalized(replacing replace: (String) -> String = { $0 }) -> JSONValue {
         switch self {
         case .text(let text): .text(replace(text))
@@ -197,7 +206,7 @@ extension JSONValue {
 }
 
 extension StoredPolicy {
-    /// The buckets among `names` that an Allow may concern, for some user and under some condition.
+    /// The buckets among `names` to which an Allow of this policy may apply, for any user and under any condition.
     package func reachedBuckets(among names: [BucketName]) -> [BucketName] {
         let statements = IdentityPolicy(self, origin: "").parsed.statements.filter { statement in
             statement.isAllowing
@@ -207,7 +216,7 @@ extension StoredPolicy {
                     })
         }
         guard !statements.contains(where: \.resources.isNegated) else { return names }
-        // What stands before the first wildcard or variable.
+        // Each resource is reduced to its text before the first wildcard or variable.
         let starts = Set(
             statements.flatMap(\.resources.patterns).map {
                 Array(($0.text + "/").utf8.prefix { !"*?$".utf8.contains($0) })
@@ -221,6 +230,6 @@ extension StoredPolicy {
 }
 
 extension RemoteError {
-    /// A sentence with names from another store, bounded and without control characters, as the text of an error is.
+    /// Shortens a sentence that contains names from another store, and replaces its control characters.
     static func printable(_ sentence: String) -> String { RemoteError(.sourceInvalid, sentence).description }
 }

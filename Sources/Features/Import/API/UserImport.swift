@@ -9,9 +9,10 @@ import S3Gateway
 import S3Protocol
 import StoreModel
 
-/// The files of `mc admin cluster iam export`; each is an object of JSON, by names.
+/// The files in the archive of `mc admin cluster iam export`; each file is a JSON object whose members are named
+/// entries.
 struct MinIOExport {
-    /// Entries of one file: twice the keys that a cluster can have.
+    /// The most entries in one file of the export: twice the number of keys that a cluster can have.
     private static let entriesMax = 2 * Limit.accessKeys
 
     let policies: [String: JSONValue]
@@ -21,7 +22,9 @@ struct MinIOExport {
     let userPolicies: [String: JSONValue]
     let groupPolicies: [String: JSONValue]
 
-    /// A missing file is an error, since it may have had a restriction.
+    /// Reads the archive.
+    ///
+    /// A missing file is an error, since that file may have restricted a user.
     init(_ archive: [UInt8]) throws(RemoteError) {
         func entries(_ name: String) throws(RemoteError) -> [String: JSONValue] {
             guard let bytes = try? ZipArchive(archive).file(named: "iam-assets/\(name).json"),
@@ -41,15 +44,15 @@ struct MinIOExport {
 
 /// Translates the users of a MinIO into keys and identities of this cluster; pure.
 ///
-/// Invariant: nothing that exists here changes, and no key works without all its restrictions. Source:
-/// docs/reference/import.md, "Users".
+/// Invariant: no existing identity changes, and an imported key is usable only if all its restrictions were imported,
+/// too. Source: docs/reference/import.md, "Users".
 struct UserImport {
-    /// The expiry that disables a key, in seconds since 1970.
+    /// An expiry in the distant past, in seconds since 1970; a key that must not be usable gets this expiry.
     private static let longAgo: UInt64 = 1
 
-    /// The new keys, with plain secrets.
+    /// The new keys, with secrets in clear text.
     private(set) var keys: [AccessKey] = []
-    /// The identities afterwards.
+    /// The identities of this cluster after the import.
     private(set) var identities: Identities
     private(set) var report = UserImportReport()
 
@@ -59,9 +62,9 @@ struct UserImport {
     private let presentKeys: [AccessKey]
     /// The users and keys of earlier imports from this remote.
     private let importedNames: [String]
-    /// The name here of each policy that could be taken over.
+    /// Maps the name of each imported policy in MinIO to its name in this cluster.
     private var policyNames: [String: String] = [:]
-    /// The users here that stand for users of MinIO, including those of an earlier import.
+    /// Maps the names of MinIO's users to the users of this cluster, including users from an earlier import.
     private var parents: [String: KeyUser] = [:]
 
     init(
@@ -91,7 +94,8 @@ struct UserImport {
                 groups[member, default: []].append(name)
             }
         }
-        // The id of a user follows from its name, so a new one would inherit from a deleted one.
+        // Collects the ids that buckets still name. A user's id is derived from its name, so an imported user would
+        // inherit the grants of a deleted user with that name.
         var named = Set(buckets.map(\.settings.access.owner))
         for bucket in buckets {
             named.formUnion(NodeAccess.grants(of: bucket, self.roster).map(\.user.id))
@@ -116,7 +120,7 @@ struct UserImport {
         self.warnAboutRevokedKeys()
     }
 
-    /// Names the keys of earlier imports that still work here, but no longer in MinIO.
+    /// Warns of keys from earlier imports that still work here, although MinIO no longer accepts them.
     private mutating func warnAboutRevokedKeys() {
         let imported = Set(self.importedNames)
         for key in self.presentKeys
@@ -145,7 +149,7 @@ struct UserImport {
         )
     }
 
-    /// A policy whose name is taken by another document gets the remote's name as a suffix.
+    /// Imports a policy; if a different policy has that name here, the imported one gets the remote's name as a suffix.
     private mutating func addPolicy(_ name: String, document: JSONValue) {
         let policy: StoredPolicy
         do throws(AdminError) { policy = try Self.policy(document) } catch {
@@ -171,11 +175,12 @@ struct UserImport {
         KeyRoster.isNewName(name) && !name.contains(",")
     }
 
-    /// The names here of the policies in a mapping, with nil for each that was not taken over.
+    /// Translates the policy names in one of MinIO's mappings to their names here, with nil for each policy that was
+    /// not imported.
     private func policies(in mapping: JSONValue?) -> [String?] {
         guard let mapping else { return [] }
         guard let text = mapping["policy"]?.text else { return [nil] }
-        // MinIO ignores the name of a policy that is deleted.
+        // A mapping may name a deleted policy. MinIO ignores such a name, and so does the import.
         let names = Set(
             text.split(separator: ",").map { $0.trimmed() }.filter {
                 self.export.policies[$0] != nil
@@ -272,7 +277,7 @@ struct UserImport {
         }
     }
 
-    /// The key that an earlier import has created; only that one has the same secret.
+    /// Finds the key that an earlier import has created, which is recognized by having the same id and secret.
     private func presentKey(_ id: String, secret: String) -> AccessKey? {
         self.presentKeys.first { $0.id == id && $0.secret.revealed == secret }
     }
@@ -292,7 +297,8 @@ struct UserImport {
         return AccessKey(id: id, secret: SecretText(secret), user: user, label: AccessKey.isLabel(label) ? label : "")
     }
 
-    /// Names the policies by which the new users and keys reach buckets that are not MinIO's.
+    /// Warns of imported policies that give the new users and keys access to buckets which did not come from this
+    /// MinIO.
     private mutating func warn(about buckets: [BucketName]) {
         func some(_ names: [String]) -> String {
             names.prefix(10).joined(separator: ", ") + (names.count > 10 ? " and \(names.count - 10) more" : "")

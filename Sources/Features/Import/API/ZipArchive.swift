@@ -6,16 +6,16 @@ import CLibdeflate
 struct ZipArchive {
     struct Invalid: Error {}
 
-    /// Longest file, in bytes: twice of what all identities here may take.
+    /// The longest file in an archive, in bytes: twice the limit for all identities of a cluster.
     static let fileBytesMax = 4 << 20
 
     private let bytes: [UInt8]
 
     init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    /// The content of a file; nil if the archive has none with the name.
+    /// The content of a file; nil if the archive has no file of that name.
     func file(named name: String) throws(Invalid) -> [UInt8]? {
-        // An archive without a comment ends with the place of its central directory.
+        // The last 22 bytes of an archive without a comment say where its central directory is.
         let end = self.bytes.count - 22
         guard try self.number(at: end, bytes: 4) == 0x0605_4B50 else { throw Invalid() }
         var entry = try self.number(at: end + 16, bytes: 4)
@@ -54,7 +54,7 @@ struct ZipArchive {
         return self.bytes[start..<start + count]
     }
 
-    /// An integer in little-endian order.
+    /// Reads a little-endian integer of `count` bytes.
     private func number(at start: Int, bytes count: Int) throws(Invalid) -> Int {
         try self.slice(at: start, bytes: count).reversed().reduce(0) { $0 << 8 | Int($1) }
     }

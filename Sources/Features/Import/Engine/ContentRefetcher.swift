@@ -7,11 +7,10 @@ import ObjectStore
 import Runtime
 import StoreModel
 
-/// Finds the versions of one key whose content this cluster has lost, and fetches them again.
+/// Finds the versions of one key whose content this cluster has lost, and fetches them from the source again.
 ///
-/// The record of such a version equals that of the source, so ``KeyImporter`` passes it. Content is lost if the indexes
-/// of the responding nodes lack it.
-/// Source: docs/protocol/imports.md, rule UP-10.
+/// The metadata of such a version equals the source's, so ``KeyImporter`` does not notice the loss. Content counts as
+/// lost if no responding node has it in its index. Source: docs/protocol/imports.md, rule UP-10.
 struct ContentRefetcher: KeyVisitor {
     private let page: ImportPage
     private let target: ObjectLocation
@@ -32,7 +31,7 @@ struct ContentRefetcher: KeyVisitor {
         VersionTransfer(
             source: self.page.source,
             target: self.target,
-            origin: .untouched,
+            importState: .untouched,
             versions: self.step.registry.operations.versions,
             page: self.page
         )
@@ -60,23 +59,24 @@ struct ContentRefetcher: KeyVisitor {
                     self.result.counts[.lost] = UInt64(lost.count)
                 } catch {
                     let problem = JobProblem(ofImport: error)
-                    // A full disk would end the run, which has been told to do without the content.
+                    // A run that accepts losses skips this version, since a full disk would otherwise end the whole
+                    // run.
                     if problem == .storageFull, self.step.run.acceptsLoss { continue }
-                    // One version that the source refuses does not hold up the others.
+                    // If the source refuses one version, the other versions are still fetched.
                     guard [.sourceDamaged, .sourceDenied, .archived].contains(problem) else { throw error }
                     failure = error
                 }
             }
             if let failure { throw failure }
         }
-        // The chunks of a version that a client has deleted meanwhile are gone, too.
+        // The versions are read again: if a client has deleted a version meanwhile, its missing chunks are no loss.
         let left = lost.isEmpty ? [] : Set(try await self.storedVersions().withChunks.map(\.manifest))
         self.result.counts[.lost] = UInt64(lost.count { left.contains($0.manifest) })
         if self.result.counts[.lost] > 0 { self.result.note(.contentLost) }
     }
 
-    /// The key's versions that have chunks, with archived ones and those that only snapshots show; and the number of
-    /// all its versions.
+    /// Returns the key's versions that have chunks, including archived versions and those that only snapshots show, and
+    /// the number of all its versions.
     private func storedVersions() async throws(ClusterError) -> (withChunks: [Version], count: Int) {
         let record = try await self.step.metadata.record(self.target)
         let versions =
@@ -98,15 +98,16 @@ struct ContentRefetcher: KeyVisitor {
     private func lost(among versions: [Version]) async throws(ClusterError) -> [Version] {
         var contents: [[SegmentRun]] = []
         for version in versions { contents.append(try await self.manifests.segments(of: version)) }
-        // A node that stops responding counts as having nothing.
+        // The chunks of a node that stops responding count as lost, so they are fetched again.
         let found = await self.manifests.chunks.lost(among: contents, on: self.nodes)
         guard !Task.isCancelled else { throw ClusterError(.cancelled) }
         return found.indexes.map { versions[$0] }
     }
 
-    /// Returns a function that finds the source's version of which a version is the copy.
+    /// Returns a function that maps an imported version to its version id at the source.
     ///
-    /// Its result is nil for the write of a client, and has no id for the source's current object.
+    /// The function returns nil for a version that a client has written, and a result without an id for the source's
+    /// current object.
     private func sourceIDs(about count: Int) async throws -> (Version) -> String?? {
         let transfer = self.transfer
         guard self.step.job.definition.includesVersions else {
@@ -114,7 +115,7 @@ struct ContentRefetcher: KeyVisitor {
         }
         let key = self.target.name.key
         var listed = try await self.page.versions(of: key, about: count)?.versions ?? []
-        // A list may omit the key.
+        // The source's list may omit the key, so the key is requested directly.
         if listed.isEmpty,
             let object = try await self.page.request({
                 try await $0.describe(key, version: nil, copy: nil)

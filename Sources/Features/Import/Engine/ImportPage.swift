@@ -6,7 +6,7 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// The work of a run at one key, which ``ImportPage`` repeats after a transient error.
+/// The work that a run of an import does at one key; ``ImportPage`` repeats the work after a transient error.
 protocol KeyVisitor {
     /// The result of the last attempt.
     var result: KeyResult { get set }
@@ -15,11 +15,12 @@ protocol KeyVisitor {
     mutating func attempt() async throws
 }
 
-/// Imports the keys of one page side by side: with retries, within limits, and yielding to clients.
+/// Imports the keys of one page in parallel, with retries, within the limits of the run, and with pauses while clients
+/// are active.
 final class ImportPage: Sendable {
-    /// Tries of a key for which the source fails, although it answers other requests.
+    /// How often a key is tried if the source fails for that key, but answers other requests.
     private static let sourceTriesMax = 5
-    /// Requests to the source at a time, for all imports of a node.
+    /// The most concurrent requests to sources, for all imports of a node together.
     private static let requestsMax = 32
 
     let step: ImportStep
@@ -27,7 +28,7 @@ final class ImportPage: Sendable {
     let source: any RemoteStore
     let bandwidth: BandwidthLimit?
     private let requests: AsyncSemaphore
-    /// Limits the downloads of more than one chunk, each of which holds several in memory.
+    /// Limits the concurrent downloads that are longer than one chunk, because each holds several chunks in memory.
     private let longRequests: AsyncSemaphore
 
     init(of step: ImportStep, into bucket: BucketRecord, from source: any RemoteStore) {
@@ -42,21 +43,21 @@ final class ImportPage: Sendable {
 
     private var time: any TimeSource { self.step.metadata.environment.time }
 
-    /// The query for all keys of the move.
+    /// The query that lists all keys of the import at the source.
     var query: RemoteQuery {
         var query = RemoteQuery(includesVersions: self.step.job.definition.includesVersions)
         query.limit = self.step.registry.settings.pageEntries
         return query
     }
 
-    /// Records a result for each key in the step's tally.
+    /// Imports the keys, and records the result of each in the step's tally.
     ///
-    /// - Throws: if the source is down, if all further keys would fail, and after a cancellation.
+    /// - Throws: if the source is down, if all further keys would fail as well, and after a cancellation.
     func process(_ keys: [RemoteKey]) async throws {
         try await self.process(keys) { KeyImporter(of: $0, page: self) }
     }
 
-    /// The same with other work at each key.
+    /// Like ``process(_:)``, but runs the given visitor at each key instead of importing the key.
     func process<Visitor: KeyVisitor & SendableMetatype>(
         _ keys: [RemoteKey],
         by visitor: @escaping @Sendable (RemoteKey) -> Visitor
@@ -90,7 +91,8 @@ final class ImportPage: Sendable {
             guard !Task.isCancelled else { throw ClusterError(.cancelled) }
             do { try await visitor.attempt() } catch {
                 guard !Task.isCancelled else { throw ClusterError(.cancelled) }
-                // All objects on that tier would fail, so the run waits as for the whole store.
+                // A storage tier of the source is down. All its objects would fail, so the run waits as it does when
+                // the whole source is down.
                 if let outage = RemoteError(behind: error), outage.isOfTier, !self.step.run.acceptsLoss {
                     throw outage
                 }
@@ -106,13 +108,14 @@ final class ImportPage: Sendable {
             break
         }
         self.step.tally.record(visitor.result, of: entry)
-        // A limit is the administrator's own choice of what clients can spare.
+        // A run pauses for active clients only if it has no bandwidth limit; with a limit the administrator has already
+        // chosen its share.
         if self.step.run.bytesPerSecond == 0, self.step.registry.activity.areClientsActive() {
             await self.time.sleep(for: self.step.share.pause(after: self.time.now.elapsed(since: start)))
         }
     }
 
-    /// How often a key with this problem is tried; throws if the problem is not that of one key.
+    /// How often a key with this problem is tried; throws if the problem would affect all keys.
     private func triesMax(after problem: JobProblem) async throws -> Int {
         if problem.endsJob { throw problem }
         switch problem {
@@ -125,14 +128,15 @@ final class ImportPage: Sendable {
         }
     }
 
-    /// Lists the versions of one key, which should have about `count`; nil if it is omitted.
+    /// Lists the versions of one key at the source, which should have about `count` of them; nil if the list omits the
+    /// key.
     func versions(of key: ObjectKey, about count: Int) async throws -> RemoteKey? {
         var query = self.query
         query.prefix = key
         query.isForOneKey = true
-        // The key comes before all others that begin with it.
+        // A short page is enough, because the key sorts before all other keys that begin with it.
         query.limit = min(query.limit, 50)
-        // All keys of a page may do this at once.
+        // The number of versions is limited, because all keys of a page may be listed like this at the same time.
         query.versionsMax = min(query.versionsMax, count + Limit.listEntries)
         let found = try await self.request { try await $0.list(query, from: nil) }.keys.first {
             $0.key == key
@@ -141,7 +145,8 @@ final class ImportPage: Sendable {
         return found
     }
 
-    /// Runs `work` when it is its turn to use the source; it expects to read `bytes` of content.
+    /// Waits for a free slot for a request to the source, and then runs `work`, which is expected to read `bytes` of
+    /// content.
     func request<Value>(bytes: UInt64 = 0, _ work: (any RemoteStore) async throws -> Value) async throws -> Value {
         let isLong = bytes > Limit.chunkBytes
         if isLong { await self.longRequests.acquire() }

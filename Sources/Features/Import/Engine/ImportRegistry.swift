@@ -9,10 +9,10 @@ import Register
 import Runtime
 package import StoreModel
 
-/// Begins and ends moves from other stores, and starts their runs.
+/// Begins and ends imports from other stores, and starts their runs.
 ///
 /// Problem: a bucket is copied from another store, in several runs that crash and overlap, while clients may already
-/// use it here. Idea: the bucket names its ``Upstream``, and each key's record says in its ``KeyOrigin`` whether a
+/// use it here. Idea: the bucket names its ``Upstream``, and each key's record says in its ``ImportState`` whether a
 /// client has changed it. A run is a job (``ImportStep``) that compares each key with the source (``KeyImporter``), and
 /// so needs no memory of earlier runs.
 ///
@@ -21,11 +21,11 @@ package import StoreModel
 /// Source: docs/protocol/imports.md.
 package struct ImportRegistry: Sendable {
     package enum Refusal: Error, Hashable, Sendable {
-        /// The bucket has no move.
+        /// No import has begun for the bucket.
         case notBegun
-        /// The move has ended, or is being ended.
+        /// The import has ended, or is being ended.
         case finished
-        /// Another run is active.
+        /// Another run of this import is active.
         case running
         case tooManyJobs
     }
@@ -44,12 +44,13 @@ package struct ImportRegistry: Sendable {
     private var metadata: MetadataClient { self.jobs.metadata }
     private var buckets: BucketRegistry { self.jobs.operations.buckets }
 
-    /// Creates a bucket with these settings, or gives them to one that the caller has found empty.
+    /// Creates the target bucket with these settings, or applies them to an existing bucket that the caller has found
+    /// empty.
     ///
-    /// - Precondition: the settings have an upstream, and include those that the bucket has.
-    /// - Throws: `bucketAlreadyOwned` if the bucket has another owner or another move.
+    /// - Precondition: the settings name a source, and include the settings that the bucket already has.
+    /// - Throws: `bucketAlreadyOwned` if the bucket has another owner or another import.
     package func begin(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
-        precondition(settings.moveState == .open, "A move begins open.")
+        precondition(settings.upstreamState == .open, "An import begins open.")
         guard let existing = try await self.buckets.existingBucket(name) else {
             return try await self.buckets.createBucket(name, settings: settings)
         }
@@ -61,7 +62,7 @@ package struct ImportRegistry: Sendable {
         if settings.versioning != present.versioning, settings.versioning != .never {
             try await self.buckets.set(.versioning(settings.versioning), of: bucket)
         }
-        // The upstream comes last, so that a move which has begun has all its settings.
+        // The source is stored last, so that an import which counts as begun has all its other settings.
         for kind in BucketDocument.Kind.restored + [.upstream]
         where settings[kind] != present[kind] || kind == .upstream {
             try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: bucket)
@@ -70,19 +71,21 @@ package struct ImportRegistry: Sendable {
         guard stored.upstream == settings.upstream, stored.access.owner == settings.access.owner else { throw taken }
     }
 
-    /// Makes keys known to all later runs, whether or not the source lists them.
+    /// Records keys that all later runs import, even if the source's lists omit them.
     ///
     /// - Throws: ``Refusal``; `storageFull`, or another `ClusterError`.
     package func name(_ keys: [ObjectKey], in name: BucketName) async throws {
         let bucket = try await self.metadata.writableBucket(name)
-        guard let state = bucket.settings.moveState else { throw Refusal.notBegun }
+        guard let state = bucket.settings.upstreamState else { throw Refusal.notBegun }
         guard state == .open else { throw Refusal.finished }
-        // A finish could be past their place already.
+        // Keys cannot be named during a run, because a running finish may already have passed their position.
         guard try await self.jobs.jobs().importing(bucket.id)?.state.isActive != true else { throw Refusal.running }
         try await self.change(keys, by: .name, in: name, bucket: bucket)
     }
 
-    /// Starts a run; it counts the source's keys first unless `total` has their number.
+    /// Starts a run.
+    ///
+    /// The run first counts the source's keys, unless `total` gives their number.
     ///
     /// - Throws: ``Refusal``, or a `ClusterError`.
     package func start(_ run: ImportRun, into name: BucketName, total: KeyCount? = nil) async throws -> JobRecord {
@@ -95,7 +98,7 @@ package struct ImportRegistry: Sendable {
         var run = run
         if run.mode == .abandon || upstream.state != .open { run.phase = .closing }
         if run.mode == .copy {
-            let known = try await self.origins(in: name, bucket: bucket, after: nil, limit: 1)
+            let known = try await self.importStates(in: name, bucket: bucket, after: nil, limit: 1)
             run.isFirst = known.keys.isEmpty && known.next == nil
         }
         var definition = JobDefinition(.import, keys)
@@ -116,25 +119,26 @@ package struct ImportRegistry: Sendable {
         }.get()
     }
 
-    /// A page of the keys that have an origin, in order.
-    func origins(
+    /// A page of the keys that have an import state, in order.
+    func importStates(
         in name: BucketName,
         bucket: BucketRecord,
         after position: [UInt8]?,
         limit: Int
-    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, state: ListedOrigin?)], next: [UInt8]?) {
+    ) async throws(ClusterError) -> (keys: [(key: ObjectKey, state: ListedImportState?)], next: [UInt8]?) {
         let listing = self.jobs.operations.lister.listing(of: bucket, name: name) {
-            ListedOrigin(of: $0)?.encoded
+            ListedImportState(of: $0)?.encoded
         }
         do throws(ClusterError) {
-            let page = try await listing.entries(.origins(bucket.id), after: position, limit: limit)
-            var keys: [(key: ObjectKey, state: ListedOrigin?)] = []
+            let page = try await listing.entries(.importStates(bucket.id), after: position, limit: limit)
+            var keys: [(key: ObjectKey, state: ListedImportState?)] = []
             for case .row(.object(_, let key), let body) in page.entries {
-                keys.append((key, try? ListedOrigin(decoding: body)))
+                keys.append((key, try? ListedImportState(decoding: body)))
             }
             return (keys, page.next)
         } catch {
-            // A damaged key has no state; the job reports it, and goes on behind it.
+            // A key whose record is damaged is returned without a state; the job reports that key, and continues after
+            // it.
             guard let record = error.undecodable, record.endsListing, case .object(_, let key) = record.key else {
                 throw error
             }
@@ -142,17 +146,18 @@ package struct ImportRegistry: Sendable {
         }
     }
 
-    /// Does one step of the end of a move; all steps may be repeated (rule UP-7).
+    /// Executes one step of closing an import; every step can safely be repeated (rule UP-7).
     ///
-    /// - Returns: the position of the next step; nil once the move is finished.
-    /// - Throws: `snapshotUnavailable` while the move waits for all nodes.
+    /// - Returns: the position of the next step; nil once the import is finished.
+    /// - Throws: `snapshotUnavailable` while the import waits for all nodes.
     func close(
         _ upstream: Upstream,
         of target: BucketReference,
         after position: [UInt8]?
     ) async throws(ClusterError) -> [UInt8]? {
         let name = target.name
-        // Each call also repeats the fence, which a runner before this one may have missed.
+        // Moves the import from one state to the next. Each call also fences the nodes again, since an earlier runner
+        // may have stopped before its fence.
         func advance(from old: Upstream.State, to new: Upstream.State) async throws(ClusterError) {
             var before = upstream
             var after = upstream
@@ -172,13 +177,13 @@ package struct ImportRegistry: Sendable {
             try await advance(from: .closed, to: .clearing)
         }
         let bucket = try await self.metadata.writableBucket(target)
-        guard !bucket.settings.isMovingIn else { throw ClusterError(.bucketNotFound) }
+        guard !bucket.settings.isImporting else { throw ClusterError(.bucketNotFound) }
         let next = try await self.forgetDeletions(in: name, bucket: bucket, after: position)
         if next == nil { try await advance(from: .clearing, to: .finished) }
         return next
     }
 
-    /// Fences all nodes, since any of them may still be importing a key that a client has deleted.
+    /// Fences all nodes, so that no node can still commit the import of a key that a client has deleted.
     private func seal(_ target: BucketReference) async throws(ClusterError) {
         let closed = try await self.metadata.writableBucket(target)
         let barrier = try SnapshotBarrier(of: closed, name: target.name, registry: self.buckets)
@@ -191,13 +196,14 @@ package struct ImportRegistry: Sendable {
         try await barrier.sealEarlierGenerations()
     }
 
-    /// Turns the empty records of one page into tombstones, and returns the position behind it.
+    /// Removes the records that only remember a client's deletion, for one page of keys, and returns the position of
+    /// the next page.
     private func forgetDeletions(
         in name: BucketName,
         bucket: BucketRecord,
         after position: [UInt8]?
     ) async throws(ClusterError) -> [UInt8]? {
-        let page = try await self.origins(
+        let page = try await self.importStates(
             in: name,
             bucket: bucket,
             after: position,
@@ -214,14 +220,14 @@ package struct ImportRegistry: Sendable {
 
     private func change(
         _ keys: [ObjectKey],
-        by change: OriginChange,
+        by change: ImportStateChange,
         in name: BucketName,
         bucket: BucketRecord
     ) async throws(ClusterError) {
         let outcomes = await self.metadata.inBatches(keys) { key in
             await outcome { () throws(ClusterError) in
                 let target = ObjectLocation(name: ObjectName(name, key), bucket: bucket)
-                try await self.metadata.changeOrigin(of: target, by: change)
+                try await self.metadata.changeImportState(of: target, by: change)
             }
         }
         guard outcomes.count == keys.count else { throw ClusterError(.cancelled) }
@@ -230,7 +236,7 @@ package struct ImportRegistry: Sendable {
 }
 
 extension MetadataClient {
-    /// The source of a move, with the key that its remote has now.
+    /// Connects to the source of an import, with the access key that its remote has now.
     ///
     /// - Throws: `RemoteError`, or a `ClusterError`.
     func source(
@@ -242,12 +248,12 @@ extension MetadataClient {
         return try connector.store(upstream.bucket, at: try await self.remote(upstream.remote), for: target)
     }
 
-    func changeOrigin(of target: ObjectLocation, by change: OriginChange) async throws(ClusterError) {
+    func changeImportState(of target: ObjectLocation, by change: ImportStateChange) async throws(ClusterError) {
         if change == .name {
-            guard try await self.record(target).origin == nil else { return }
+            guard try await self.record(target).importState == nil else { return }
             try self.checkRoom(in: target.key.partition)
         }
-        try await self.change(target, WriteTerms(ignoresFreeze: true, keepsOrigin: true)) { bucket in
+        try await self.change(target, WriteTerms(ignoresFreeze: true, keepsImportState: true)) { bucket in
             if change == .name { try bucket.checkAcceptsImports() }
             return change
         }

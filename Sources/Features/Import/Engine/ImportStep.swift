@@ -8,21 +8,21 @@ import Register
 import Runtime
 package import StoreModel
 
-/// One step of an import between two checkpoints: one page of its present phase.
+/// Executes one page of the current phase of an import's run, and then stores a checkpoint.
 ///
-///     count ─► listed keys ─► keys that only we know ─► omitted keys ─► lost content
+///     count ─► listed keys ─► keys that the source did not list ─► omitted keys ─► lost content
 ///                                                                      ─► close, for a finish
 ///
 /// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take minutes, and it
 /// waits for a source that is down. Source: docs/protocol/imports.md, "A run".
 struct ImportStep: Sendable {
-    /// Pages of the source that are searched for the keys of one own page.
+    /// The most pages of the source's list that are searched for the keys in one page of this cluster's list.
     private static let searchedPagesMax = 4
 
     private enum Ending: Sendable {
         case worked(Result<JobRecord, any Error>)
         case cancelled
-        /// Another node runs the job by now, or this node stops.
+        /// Another node has taken over the job, or this node is stopping.
         case abandoned
     }
 
@@ -47,7 +47,7 @@ struct ImportStep: Sendable {
     var name: BucketName { self.job.definition.source.bucket }
     var registry: JobRegistry { self.imports.jobs }
 
-    /// Does the step, and stores the job's record.
+    /// Executes the step, and stores the job's record.
     func advance() async throws(ClusterError) {
         let ending = await withTaskGroup(of: Ending.self) { group in
             guard !self.mustStop(self.job) else { return Ending.cancelled }
@@ -74,12 +74,14 @@ struct ImportStep: Sendable {
         }
     }
 
-    /// A move that is being closed cannot open again, so its job ignores a cancellation.
+    /// Whether the job has to stop.
+    ///
+    /// A job that is closing its import ignores a cancellation, because the import cannot be opened again.
     private func mustStop(_ job: JobRecord) -> Bool {
         job.isCancelling && self.run.phase != .closing
     }
 
-    /// Keeps the job on this node, and shows the progress of the page.
+    /// Renews the job's heartbeat and progress until the step ends, so that no other node takes the job over.
     private func sendHeartbeats() async -> Ending {
         while true {
             await self.metadata.environment.time.sleep(for: self.registry.settings.interval)
@@ -87,7 +89,8 @@ struct ImportStep: Sendable {
             var job = self.job
             job.run?.ofPage = self.tally.ofPage
             if job.run?.ofPage != KeyCount() { job.run?.endWaiting() }
-            // A lost heartbeat must not end a long download; a second runner would do no harm.
+            // A failed heartbeat does not end a long download: even if a second node then runs the job, no data is
+            // harmed.
             let result = await outcome { () throws(ClusterError) in
                 try await self.registry.update(job)
             }
@@ -97,29 +100,29 @@ struct ImportStep: Sendable {
         }
     }
 
-    /// The job after a step that has failed: it waits for the source, or ends.
+    /// Returns the job's record after a failed step: the job either waits for the source, or ends.
     ///
-    /// - Throws: an error of the cluster after which the step is simply repeated.
+    /// - Throws: an error of the cluster, after which the step is repeated.
     private func job(after error: any Error) throws(ClusterError) -> JobRecord {
         if let error = error as? ClusterError, error.code != .bucketNotFound { throw error }
         let problem = JobProblem(ofImport: error)
         let now = self.metadata.ballots.now()
         var since = self.run.waitingSince ?? now
         if self.tally.ofPage.keys > 0 {
-            // The time in which the source has worked is no part of an outage.
+            // The time during which the source has worked does not count towards the limit of an outage.
             let worked = now.microseconds.elapsed(since: self.began.microseconds)
             since = min(now, HybridTime(microseconds: since.microseconds &+ worked))
         }
         let waited = Duration.microseconds(now.microseconds.elapsed(since: since.microseconds))
         let waits = problem == .sourceUnavailable && waited < self.imports.settings.sourceOutageMax
-        // The page is repeated after the wait, so its keys must not count yet.
+        // The page is repeated after the wait, so the keys that it has processed are not counted yet.
         var job = waits ? self.job : self.tally.job
         job.run?.sourceError = (error as? RemoteError)?.description ?? ""
         if waits { job.run?.waitingSince = since } else { job.end(as: .failed, failure: problem) }
         return job
     }
 
-    /// - Returns: the job after its next page.
+    /// Processes the next page, and returns the job's record after that page.
     private func work() async throws -> JobRecord {
         let bucket = try await self.metadata.writableBucket(self.name)
         guard bucket.id == self.job.targetBucket, let upstream = bucket.settings.upstream else {
@@ -141,7 +144,7 @@ struct ImportStep: Sendable {
         case .unlistedKeys: return try await self.visitUnlistedKeys(page)
         case .omittedKeys: return try await self.visitOmittedKeys(page)
         case .lostContent: return try await self.visitLostContent(page)
-        case .closing: preconditionFailure("The end of a move needs no source.")
+        case .closing: preconditionFailure("The end of an import needs no source.")
         }
     }
 
@@ -173,23 +176,24 @@ struct ImportStep: Sendable {
         return job
     }
 
-    /// Visits the keys that an administrator has named, and those that may have vanished.
+    /// Imports the keys that an administrator has named, and checks the imported keys that may have vanished from the
+    /// source.
     private func visitUnlistedKeys(_ page: ImportPage) async throws -> JobRecord {
-        let own = try await self.imports.origins(
+        let own = try await self.imports.importStates(
             in: self.name,
             bucket: page.bucket,
             after: self.job.position,
             limit: self.registry.settings.pageEntries
         )
-        var unlisted = own.keys.filter { $0.state?.origin != .local }
-        // The list only saves requests: each key that it lacks gets its own (rule UP-9).
+        var unlisted = own.keys.filter { $0.state?.importState != .local }
+        // The source's list only saves requests: each key that the list lacks is requested individually (rule UP-9).
         var query = page.query
         query.after = self.job.position.flatMap { ObjectKey($0) }
         var cursor: [UInt8]?
-        // A named key that has not arrived, although nothing has failed, was not in the first list.
+        // If no key has failed, a named key that has not arrived must have been missing from the source's first list.
         let hasFailures = self.job.progress.failed.keys > 0
-        let overlooked = unlisted.filter { !hasFailures && $0.state?.origin == .untouched }
-        unlisted.removeAll { !hasFailures && $0.state?.origin == .untouched }
+        let overlooked = unlisted.filter { !hasFailures && $0.state?.importState == .untouched }
+        unlisted.removeAll { !hasFailures && $0.state?.importState == .untouched }
         for _ in 0..<Self.searchedPagesMax {
             guard let last = unlisted.last?.key else { break }
             let listed = try await page.source.list(query, from: cursor)
@@ -205,9 +209,10 @@ struct ImportStep: Sendable {
         return own.next == nil ? self.afterVisits(job) : job
     }
 
-    /// Visits the keys that the list of objects has, and that are still missing or different here.
+    /// Imports the keys that the source's list of objects has, and that are still missing or different here.
     ///
-    /// A list of versions can omit whole folders (findings/seaweedfs-version-pages.sh).
+    /// This second list is needed because a list of versions can omit whole folders
+    /// (findings/seaweedfs-version-pages.sh).
     private func visitOmittedKeys(_ page: ImportPage) async throws -> JobRecord {
         var query = page.query
         query.includesVersions = false
@@ -223,7 +228,7 @@ struct ImportStep: Sendable {
                 let isHere = record.current.map {
                     $0.size == wanted?.size && $0.keptTime.map { $0.seconds == wanted?.modified.seconds } != false
                 }
-                return isHere != true && record.effectiveOrigin != .local
+                return isHere != true && record.effectiveImportState != .local
             }
         }
         guard omitted.count == entries.count else { throw ClusterError(.cancelled) }
@@ -237,10 +242,11 @@ struct ImportStep: Sendable {
         return listed.next == nil ? self.afterVisits(job) : job
     }
 
-    /// The job once the keys that are listed or known here have had their turn.
+    /// Returns the job in its next phase, after all listed and all locally known keys have been processed.
     private func afterVisits(_ job: JobRecord) -> JobRecord {
         var job = job
-        // After a failure another run has to follow, and the failed keys would count twice.
+        // If keys have failed, the later phases are skipped: another run has to follow anyway, and those keys would be
+        // counted twice.
         let mayEnd = job.progress.failed.keys == 0 || self.run.acceptsLoss
         let readsObjects = job.definition.includesVersions && mayEnd && self.run.phase != .omittedKeys
         job.run?.phase = readsObjects ? .omittedKeys : .lostContent
@@ -251,14 +257,15 @@ struct ImportStep: Sendable {
     /// Searches a page of the bucket's keys for lost content, unless the cluster has lost none.
     private func visitLostContent(_ page: ImportPage) async throws -> JobRecord {
         guard let redundancy = await self.registry.operations.redundancy.check() else { throw ClusterError(.notReady) }
-        // The search would report content as lost that the scan has yet to find.
+        // While a disk is being scanned the search is skipped, because it would report chunks as lost that the scan has
+        // yet to find.
         guard !redundancy.isScanning else {
             return self.afterSearch(self.tally.job, isComplete: false)
         }
         if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0, !self.imports.settings.refetchesAllContent {
             return self.afterSearch(self.tally.job, isComplete: true)
         }
-        let own = try await self.imports.origins(
+        let own = try await self.imports.importStates(
             in: self.name,
             bucket: page.bucket,
             after: self.job.position,
@@ -271,7 +278,8 @@ struct ImportStep: Sendable {
             }
         }
         try await search(own.keys.map(\.key))
-        // A client may have renamed or copied lost content to a key that the search has passed.
+        // A client may have renamed or copied lost content to a key that the search has already passed, so those keys
+        // are searched, too.
         if own.next == nil, self.tally.job.progress.failed.keys == 0 {
             try await search(self.owners(of: redundancy.deficit.lostManifests))
         }
@@ -301,9 +309,10 @@ struct ImportStep: Sendable {
         return keys.sorted()
     }
 
-    /// Ends a run, or lets a finish close the move.
+    /// Ends the run or, in a finish, lets the job close the import.
     ///
-    /// `isComplete` is false if content may have been lost behind the search, or a disk is being scanned.
+    /// `isComplete` is false if content may have been lost at keys that the search had passed, or if a disk is being
+    /// scanned.
     private func afterSearch(_ job: JobRecord, isComplete: Bool) -> JobRecord {
         var job = job
         job.position = nil
@@ -327,7 +336,7 @@ struct ImportStep: Sendable {
 }
 
 extension Redundancy {
-    /// See `ImportRun.losses`.
+    /// A number that changes whenever the cluster may have lost content; see `ImportRun.losses`.
     fileprivate var losses: UInt64 {
         Idempotency.hash { writer in
             for (node, report) in self.reports.sorted(by: { $0.key < $1.key }) {
@@ -340,7 +349,7 @@ extension Redundancy {
 }
 
 extension RemoteError {
-    /// The error of the source that has caused any error of an import; nil if there is none.
+    /// Extracts the source's error from any error of an import; nil if the source has not caused the error.
     init?(behind error: any Error) {
         guard let cause = ((error as? ClusterError)?.cause ?? error) as? RemoteError else { return nil }
         self = cause
@@ -355,7 +364,7 @@ extension ImportRun {
 }
 
 extension JobProblem {
-    /// The problem behind any error of an import.
+    /// Classifies any error of an import as a problem of its job.
     init(ofImport error: any Error) {
         switch RemoteError(behind: error)?.problem ?? error {
         case let problem as JobProblem: self = problem

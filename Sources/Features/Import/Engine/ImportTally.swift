@@ -5,16 +5,16 @@ import Synchronization
 
 /// What an import has found or done at one key.
 struct KeyResult: Sendable {
-    /// Whether this job has changed the key, also in an earlier try.
+    /// Whether this job has changed the key, in this attempt or in an earlier one.
     var isChanged = false
-    /// Whether that change has deleted what had vanished.
+    /// Whether the job has deleted the key because it has vanished from the source.
     var isDeleted = false
     /// Whether a client has changed the key here.
     var isLocal = false
     var counts = ImportCounts()
-    /// A failure, or else something that the report should name.
+    /// The failure at this key, or else a finding that the report should name.
     private(set) var problem: JobProblem?
-    /// The error behind a failure, for the log.
+    /// The text of the error that has caused a failure, for the log.
     var detail = ""
 
     mutating func note(_ problem: JobProblem) {
@@ -24,7 +24,7 @@ struct KeyResult: Sendable {
 
 /// Adds the results of the keys of one page to the record of their job.
 final class ImportTally: Sendable {
-    /// Keys of each harmless kind that the report names, so that vanished keys find room in it.
+    /// The most keys of each harmless kind that the report names, so that the report keeps room for vanished keys.
     private static let examplesMax = 10
 
     private let logger: Logger
@@ -38,13 +38,13 @@ final class ImportTally: Sendable {
         self.state = Mutex((job, KeyCount()))
     }
 
-    /// The job with all keys that have a result.
+    /// The job's record, including the keys of this page that have a result.
     var job: JobRecord { self.state.withLock { $0.job } }
 
-    /// See `ImportRun.ofPage`.
+    /// The keys and bytes that the current page has processed so far.
     var ofPage: KeyCount { self.state.withLock { $0.ofPage } }
 
-    /// Shows the bytes of a download as progress, until its key has a result.
+    /// Counts the bytes of a running download as progress, until its key has a result.
     func show(bytes: UInt64) { self.state.withLock { $0.ofPage += KeyCount(bytes: bytes) } }
 
     func withdraw(bytes: UInt64) {
@@ -52,7 +52,7 @@ final class ImportTally: Sendable {
     }
 
     func record(_ result: KeyResult, of entry: RemoteKey) {
-        // A store that lists out of order may have listed such a key, which then counts already.
+        // A store that lists out of order may already have listed this key, which must then not be counted again.
         let isUnlisted = entry.versions.isEmpty
         if isUnlisted, !result.isChanged, result.problem == nil {
             return self.state.withLock {

@@ -7,10 +7,10 @@ import ObjectStore
 import Runtime
 import StoreModel
 
-/// Makes one key equal to that of the source, unless a client has changed it here.
+/// Imports one key so that it equals the source's key, unless a client has changed the key here.
 ///
-/// Each attempt reads the key's record, then asks the source, and writes only if the record still has the origin that
-/// was read. So attempts may be repeated, and may run on two nodes at once. Source: docs/protocol/imports.md, "One
+/// Each attempt reads the key's record, then asks the source, and writes only if the record still has the import state
+/// that was read. So attempts may be repeated, and may run on two nodes at once. Source: docs/protocol/imports.md, "One
 /// key".
 struct KeyImporter: KeyVisitor {
     private let page: ImportPage
@@ -18,12 +18,12 @@ struct KeyImporter: KeyVisitor {
     private let entry: RemoteKey
     /// The result of the last attempt.
     var result = KeyResult()
-    /// The origin and the newest version, as they were read or last written.
-    private var origin = KeyOrigin.untouched
+    /// The key's import state, as this importer has last read or written it; the next field has the newest version.
+    private var importState = ImportState.untouched
     private var newest: Version?
-    /// Whether an attempt has failed, perhaps because the list is out of date.
+    /// Whether an earlier attempt has failed, perhaps because the source's list was out of date.
     private var isRetry = false
-    /// The versions at which earlier attempts have failed, once for each attempt.
+    /// The ids of the versions at which earlier attempts have failed, with one entry for each attempt.
     private var failedVersions: [String?] = []
 
     init(of entry: RemoteKey, page: ImportPage) {
@@ -43,7 +43,7 @@ struct KeyImporter: KeyVisitor {
         VersionTransfer(
             source: self.page.source,
             target: self.target,
-            origin: self.origin,
+            importState: self.importState,
             versions: self.versions,
             page: self.page
         )
@@ -54,10 +54,10 @@ struct KeyImporter: KeyVisitor {
         defer { self.isRetry = true }
         if let problem = self.entry.problem { throw problem }
         let record = try await self.metadata.record(self.target)
-        self.origin = record.effectiveOrigin
+        self.importState = record.effectiveImportState
         self.newest = record.newest
         let includesVersions = self.job.definition.includesVersions
-        guard self.origin != .local else {
+        guard self.importState != .local else {
             self.result.isLocal = true
             self.result.note(try await self.problem(ofLocal: record))
             return try await self.countDoubtful(in: record)
@@ -71,9 +71,9 @@ struct KeyImporter: KeyVisitor {
         var history = self.entry.versions
         if includesVersions,
             history.isEmpty || self.isRetry
-                || self.origin != .untouched && history.last.map(self.transfer.mark) != self.newest?.id.low
+                || self.importState != .untouched && history.last.map(self.transfer.mark) != self.newest?.id.low
         {
-            // The page is older than the record, so it must not be the reason for a change.
+            // The key is listed again, because the page was listed before the record was read, and may be out of date.
             history = try await self.listAgain()
         }
         if includesVersions, !history.isEmpty {
@@ -86,7 +86,7 @@ struct KeyImporter: KeyVisitor {
         }
     }
 
-    /// What is missing of a key that a client has changed, and that therefore stays as it is.
+    /// Reports what is missing of a key that a client has changed here, and that the import therefore leaves alone.
     private func problem(ofLocal record: ObjectRecord) async throws(ClusterError) -> JobProblem {
         guard let last = self.entry.versions.last else { return .writtenHere }
         guard self.job.definition.includesVersions else {
@@ -100,7 +100,7 @@ struct KeyImporter: KeyVisitor {
             ? .outdated : .versionsLeftBehind
     }
 
-    /// Counts the doubtful ETags that a key has kept after a client has tagged or locked it.
+    /// Counts the versions with a doubtful ETag that a key still has after a client has changed its tags or its lock.
     private mutating func countDoubtful(in record: ObjectRecord) async throws {
         guard let current = record.current, current.hasOpaqueETag else { return }
         let listed = self.entry.versions.first { self.transfer.mark(of: $0) == current.id.low }
@@ -127,7 +127,7 @@ struct KeyImporter: KeyVisitor {
         if let wanted, try await !self.add(wanted) { try await self.handleAbsence() }
     }
 
-    /// Adds the versions that follow the last imported one, and compares the others.
+    /// Imports the source's versions that are newer than the last imported version, and compares the older versions.
     private mutating func importHistory(_ history: [RemoteVersion], into record: ObjectRecord) async throws {
         let names = try await self.copies(in: record)
         let marks = history.map(self.transfer.mark)
@@ -137,7 +137,7 @@ struct KeyImporter: KeyVisitor {
                 if index <= imported {
                     try await self.compare(listed, with: names[marks[index]], in: record)
                 } else if try await !self.add(listed) {
-                    self.noteMissing()
+                    self.recordMissing()
                 }
             } catch {
                 let problem = JobProblem(ofImport: error)
@@ -151,7 +151,8 @@ struct KeyImporter: KeyVisitor {
         try await self.uncover(history[imported], among: Set(marks))
     }
 
-    /// The names of the key's versions, by their marks.
+    /// Maps the import mark of each of the key's versions, which identifies its version at the source, to that
+    /// version's name here.
     private func copies(in record: ObjectRecord) async throws(ClusterError) -> [UInt64: VersionName] {
         func entry(_ version: Version) -> (UInt64, VersionName) { (version.id.low, version.name) }
         let entries =
@@ -161,7 +162,9 @@ struct KeyImporter: KeyVisitor {
         return Dictionary(entries) { newer, _ in newer }
     }
 
-    /// Whether newer versions go ahead of one that has failed, which can then never follow.
+    /// Whether a version that keeps failing is skipped.
+    ///
+    /// Newer versions are then imported, and the skipped version can never follow.
     private func skips(_ listed: RemoteVersion, after problem: JobProblem) -> Bool {
         switch problem {
         case .needsCustomerKey, .unsupportedMetadata: true
@@ -173,7 +176,7 @@ struct KeyImporter: KeyVisitor {
         }
     }
 
-    /// Compares a version of the source with its copy; `name` is nil if it has none.
+    /// Compares a version of the source with its imported copy; `name` is nil if the version has no copy here.
     private mutating func compare(
         _ listed: RemoteVersion,
         with name: VersionName?,
@@ -187,27 +190,28 @@ struct KeyImporter: KeyVisitor {
             return stored.map { self.count($0, as: nil) } ?? self.result.note(.outOfOrder)
         }
         guard let object = try await self.describe(listed.id, like: stored) else {
-            if stored == nil { self.noteMissing() }
+            if stored == nil { self.recordMissing() }
             return
         }
         if let stored, self.isCopy(stored, of: object) {
             return try await self.update(stored, to: object)
         }
-        // The source has replaced the version under its id, as it does with the null version.
+        // The source has replaced the content under the same version id, as S3 does with the null version.
         guard let stored, stored.id == self.newest?.id else { return self.result.note(.outOfOrder) }
         _ = try await self.add(listed)
     }
 
-    /// Removes the versions above the source's newest one, which the source has lost.
+    /// Removes the imported versions that are newer than the source's newest version, because the source has deleted
+    /// them.
     private mutating func uncover(_ last: RemoteVersion, among listed: Set<UInt64>) async throws {
-        // The key's own answer has to confirm the list (rule UP-9).
+        // Before anything is removed, a direct request for the key has to confirm what the list says (rule UP-9).
         let current = try await self.describe(nil, like: nil)
         guard current?.versionID == (last.isMarker ? nil : last.id) else {
             throw JobProblem.sourceChanged
         }
         while let newest = self.newest, newest.id.low != self.transfer.mark(of: last) {
             guard !listed.contains(newest.id.low) else { throw JobProblem.outOfOrder }
-            // A delete marker has no content that could be lost.
+            // A delete marker is always removed, because it has no content that could be lost.
             guard newest.isMarker || self.run.deletesVanished else {
                 return self.result.note(.vanished)
             }
@@ -216,10 +220,10 @@ struct KeyImporter: KeyVisitor {
         }
     }
 
-    /// Acts on the source's answer that the key has no object.
+    /// Handles a key for which the source has answered that it has no object.
     private mutating func handleAbsence() async throws {
         guard self.newest?.isMarker == false else {
-            if self.origin == .untouched || !self.entry.versions.isEmpty { self.noteMissing() }
+            if self.importState == .untouched || !self.entry.versions.isEmpty { self.recordMissing() }
             return
         }
         guard self.run.deletesVanished else { return self.result.note(.vanished) }
@@ -233,8 +237,10 @@ struct KeyImporter: KeyVisitor {
         self.result.isDeleted = true
     }
 
-    /// While the source has writers, a listed version may simply have been deleted since.
-    private mutating func noteMissing() {
+    /// Records a listed version that the source does not return.
+    ///
+    /// While the source has writers, that version may have been deleted since the list.
+    private mutating func recordMissing() {
         self.result.note(self.run.mode == .copy || self.entry.versions.isEmpty ? .notAtSource : .listedButMissing)
     }
 
@@ -246,6 +252,8 @@ struct KeyImporter: KeyVisitor {
         try await self.change(.update(stored.name, tags: wanted.tags, lock: wanted.lock))
     }
 
+    /// Imports one version.
+    ///
     /// - Returns: false if the source does not have the version.
     private mutating func add(_ listed: RemoteVersion) async throws -> Bool {
         guard self.run.mode != .check else {
@@ -259,14 +267,15 @@ struct KeyImporter: KeyVisitor {
 
     private mutating func change(_ step: ImportChange.Step) async throws {
         guard self.run.mode != .check else { throw JobProblem.differs }
-        var change = ImportChange(step, after: self.origin)
-        // A GOVERNANCE retention follows the source, but no lock yields to a deletion.
+        var change = ImportChange(step, after: self.importState)
+        // The import may change a GOVERNANCE retention to match the source, but it never deletes a locked version.
         change.authority = await self.metadata.lockAuthority(
             in: self.target.bucket,
             bypassingGovernance: step != .removeNewest
         )
         let outcome = try await self.metadata.makingRoom(at: self.target) { () throws(ClusterError) in
-            try await self.archive.change(self.target, WriteTerms(keepsOrigin: true)) { bucket throws(ClusterError) in
+            try await self.archive.change(self.target, WriteTerms(keepsImportState: true)) {
+                bucket throws(ClusterError) in
                 try bucket.checkAcceptsImports()
                 return change
             }
@@ -280,12 +289,12 @@ struct KeyImporter: KeyVisitor {
         guard case .done(let newest) = outcome else {
             throw ClusterError(outcome.refusal ?? .preconditionFailed)
         }
-        self.origin = self.origin.next
+        self.importState = self.importState.next
         self.newest = newest
         self.result.isChanged = true
     }
 
-    /// Counts a version by what it says itself, so that a repeated page gives the same numbers.
+    /// Counts a version by its stored attributes, so that a repeated page gives the same numbers.
     private mutating func count(_ stored: Version, as object: RemoteObject?) {
         if stored.id.time >= self.job.created, self.run.mode != .check {
             self.result.isChanged = true
@@ -311,11 +320,12 @@ struct KeyImporter: KeyVisitor {
         }
     }
 
-    /// The versions that the source lists now; the page's if the source only lists them there.
+    /// Lists the key's versions at the source again; if that list omits the key, it returns the versions from the
+    /// original page.
     private func listAgain() async throws -> [RemoteVersion] {
         let found = try await self.page.versions(of: self.key, about: self.entry.versions.count)
-        // A store that lists folders first may have the key on a later page. The old list then has to do, unless its
-        // delete marker could replace a newer null version.
+        // A store that lists folders first may return the key only on a later page. The original page is used then,
+        // unless its delete marker could replace a newer null version.
         let hasNullMarker = self.entry.versions.contains {
             $0.isMarker && $0.id == RemoteVersion.nullID
         }

@@ -5,27 +5,29 @@ import PeerProtocol
 import Runtime
 import StoreModel
 
-/// One page of a list during a live move: our keys, and those of the source that we do not hide.
+/// Builds one page of a list during a live import, from this cluster's keys and the source's keys that were not changed
+/// here.
 ///
-/// Each round merges a page of both stores up to where the earlier one ends. One scan reports both the objects and the
-/// deletions, so each key has a state that was true during the request. A common prefix with deletions below it is
-/// searched for a key that is left.
+/// Each round merges one page of each store, up to where the shorter page ends. One scan reports both the objects and
+/// the deletions here, so each listed key has a state that was true during the request. A common prefix below which
+/// clients have deleted keys is searched for a remaining key.
 ///
 /// Source: docs/protocol/imports.md, rule UP-6.
 struct MergedListing {
     /// A key with its version, or a common prefix.
     typealias Entry = (name: [UInt8], version: Version?)
 
-    /// Rounds after which a page that has an entry ends before it is full, and a search gives up.
+    /// After this many rounds a page that has at least one entry is returned although it is not full, and a search
+    /// gives up.
     private static let roundsMax = 32
-    /// The time after which a search gives up, and even an empty page ends.
+    /// After this time a search gives up, and a page is returned even if it is empty.
     private static let timeMax = Duration.seconds(10)
 
-    /// What a round knows of a name.
+    /// What one round of merging has found out about a key or a common prefix.
     private enum Finding {
         case object(Version)
         case folder
-        /// A common prefix whose keys may all be deleted.
+        /// A common prefix of the source whose keys may all have been deleted here.
         case doubtfulFolder
         case deleted
     }
@@ -46,8 +48,11 @@ struct MergedListing {
 
     private var metadata: MetadataClient { self.lister.metadata }
 
+    /// Builds the page.
+    ///
     /// - Returns: the entries, and the name after which the next page begins; nil at the end.
-    /// - Throws: `needsUpstream` if the source fails, since sync tools delete what a list lacks.
+    /// - Throws: `needsUpstream` if the source fails. A partial list is never returned, since sync tools delete what a
+    ///   list lacks.
     mutating func page(
         _ request: ListRequest,
         isSearch: Bool = false
@@ -80,11 +85,12 @@ struct MergedListing {
             rest.after = horizon
             rest.limit = Limit.listEntries
         } while entries.count < request.limit && !isLate
-        // Clients continue after the last entry, too, if there is one.
+        // The next page begins after the last entry if there is one, which is also where clients continue on their own.
         return (entries, entries.last?.name ?? rest.after)
     }
 
-    /// Searches a common prefix; one that begins with too many deleted keys counts as not empty.
+    /// Searches a common prefix for a key that is not deleted; a prefix that begins with too many deleted keys counts
+    /// as having one.
     private mutating func mayHaveKey(below group: [UInt8], in request: ListRequest) async throws(ClusterError) -> Bool {
         let found = try await self.page(
             ListRequest(bucket: request.bucket, prefix: group, after: request.after, limit: 1),
@@ -93,11 +99,13 @@ struct MergedListing {
         return !found.entries.isEmpty || found.next != nil
     }
 
-    /// The names of both stores in order, up to the horizon; that is nil at the end of both.
+    /// Merges the names of both stores in order, up to the position that both pages cover; that position is nil at the
+    /// end of both lists.
     private mutating func round(
         _ request: ListRequest
     ) async throws(ClusterError) -> (findings: [(key: [UInt8], value: Finding)], horizon: [UInt8]?) {
-        // Stores disagree on whether a list that begins inside a common prefix has that one.
+        // Stores disagree on whether a list that begins inside a common prefix includes that prefix, so the prefix is
+        // handled here.
         if let group = request.after.flatMap(request.group), group != request.after {
             return ([(group, .doubtfulFolder)], group)
         }
@@ -105,9 +113,9 @@ struct MergedListing {
         let theirs = try await self.sourcePage(request)
         await self.metadata.environment.failpoint(.readThrough)
         let ours = try await self.lister.listing(of: self.bucket, name: request.bucket) {
-            $0.listedDuringMove
+            $0.listedDuringImport
         }.entries(
-            .touched(self.bucket.id, prefix: request.prefix, delimiter: request.delimiter),
+            .overridingUpstream(self.bucket.id, prefix: request.prefix, delimiter: request.delimiter),
             after: request.after,
             limit: request.limit
         )
@@ -118,7 +126,7 @@ struct MergedListing {
         try await self.overlay(ours.entries, on: &findings, of: request)
         var ourEnd = ours.next
         if let group = ourEnd.flatMap(request.group), group != ourEnd {
-            // Our page has run out of time inside a common prefix.
+            // The list of this cluster has timed out inside a common prefix, so that prefix still has to be searched.
             findings[group] = .doubtfulFolder
             ourEnd = group
         }
@@ -143,7 +151,7 @@ struct MergedListing {
         return try await self.link.ask { [source] in try await source.entries(of: request) }
     }
 
-    /// Replaces what the source says about the keys and common prefixes that are touched here.
+    /// Overrides the source's entries for the keys and common prefixes that clients or the import have changed here.
     private func overlay(
         _ entries: [Listing.Entry],
         on findings: inout [[UInt8]: Finding],
@@ -156,7 +164,7 @@ struct MergedListing {
             if case .commonPrefix(let group) = $0 { group } else { nil }
         }
         guard !groups.isEmpty else { return }
-        // An ordinary list shows which of them have an object here, and spares their search.
+        // An ordinary list shows which of these prefixes have an object here; those prefixes need no search.
         let stored = try await self.lister.storedPage(request, of: self.bucket)
         let end = stored.next.map { request.group(of: $0) ?? $0 }
         for group in groups where findings[group] != nil || end.map(group.lexicographicallyPrecedes) == false {

@@ -8,26 +8,28 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// Lets the source of a live move answer for the keys that are still untouched here.
+/// Reads a key from the source of a live import, as long as neither the import nor a client has written the key here
+/// (it is untouched).
 ///
 /// Problem: clients use a bucket before its objects have arrived, and must not notice that. Idea: the source has no
-/// writers, and a key never becomes untouched again while the move is open. So a request that depends on a key's past
+/// writers, and a key never becomes untouched again while the import is open. So a request that depends on a key's past
 /// first imports the key, or learns that the source lacks it, and is then an ordinary request. Lists are merged
 /// (``MergedListing``).
 ///
-/// Invariant: the source answers only for a key that was untouched while the move was open, at some instant during the
-/// request. Only its own "no such key" makes that key absent.
+/// Invariant: the source answers only for a key that was untouched while the import was open, at some instant during
+/// the request. Such a key is absent only if the source answers "no such key".
 ///
-/// Source: docs/protocol/imports.md, "Live moves".
+/// Source: docs/protocol/imports.md, "Live imports".
 package final class ReadThrough: UpstreamSource {
-    /// How long a read waits for the import of a short object, before it reads the source instead.
+    /// How long a read waits for a small object to be imported, before it reads the object from the source instead.
     private static let readPatience = Duration.seconds(5)
-    /// How long a copy waits for its source; the gateway keeps its client waiting meanwhile.
+    /// How long a copy waits for its source object to be imported; the gateway keeps the client's connection alive
+    /// meanwhile.
     private static let copyPatience = Duration.seconds(15 * 60)
 
-    /// Who answers for a key.
+    /// Whether this cluster or the source has the current state of a key.
     enum Lookup {
-        /// The key's record does, from now on.
+        /// The key's record in this cluster is authoritative, and stays so.
         case here
         case nowhere
         case atSource(SourceObject)
@@ -36,9 +38,9 @@ package final class ReadThrough: UpstreamSource {
     let versions: VersionWriter
     private let connector: (any RemoteConnector)?
     private let logger: Logger
-    /// By the names of their remotes.
+    /// The links to the sources, by the names of their remotes.
     private let links = Mutex(BoundedCache<String, UpstreamLink>(countMax: 100))
-    /// A new key of a remote takes effect when these have expired.
+    /// The cached clients of the sources; a changed access key of a remote takes effect when its entry expires.
     private let sources = Mutex(BoundedCache<BucketID, any RemoteStore>(countMax: 1_000, ageMax: .seconds(1)))
 
     package init(versions: VersionWriter, connector: (any RemoteConnector)?, logger: Logger) {
@@ -53,14 +55,15 @@ package final class ReadThrough: UpstreamSource {
 
     package func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> (any ObjectHandle)? {
         guard let object = try await self.object(name, version: version) else { return nil }
-        // Without an ETag of the source only the import can compute one.
+        // If the source sends no ETag, the object is imported first, because only the import can compute an ETag.
         guard object.remote.etag != nil else {
             try await object.bringHere(within: UpstreamLink.timeout)
             return nil
         }
         guard !object.isLong else { return object }
         do throws(ClusterError) { try await object.bringHere(within: Self.readPatience) } catch {
-            // A full disk or quota must not keep clients from reading.
+            // If the import fails here, for example on a full disk or quota, the client still reads the object from the
+            // source.
             guard error.code == .needsUpstream else { return object }
             throw error
         }
@@ -112,11 +115,13 @@ package final class ReadThrough: UpstreamSource {
 
     // MARK: - Asking the source
 
-    /// Reads the record, then the bucket, then the source (rule UP-4); nothing in other buckets.
+    /// Finds out who has the state of a key: it reads the key's record, then the bucket, then the source (rule UP-4).
+    ///
+    /// In a bucket without a live import it reads nothing.
     func lookUp(_ target: ObjectLocation) async throws(ClusterError) -> Lookup {
         guard target.bucket.settings.readsThrough else { return .here }
         await self.metadata.environment.failpoint(.readThrough)
-        guard try await self.metadata.record(target).effectiveOrigin == .untouched,
+        guard try await self.metadata.record(target).effectiveImportState == .untouched,
             try await self.isStillLive(target.bucket, name: target.name.bucket)
         else { return .here }
         let (source, link) = try await self.connect(target.bucket, named: target.name.bucket.name)
@@ -130,11 +135,13 @@ package final class ReadThrough: UpstreamSource {
             return try await source.find(key)
         }
         guard let remote else { return .nowhere }
-        let transfer = VersionTransfer(source: source, target: target, origin: .untouched, versions: self.versions)
+        let transfer = VersionTransfer(source: source, target: target, importState: .untouched, versions: self.versions)
         return .atSource(await SourceObject(remote, transfer: transfer, link: link))
     }
 
-    /// Whether the move is still open, so that rows which were read before have all its deletions.
+    /// Whether the live import is still open.
+    ///
+    /// If so, the rows that were read earlier still had all deletions by clients.
     func isStillLive(_ bucket: BucketRecord, name: BucketReference) async throws(ClusterError) -> Bool {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.missTrustsOldBucket) { return true }
@@ -143,7 +150,7 @@ package final class ReadThrough: UpstreamSource {
         return now.id == bucket.id && now.settings.readsThrough
     }
 
-    /// The source of a bucket's move, and the link through which it is to be asked.
+    /// Returns the source of a bucket's import, and the link that limits the requests to that source.
     func connect(
         _ bucket: BucketRecord,
         named name: BucketName
@@ -173,7 +180,9 @@ package final class ReadThrough: UpstreamSource {
         } catch { throw link.failure(error) }
     }
 
-    /// - Returns: nil if the key's record answers.
+    /// Opens an object that only the source has.
+    ///
+    /// - Returns: nil if the key's record in this cluster is authoritative.
     private func object(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject? {
         let bucket =
             if let cached = self.metadata.freshCachedBucket(of: name.bucket), cached.settings.readsThrough {

@@ -9,7 +9,7 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// An object that only the source of a live move has: it is read from there, or imported.
+/// An object that only the source of a live import has; it can be read from the source, or be imported.
 final class SourceObject: ObjectHandle {
     let remote: RemoteObject
     let summary: ObjectSummary
@@ -19,7 +19,8 @@ final class SourceObject: ObjectHandle {
     init(_ remote: RemoteObject, transfer: VersionTransfer, link: UpstreamLink) async {
         var version = Version(describing: remote, in: transfer.target.bucket)
         if remote.encryption != nil, let key = try? await transfer.newKey(for: remote) {
-            // This key encrypts nothing; responses name its kind, as they will after the import.
+            // This key encrypts nothing. It only lets responses name the kind of encryption that the object will have
+            // after its import.
             version.encryption = VersionEncryption(key.wrapped)
         }
         self.remote = remote
@@ -32,9 +33,10 @@ final class SourceObject: ObjectHandle {
     fileprivate var target: ObjectLocation { self.transfer.target }
     fileprivate var metadata: MetadataClient { self.transfer.versions.metadata }
 
-    /// Returns once the key's record answers: after this import, another one, or a client's write.
+    /// Imports the object, and returns once the key's record here is authoritative, also if another import or a client
+    /// has written it.
     ///
-    /// - Throws: `busy` if the import goes on after `patience`; `needsUpstream`; as a put does.
+    /// - Throws: `busy` if the import still runs after `patience`; `needsUpstream`; the errors of a put.
     func bringHere(within patience: Duration, for copy: CopyProgress? = nil) async throws(ClusterError) {
         do throws(ClusterError) {
             try await self.link.awaitImport(
@@ -48,17 +50,18 @@ final class SourceObject: ObjectHandle {
         } catch {
             try copy?.check()
             if (try? await self.isUntouched()) == false { return }
-            // Whatever becomes of the import, the client's own request has had no effect.
+            // An unknown outcome concerns only the import: the client's own request has had no effect, so it can be
+            // retried.
             throw [.outcomeUnknown, .cancelled].contains(error.code) ? ClusterError(.busy, cause: error) : error
         }
     }
 
     private func isUntouched() async throws(ClusterError) -> Bool {
-        try await self.metadata.record(self.target).effectiveOrigin == .untouched
+        try await self.metadata.record(self.target).effectiveImportState == .untouched
     }
 
     private func runImport() async throws {
-        // A long import may have waited long for its turn.
+        // A large object may have waited long in the queue, so the key is checked again before the download.
         if self.isLong, try await !self.isUntouched() { return }
         let listed = try await self.transfer.source.entry(of: self.target.name.key) ?? self.remote
         let wanted = RemoteVersion(id: nil, size: self.remote.size, modified: listed.modified)
@@ -73,7 +76,7 @@ final class SourceObject: ObjectHandle {
         return SourceStream(range, of: self)
     }
 
-    /// The parts have their sizes, but no ETags: no response about an object shows those.
+    /// Returns the sizes of the object's parts, without their ETags, which no response about an object shows.
     func parts() async throws(ClusterError) -> PartList? {
         let key = self.target.key
         var known: [UInt64]? {
@@ -99,7 +102,7 @@ final class SourceObject: ObjectHandle {
     }
 }
 
-/// Passes a range of the source's object on; it fails unless all of it arrives.
+/// Streams a range of the source's object to a client; the stream fails unless the whole range arrives.
 private actor SourceStream: BodyReader {
     private let range: Range<UInt64>
     private let object: SourceObject
@@ -125,17 +128,19 @@ private actor SourceStream: BodyReader {
             of: object.transfer
         )
         self.open = (body, try UpstreamLink.Place(for: .stream, at: object.link))
-        // Later runs then import the key even if no list has it. A full disk prevents no read.
-        try? await object.metadata.changeOrigin(of: object.target, by: .name)
+        // The key is recorded, so that later runs import it even if no list has it. If that fails on a full disk, the
+        // read goes on.
+        try? await object.metadata.changeImportState(of: object.target, by: .name)
         return try await object.link.ask { try await body.next() }
     }
 }
 
 extension Version {
-    /// What clients see of an object of the source; it has no content, and no unproven checksum.
+    /// Describes an object of the source as clients see it here: without content, and without a checksum that is not
+    /// verified.
     init(describing object: RemoteObject, in bucket: BucketRecord) {
         var attributes = object.attributes
-        attributes.access = AccessList(owner: bucket.settings.access.owner)
+        attributes.access = ACL(owner: bucket.settings.access.owner)
         self.init(
             id: .unstored,
             etag: object.etag ?? "",

@@ -7,25 +7,28 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Bounds what the clients of one node ask of one other store, so that it holds up nothing else.
+/// Limits the requests that the clients of one node cause at one source, so that a slow source delays nothing else.
 ///
 /// Source: docs/protocol/imports.md, "Bounds on the source".
 final class UpstreamLink: Sendable {
-    /// How long a client waits for the store; SDKs give up after 30 or 60 seconds.
+    /// How long a client's request waits for the source; SDKs give up after 30 or 60 seconds.
     static let timeout = Duration.seconds(20)
-    /// Questions in flight, and as many streams.
+    /// The most concurrent metadata requests to the source, and also the most concurrent downloads from it.
     private static let placesMax = 384
-    /// Imports of up to one chunk that run or wait, and as many longer ones.
+    /// The most running or waiting imports of objects up to one chunk, and also the most such imports of larger
+    /// objects.
     private static let importsMax = 128
 
-    /// Counts as one question or stream for as long as it is referenced.
+    /// A slot for one metadata request or download; the slot is taken for as long as this object is referenced.
     final class Place: Sendable {
         enum Kind { case question, stream }
 
         private let link: UpstreamLink
         private let kind: Kind
 
-        /// - Throws: `busy`.
+        /// Takes a slot.
+        ///
+        /// - Throws: `busy` if all slots are taken.
         init(for kind: Kind, at link: UpstreamLink) throws(ClusterError) {
             try link.state.withLock { state throws(ClusterError) in
                 guard state.places[kind, default: 0] < UpstreamLink.placesMax else { throw UpstreamLink.overload }
@@ -38,7 +41,7 @@ final class UpstreamLink: Sendable {
         deinit { self.link.state.withLock { $0.places[self.kind, default: 0] -= 1 } }
     }
 
-    /// What is fetched of a key in the background, once for all requests that wait for it.
+    /// What a background task fetches for a key; one task serves all requests that wait for the same thing.
     enum Subject: Hashable {
         case content(RegisterKey)
         case partSizes(RegisterKey)
@@ -58,7 +61,8 @@ final class UpstreamLink: Sendable {
 
     private static let overload = ClusterError(.busy, "too many requests wait for the other store")
 
-    /// The part sizes of objects that clients read part by part; each size has cost a request.
+    /// Caches the part sizes of objects that clients read part by part, because each size costs one request to the
+    /// source.
     let partSizes = Mutex(BoundedCache<RegisterKey, (object: RemoteObject, sizes: [UInt64])>(countMax: 64))
     private let remote: String
     private let environment: Environment
@@ -75,9 +79,9 @@ final class UpstreamLink: Sendable {
         self.warnings = LogLimiter(environment.time)
     }
 
-    /// Asks the store, and waits at most for ``timeout``.
+    /// Sends a request to the source, and waits for at most ``timeout``.
     ///
-    /// - Throws: `needsUpstream` after any error of the store; `busy`.
+    /// - Throws: `needsUpstream` after any error of the source; `busy`.
     func ask<Value: Sendable>(
         _ question: @escaping @Sendable () async throws -> Value
     ) async throws(ClusterError) -> Value {
@@ -102,10 +106,10 @@ final class UpstreamLink: Sendable {
         return try answer.get()
     }
 
-    /// Runs an import in the background unless it runs already, and waits for its end.
+    /// Starts the import of a key in the background, unless it is already running, and waits for its end.
     ///
-    /// - Throws: its error; `busy` if it takes longer than `patience`, and then it goes on. It also goes on after
-    ///   `cancelled`, when `copy` is stopped.
+    /// - Throws: the error of the import; `busy` if the import takes longer than `patience`; `cancelled` if `copy` is
+    ///   stopped. In the last two cases the import continues.
     func awaitImport(
         of key: Subject,
         isLong: Bool,
@@ -133,7 +137,7 @@ final class UpstreamLink: Sendable {
                 new.result.withLock { $0 = result }
             }
         }
-        // A client that gives up leaves nothing behind, as a waiter of a promise would.
+        // The request polls instead of waiting on a promise, so that a client that gives up leaves no waiter behind.
         let time = self.environment.time
         let start = time.now
         while case let waited = time.now.elapsed(since: start), waited < patience, !Task.isCancelled {
@@ -144,9 +148,10 @@ final class UpstreamLink: Sendable {
         throw ClusterError(.busy, "the object is still being imported")
     }
 
-    /// The error that a client gets: that of the cluster as it is, or else `needsUpstream`.
+    /// Converts an error for the client: an error of the cluster stays as it is, and an error of the source becomes
+    /// `needsUpstream`.
     ///
-    /// The second is counted and logged, since no run may be there to report the outage.
+    /// An error of the source is counted and logged here, because no run may be active to report the outage.
     func failure(_ error: any Error) -> ClusterError {
         let own = error as? ClusterError
         if let own, !(own.cause is RemoteError) { return own }
@@ -155,7 +160,7 @@ final class UpstreamLink: Sendable {
         Counter(label: "upstream_errors_total", dimensions: [("remote", self.remote)]).increment()
         if let suppressed = self.warnings.admit() {
             self.logger.warning(
-                "the source of a live move has failed a client's request",
+                "the source of a live import has failed a client's request",
                 metadata: ["remote": "\(self.remote)", "error": "\(cause)", "suppressed": "\(suppressed)"]
             )
         }

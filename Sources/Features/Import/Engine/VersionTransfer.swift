@@ -7,20 +7,22 @@ import ObjectStore
 import Runtime
 import StoreModel
 
-/// Downloads, verifies and commits one version (rule UP-5).
+/// Downloads one version from the source, verifies it, and commits it (rule UP-5).
 struct VersionTransfer: Sendable {
     let source: any RemoteStore
     let target: ObjectLocation
-    /// The origin that the key had before the source was asked.
-    let origin: KeyOrigin
+    /// The import state that the key had before the source was asked.
+    let importState: ImportState
     let versions: VersionWriter
-    /// Has the limits and the progress of a run; nil if a client waits for the object.
+    /// The page of the run, which has its limits and progress; nil if a client's request has caused the transfer.
     var page: ImportPage?
 
     private var key: ObjectKey { self.target.name.key }
     private var metadata: MetadataClient { self.versions.metadata }
 
-    /// - Returns: nil if the source does not have the version; no object for a delete marker.
+    /// Imports the version.
+    ///
+    /// - Returns: nil if the source does not have the version; a result without an object for a delete marker.
     func run(
         _ listed: RemoteVersion
     ) async throws(ClusterError) -> (outcome: ImportChange.Outcome, object: RemoteObject?)? {
@@ -42,20 +44,20 @@ struct VersionTransfer: Sendable {
                     } else { try await self.download(listed, into: draft) }
             } catch { throw error as? ClusterError ?? ClusterError(.bodyInvalid, cause: error) }
             guard let (version, object) = downloaded else { return nil }
-            // Only lists have milliseconds.
+            // The time from the list is preferred, because only lists have milliseconds.
             let time = listed.modified.seconds == object.modified.seconds ? listed.modified : object.modified
             return (try await self.commit(version, of: listed, at: time, in: draft), object)
         }
     }
 
-    /// Downloads the content of `stored` again, and puts it in the place of its manifest.
+    /// Downloads the content of `stored` again, and replaces the lost manifest by the new one.
     ///
-    /// - Returns: false if the source does not have this content, or the key not this version.
+    /// - Returns: false if the source no longer has this content, or the key no longer has this version.
     func refetch(_ stored: Version, from id: String?) async throws(ClusterError) -> Bool {
         guard let page = self.page, case .manifest(let lost, _, _, _) = stored.content else {
             preconditionFailure("Only a run fetches content again, and only that of a manifest.")
         }
-        // The version counts in the quotas already.
+        // Only the disks need room: the version is already counted in the quotas.
         return try await self.versions.withDraft(at: self.target, admission: .diskOnly, id: stored.id) {
             draft throws(ClusterError) in
             let content: DraftContent?
@@ -70,7 +72,9 @@ struct VersionTransfer: Sendable {
         }
     }
 
-    /// - Returns: nil unless the source's version has the digests that `stored` had on its arrival.
+    /// Downloads the version again.
+    ///
+    /// - Returns: nil unless the downloaded content has the digests that `stored` had when it was imported.
     private func download(
         like stored: Version,
         from id: String?,
@@ -80,7 +84,8 @@ struct VersionTransfer: Sendable {
             remote.object.etag ?? stored.etag == stored.etag, [PartRun](sizes: remote.partSizes) == stored.parts
         else { return nil }
         let parts: @Sendable () async -> PartList? = { await remote.partsAtEnd()?.list }
-        // With a new content key, a rotation that has read the old one would overwrite it.
+        // The version keeps its content key, because a key rotation that has read the old key would overwrite a new
+        // one.
         let key = try stored.encryption.map { try self.metadata.keyring.unwrap($0.key, with: nil) }
         let content = try await draft.store(
             ImportedBody(remote, size: stored.size, of: self),
@@ -97,10 +102,15 @@ struct VersionTransfer: Sendable {
         return content
     }
 
-    /// The first 24 bits of a mark without a version id; they tell an import from a client's write.
+    /// A hash of the key.
+    ///
+    /// It fills the first 24 bits of the mark of an object without a version id, and so tells an imported version from
+    /// a client's write.
     var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
 
-    /// The last 64 bits of the id of a version's copy, by which later runs find it.
+    /// The import mark of a source version: the last 64 bits of the id that its copy gets here.
+    ///
+    /// Later runs find the copy by this mark.
     func mark(of listed: RemoteVersion) -> UInt64 {
         guard let id = listed.id else {
             return self.keyHash << 40 | self.metadata.environment.random.next() >> 24
@@ -113,7 +123,7 @@ struct VersionTransfer: Sendable {
         }
     }
 
-    private var access: AccessList { AccessList(owner: self.target.bucket.settings.access.owner) }
+    private var access: ACL { ACL(owner: self.target.bucket.settings.access.owner) }
 
     private func commit(
         _ version: Version,
@@ -125,8 +135,8 @@ struct VersionTransfer: Sendable {
         version.keep(time, listingMilliseconds: true)
         await self.metadata.environment.failpoint(.job)
         #if INJECTED_BUGS
-        if self.metadata.settings.injects(.importIgnoresOrigin),
-            try await self.metadata.record(self.target).origin == .local
+        if self.metadata.settings.injects(.importIgnoresState),
+            try await self.metadata.record(self.target).importState == .local
         {
             return .done(newest: try await draft.commit(version, if: .none).version)
         }
@@ -134,7 +144,7 @@ struct VersionTransfer: Sendable {
         return try await draft.commit(
             imported: version,
             isNull: listed.id.map { $0 == RemoteVersion.nullID },
-            after: self.origin
+            after: self.importState
         )
     }
 
@@ -144,7 +154,7 @@ struct VersionTransfer: Sendable {
     ) async throws -> (version: Version, object: RemoteObject)? {
         guard let remote = try await self.source.open(self.key, version: listed.id) else { return nil }
         let object = remote.object
-        // The quotas have admitted the listed size.
+        // The object must not be larger than the list has said, because the quotas were checked for the listed size.
         guard object.size <= listed.size else {
             throw RemoteError(.sourceChanged, "it is longer than the list says")
         }
@@ -172,7 +182,7 @@ struct VersionTransfer: Sendable {
         return (version, object)
     }
 
-    /// Throws unless the stored content is that of the source, as far as that can be known.
+    /// Throws if the stored content differs from the source's, as far as the source's ETag and checksum can show that.
     private func verify(_ version: Version, from remote: any RemoteContent, id: String?) async throws {
         let object = remote.object
         let changed = RemoteError(.sourceChanged, "it has changed while it was read")
@@ -181,7 +191,7 @@ struct VersionTransfer: Sendable {
         case .refuted: throw RemoteError(.sourceDamaged, "the content has another checksum")
         case .length: break
         case .doubtful:
-            // Damage on the way does not happen twice in the same manner.
+            // The object is downloaded a second time: damage in transit would not give the same bytes twice.
             guard let second = try await self.source.open(self.key, version: id),
                 second.object.isSameVersion(as: object)
             else { throw changed }
@@ -193,7 +203,8 @@ struct VersionTransfer: Sendable {
         guard again?.isSameVersion(as: object) == true else { throw changed }
     }
 
-    /// An object under a key that this cluster lacks is encrypted with the default key.
+    /// Creates the content key for an object; an object under a key that this cluster lacks is encrypted with the
+    /// default key.
     func newKey(for object: RemoteObject) async throws(ClusterError) -> ContentKey? {
         let keyring = self.metadata.keyring
         do throws(ClusterError) {
@@ -205,19 +216,19 @@ struct VersionTransfer: Sendable {
     }
 }
 
-/// What shows that a version has the content of its source; pure.
+/// The evidence that an imported version has the same content as at its source; pure.
 enum ContentProof: Hashable {
     case md5, checksum
-    /// The source has no digest that could be computed here.
+    /// Only the length was compared, because the source has no digest that can be computed here.
     case length
-    /// The ETag has the form of an MD5, but is another; clients of some stores can choose it.
+    /// The ETag looks like an MD5, but differs from the content's MD5; the clients of some stores can choose an ETag.
     case doubtful
-    /// The ETag proves nothing, and the checksum is wrong.
+    /// The ETag proves nothing, and the source's checksum differs from the content's.
     case refuted
 
     /// `parts` is the number of parts whose sizes are known.
     init(of stored: Version, claimed object: RemoteObject, parts: Int) {
-        // The digests of an object of parts can be computed only with the sizes of those.
+        // The digests of a multipart object can be computed only if the sizes of all its parts are known.
         let isComputable = object.partCount ?? 0 == parts
         if object.etag != nil, !stored.hasOpaqueETag {
             self = .md5
@@ -243,7 +254,8 @@ enum ContentProof: Hashable {
     }
 }
 
-/// Content of the source that has exactly `size` bytes, and keeps a run's limit of bandwidth.
+/// The body of a download from the source; it must have exactly `size` bytes, and is slowed to the run's bandwidth
+/// limit.
 actor ImportedBody: BodySource {
     private let content: any BodySource
     private let size: UInt64

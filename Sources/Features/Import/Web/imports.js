@@ -1,4 +1,4 @@
-// The page Import: other stores, and the buckets that move in from them.
+// The page Import: other stores, and the buckets that import in from them.
 
 import { call } from "./api.js";
 import {
@@ -109,7 +109,7 @@ const planFacts = (plan) =>
         ],
     ]);
 
-/** Shows the plan while its pages arrive, and starts the move once the user confirms the whole of it. */
+/** Shows the plan while its pages arrive, and starts the import once the user confirms the whole of it. */
 async function confirmPlan(bucket, request) {
     const shown = stack(muted("Asking the other store…"));
     const reading = new AbortController();
@@ -158,7 +158,7 @@ function runAgain(bucket) {
 }
 
 function finish(bucket) {
-    return dialog(`Finish the move of ${bucket}`, [
+    return dialog(`Finish the import of ${bucket}`, [
         notice(
             "warn",
             "Stop the writers of the other store first. This copies the last changes, and no run follows it.",
@@ -196,7 +196,7 @@ function finish(bucket) {
 
 function abandon(bucket) {
     return dialog(
-        `Abandon the move of ${bucket}`,
+        `Abandon the import of ${bucket}`,
         muted("What has arrived stays. The rest can then never be read or imported."),
         {
             action: "Abandon",
@@ -268,7 +268,7 @@ function runState(run) {
     ];
 }
 
-function moveLine({ bucket, source, state, live, run }) {
+function importLine({ bucket, source, state, live, run }) {
     const action = (text, work) => button(text, () => work(bucket), { label: `${text} ${bucket}` });
     const actions = ACTIVE.includes(run?.state)
         ? action("Cancel", () => call("DELETE", `/v1/imports/${encodeURIComponent(bucket)}/run`))
@@ -299,7 +299,7 @@ export async function imports(page) {
             card(
                 "Imports",
                 imports.length
-                    ? table(["Bucket|name", "Source|name wide", "State|fit", "Last run", ""], imports.map(moveLine))
+                    ? table(["Bucket|name", "Source|name wide", "State|fit", "Last run", ""], imports.map(importLine))
                     : muted("An import copies a bucket from another S3 store, and never writes there."),
             ),
         );

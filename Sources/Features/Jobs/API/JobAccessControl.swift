@@ -7,16 +7,16 @@ import S3Protocol
 package import StoreModel
 import Synchronization
 
-/// Gives a job the rights of the single requests that it replaces.
+/// Authorizes each key of a job as if the job's sender had sent a single request for that key.
 ///
-/// Source: docs/reference/jobs.md, "Rights".
+/// Source: docs/reference/jobs.md, "Permissions".
 package struct JobAccessControl: JobAuthority {
     private let credentials: any Credentials
     private let store: any ObjectStore
     private let encryptsAll: Bool
     private let time: any TimeSource
 
-    /// Jobs get the users and the settings of this gateway.
+    /// Jobs are authorized with the users and the settings of `gateway`.
     package init(of gateway: S3Service) {
         self.credentials = gateway.accessControl.credentials
         self.store = gateway.accessControl.store
@@ -28,7 +28,8 @@ package struct JobAccessControl: JobAuthority {
         try await self.user(of: sender) != nil
     }
 
-    /// The sender with its present policies; a job outlasts the expiry of its session.
+    /// Returns the job's sender with its current policies; a job continues after the session that has started it has
+    /// expired.
     private func user(of sender: JobSender) async throws(ClusterError) -> S3User? {
         guard let credential = try await self.credentials.credential(for: sender.accessKey, token: sender.sessionToken),
             credential.revocation(at: self.time.calendarTime) == nil, credential.owner.recordID == sender.user
@@ -36,38 +37,39 @@ package struct JobAccessControl: JobAuthority {
         return credential.owner
     }
 
-    package func rights(
+    package func permissions(
         of job: JobRecord,
         source: BucketSummary,
         target: BucketSummary
-    ) async throws(ClusterError) -> Result<any JobRights, JobProblem> {
+    ) async throws(ClusterError) -> Result<any JobPermissions, JobProblem> {
         guard let user = try await self.user(of: job.sender) else {
             return .failure(.accessKeyDeleted)
         }
-        if Authorizer.isUnrestricted(user) { return .success(AllRights()) }
+        if Authorizer.isUnrestricted(user) { return .success(AllPermissions()) }
         let context = PolicyContext(of: job.sender, as: user, at: self.time.calendarTime)
         let written = await BucketAccess(target, for: user, credentials: self.credentials)
         let isForOwner = written.ownership == .enforced || written.isWrittenByPolicy(of: user, context: context)
-        let rights = UserRights(
+        let permissions = UserPermissions(
             user: user,
             definition: job.definition,
             context: context,
             source: await BucketAccess(source, for: user, credentials: self.credentials),
             target: written,
-            access: AccessList(owner: isForOwner ? written.owner : user.recordID),
+            access: ACL(owner: isForOwner ? written.owner : user.recordID),
             defaultEncryption: PolicyEncryption(defaultOf: target, encryptsAll: self.encryptsAll),
             store: self.store
         )
         do throws(S3Error) {
-            try job.definition.authorizeListing(for: user, in: rights.source, context: rights.context)
+            try job.definition.authorizeListing(for: user, in: permissions.source, context: permissions.context)
         } catch { return .failure(.accessDenied) }
-        return .success(rights)
+        return .success(permissions)
     }
 
-    /// A rollback must not fail at an object, so it drops the grants that a write could not have.
-    package func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList {
+    /// Returns the ACL that a rollback restores: grants that the bucket's settings now forbid are dropped, so that the
+    /// rollback does not fail.
+    package func restored(_ list: ACL, under settings: BucketSettings) -> ACL {
         guard ObjectOwnership(of: settings) != .enforced else {
-            return AccessList(owner: settings.access.owner)
+            return ACL(owner: settings.access.owner)
         }
         guard list.isBlocked(by: settings) else { return list }
         var list = list
@@ -76,12 +78,13 @@ package struct JobAccessControl: JobAuthority {
     }
 }
 
-/// The rights of a user other than root; each question has the policy budget of one request.
-private struct UserRights: JobRights {
-    /// The pause after ``PolicyBudget/decisionSteps``, which is longer than these steps take.
+/// The permissions of a job's sender other than root; each check may spend the policy budget of one request.
+private struct UserPermissions: JobPermissions {
+    /// The pause of a job after each ``PolicyBudget/decisionSteps`` steps of policy evaluation; it is longer than those
+    /// steps take.
     private static let pause = Duration.milliseconds(10)
 
-    /// The steps of policies for which the job has not paused yet.
+    /// Counts the steps of policy evaluation for which the job has not paused yet.
     final class Debt: Sendable {
         let steps = Atomic(0)
     }
@@ -91,8 +94,8 @@ private struct UserRights: JobRights {
     let context: PolicyContext
     let source: BucketAccess
     let target: BucketAccess
-    let access: AccessList
-    /// That of the target's bucket.
+    let access: ACL
+    /// The default encryption of the target bucket.
     let defaultEncryption: PolicyEncryption?
     let store: any ObjectStore
     let debt = Debt()
@@ -133,7 +136,7 @@ private struct UserRights: JobRights {
             self.definition.storageClass ?? (version.storageClass == .standard ? nil : version.storageClass)
         context["s3:x-amz-storage-class"] = storageClass.map { [$0.rawValue] }
         context.set(requestTags: version.tags)
-        // A job has no customer's key, so it carries such content as it is.
+        // A job has no customer key, so it copies SSE-C content without decrypting it.
         let encryption = PolicyEncryption(of: version.encryption, in: self.store)
         context.set(encryption == .customer ? .customer : self.defaultEncryption ?? encryption)
         return self.allows(
@@ -159,7 +162,9 @@ private struct UserRights: JobRights {
         )
     }
 
-    /// Authorizes one request; a read has its `object`, and `context` replaces that of the job.
+    /// Authorizes one request of the job.
+    ///
+    /// For a read, `object` is the object that is read; `context` replaces the job's own policy context.
     private func allows(
         _ action: Authorizer.Action,
         key: ObjectKey,
@@ -184,7 +189,7 @@ private struct UserRights: JobRights {
 }
 
 extension JobDefinition {
-    /// Throws `AccessDenied` unless a user may list the keys of the job in its source's bucket.
+    /// Throws `AccessDenied` unless a user may list the job's keys in the source bucket.
     func authorizeListing(for user: S3User, in source: BucketAccess?, context: PolicyContext) throws(S3Error) {
         try Authorizer.authorize(
             user,
@@ -196,22 +201,22 @@ extension JobDefinition {
 }
 
 extension PolicyContext {
-    /// The condition keys that describe the sender's connection, not what a request asks for.
+    /// The policy condition keys that describe the sender's connection, and not what a request asks for.
     ///
-    /// Only these are kept for a job: a header that the job ignores must satisfy no condition.
+    /// A job keeps only these keys, because a header that the job ignores must not satisfy a condition.
     private static let ofSender = [
         "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer", "s3:signatureversion", "s3:authType",
         "s3:signatureAge", "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",
     ]
 
-    /// What a job keeps of the context of the request that starts it.
+    /// The condition keys that a job keeps from the request that starts the job.
     var senderAttributes: [JobSender.Attribute] {
         Self.ofSender.compactMap { name in
             self[name]?.first.map { JobSender.Attribute(name: name, value: $0) }
         }
     }
 
-    /// The context of what a job does at this time.
+    /// Builds the policy context in which a job acts at the time `now`.
     init(of sender: JobSender, as user: S3User, at now: CalendarTime) {
         self.init(of: user, at: now)
         for attribute in sender.context { self[attribute.name] = [attribute.value] }
@@ -219,7 +224,9 @@ extension PolicyContext {
 }
 
 extension JobSender {
-    /// Also keeps the token of a session, which signs nothing without its secret key.
+    /// Describes the sender of a job.
+    ///
+    /// The token of a session is stored, too; without its secret key the token cannot sign anything.
     package init?(accessKey: String, of user: S3User, context: [Attribute] = []) {
         let token = user.session.map {
             [Attribute(name: SecurityToken.header, value: $0.token.revealed)]
@@ -227,7 +234,7 @@ extension JobSender {
         self.init(accessKey: accessKey, user: user.recordID, context: context + (token ?? []))
     }
 
-    /// The role in which a web identity has started a job that is still active.
+    /// The role with which a web identity has started this job; nil for other senders, and once the job has ended.
     var role: String? {
         guard case .web(let identity)? = self.sessionToken.flatMap(SecurityToken.init(parsing:))?.claims.parent else {
             return nil

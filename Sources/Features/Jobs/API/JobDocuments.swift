@@ -3,10 +3,10 @@ import S3Gateway
 import S3Protocol
 import StoreModel
 
-// The XML documents of jobs: docs/reference/jobs.md.
+// Reads and writes the XML documents of jobs (docs/reference/jobs.md).
 
 extension JobDefinition {
-    /// Longest document, in bytes: two prefixes in which every character is escaped.
+    /// The longest document, in bytes; it has room for two prefixes in which every character is escaped.
     static let documentBytesMax = 32 << 10
 
     private static let operations: KeyValuePairs<String, Operation> = ["Copy": .copy, "Move": .move, "Delete": .delete]
@@ -70,7 +70,7 @@ extension JobDefinition {
         }
     }
 
-    /// Writes the elements of the request.
+    /// Writes the XML elements that describe what the job was asked to do.
     fileprivate func write(to writer: inout XMLWriter) {
         let kind = self.isSingleKey ? "Key" : "Prefix"
         writer.element(
@@ -95,7 +95,7 @@ extension JobDefinition {
 }
 
 extension JobRecord {
-    /// Writes the elements of a `Job`; the report only `withReport`.
+    /// Writes the XML elements of a `Job`; the list of keys with problems is included only `withReport`.
     func write(to writer: inout XMLWriter, owner: S3User, withReport: Bool) {
         writer.element("Id", self.id.description)
         writer.element("State", self.stateName)

@@ -7,11 +7,13 @@ import S3Protocol
 import StoreModel
 
 // swift-format-ignore
-/// Operations on jobs, which S3 does not have: docs/reference/jobs.md.
+/// The operations that start, show and cancel jobs; they are an extension of S3 (docs/reference/jobs.md).
 extension JobOperations {
     var operations: [S3Operation] { [self.startJob, self.getJobs, self.cancelJob] }
 
-    /// The handler authorizes the listing of the source; the job authorizes each key.
+    /// Starts a job.
+    ///
+    /// The handler checks that the sender may list the source; the job itself authorizes each key.
     private var startJob: S3Operation {
         S3Operation(
             "StartJob", route: .bucket(.POST, JobOperations.subresource), action: "s3:ListBucket",
@@ -42,7 +44,9 @@ extension JobOperations {
     }
 }
 
-/// Starts, shows and cancels jobs; a user sees its own, and root all.
+/// Starts, shows and cancels jobs.
+///
+/// A user sees only its own jobs, and root sees all jobs.
 final class JobOperations: StoreClient {
     /// The query parameter of all operations on jobs; its value is the id of a job, or empty.
     static let subresource = "triolet-job"
@@ -65,7 +69,7 @@ final class JobOperations: StoreClient {
             parsing: try await request.wholeBody(bytesMax: JobDefinition.documentBytesMax),
             bucket: request.bucket
         )
-        // No condition of a policy applies to the root user.
+        // A job of the root user keeps no condition keys, because no policy applies to that user.
         let attributes = Authorizer.isUnrestricted(user) ? [] : try request.policyContext(version: nil).senderAttributes
         guard let sender = JobSender(accessKey: verified.accessKey, of: user, context: attributes) else {
             throw S3Error(.invalidRequest, "User-Agent and Referer are too long for a job.")
@@ -84,7 +88,7 @@ final class JobOperations: StoreClient {
         return await self.response(try started.mapError { S3Error($0) }.get())
     }
 
-    /// Responds with the job that the request names, or with all.
+    /// Responds with the job that the request names, or with all jobs that the sender may see.
     func get(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         guard request.target[Self.subresource] == "" else {
             return await self.response(try await self.job(request))
@@ -127,7 +131,8 @@ final class JobOperations: StoreClient {
         var budget = PolicyBudget(steps: PolicyBudget.requestSteps / 4)
         return all.filter { job in
             guard Authorizer.allows(user, action, onPropertyOf: job.sender.user) else { return false }
-            // The other jobs of the user may concern keys that are outside the sender's boundaries.
+            // A restricted key or session sees only the jobs that it has started, since the user's other jobs may name
+            // keys that it may not see.
             let isOwn = job.sender.accessKey == verified.accessKey
             guard isOwn || user.rules.boundaries.isEmpty else { return false }
             let source = job.definition.source
@@ -139,7 +144,8 @@ final class JobOperations: StoreClient {
             return switch rules.decision(on: listing, &budget) {
             case .allowed: true
             case .denied: false
-            // A web identity may have started the job in another role.
+            // A web identity sees its job only under the same role, because it may have started the job under a role
+            // with other permissions.
             case .silent: isOwn || user.role == nil || user.role?.name == job.sender.role
             }
         }

@@ -8,7 +8,7 @@ package import S3Gateway
 ///
 /// Source: docs/reference/jobs.md.
 package struct JobsFeature: FeatureAPI {
-    /// `triolet job`, which also shows the store's single copies through these options.
+    /// The command `triolet job`; through `Copies` it also shows the single copies that the store has in progress.
     package static func command<Copies: SingleCopyOptions>(showing _: Copies.Type) -> any ParsableCommand.Type {
         JobCommand<Copies>.self
     }

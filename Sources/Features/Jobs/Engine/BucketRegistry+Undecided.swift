@@ -4,13 +4,13 @@ import MetadataClient
 package import ObjectStore
 package import StoreModel
 
-/// Marks the buckets in which an absent node may have a write of a job that no other node knows.
+/// Marks a bucket in which a node that is down may have accepted a job's write that no other node knows of.
 ///
 /// Source: docs/protocol/jobs.md, rule JOB-8.
 extension BucketRegistry {
-    /// Sets ``BucketRecord/undecidedBelow`` of the bucket to which a job adds objects.
+    /// Sets ``BucketRecord/undecidedBelow`` in the bucket to which a job writes.
     ///
-    /// - Precondition: the job's record already stops the runner in question (rule JOB-6).
+    /// - Precondition: the job's record has already been changed so that the old runner stops (rule JOB-6).
     package func markUndecidedWrites(of job: JobRecord) async throws(ClusterError) {
         guard job.definition.operation != .delete else { return }
         do throws(ClusterError) {
@@ -23,16 +23,16 @@ extension BucketRegistry {
                 }
             }
         } catch {
-            // No client writes to a bucket that is gone, or whose record is damaged.
+            // A bucket that is deleted, or whose record is damaged, needs no mark, because no client can write to it.
             guard error.code == .bucketNotFound || error.undecodable != nil else { throw error }
             return
         }
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
-    /// Decides the writes of a marked bucket, and removes the mark.
+    /// Completes or excludes all undecided writes in a marked bucket, and then removes the mark.
     ///
-    /// - Throws: `snapshotUnavailable` while a node is absent, or the layout changes.
+    /// - Throws: `snapshotUnavailable` while a node is down, or the layout changes.
     package func decideWrites(in name: BucketName) async throws(ClusterError) {
         guard let bucket = try await self.existingBucket(name), let generation = bucket.undecidedBelow,
             bucket.state == .active

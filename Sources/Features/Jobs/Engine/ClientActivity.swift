@@ -5,16 +5,16 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Finds out whether any node has requests of clients, to which jobs yield.
+/// Finds out whether any node is serving clients, so that jobs can pause for them.
 package final class ClientActivity: Sendable {
-    /// How long a request counts as activity.
+    /// For this time after a client's request, clients count as active.
     private static let window = Duration.milliseconds(500)
-    /// The shortest time between two questions to the other nodes.
+    /// The shortest time between two polls of the other nodes for their clients' activity.
     private static let pollInterval = Duration.milliseconds(100)
 
     private struct State {
         var polled: MonotonicInstant?
-        /// Until when the last request that another node has reported counts.
+        /// The time until which clients count as active, by the last request that another node has reported.
         var activeUntil: MonotonicInstant?
     }
 
@@ -27,7 +27,9 @@ package final class ClientActivity: Sendable {
         self.local = local
     }
 
-    /// Whether a client was active lately, as far as is known; asks the others in the background.
+    /// Whether any node has served a client recently.
+    ///
+    /// The answer is cached, and the other nodes are polled in the background.
     package func areClientsActive() -> Bool {
         let now = self.metadata.environment.time.now
         let (isDue, activeUntil) = self.state.withLock { state in
@@ -44,7 +46,7 @@ package final class ClientActivity: Sendable {
         let environment = self.metadata.environment
         for node in self.metadata.layouts.layout?.members ?? [] where node != caller.own {
             environment.background.run {
-                // A node that does not answer has no clients.
+                // A node that does not answer counts as having no clients.
                 guard let idle = try? await caller.idleTime(of: node, within: Self.window), idle < Self.window else {
                     return
                 }

@@ -1,66 +1,66 @@
 package import ObjectStore
 package import StoreModel
 
-/// Finds the rights of a job's sender, by the rules of the gateway.
+/// Finds the permissions of a job's sender, by the rules of the gateway.
 package protocol JobAuthority: Sendable {
-    /// The rights under the present keys and policies; a runner reads them again each second.
+    /// Returns the sender's permissions under the current keys and policies; a runner calls this again every second.
     ///
-    /// - Returns: the rights, or `accessKeyDeleted`, or `accessDenied` if the sender may not list.
+    /// - Returns: the permissions; `accessKeyDeleted`; or `accessDenied` if the sender may not list the source.
     /// - Throws: if the access keys cannot be read.
-    func rights(
+    func permissions(
         of job: JobRecord,
         source: BucketSummary,
         target: BucketSummary
-    ) async throws(ClusterError) -> Result<any JobRights, JobProblem>
+    ) async throws(ClusterError) -> Result<any JobPermissions, JobProblem>
 
     /// Whether the key or session that has started a job is still accepted.
     func accepts(_ sender: JobSender) async throws(ClusterError) -> Bool
 
-    /// The access list that a rollback gives an object which had `list` in the snapshot.
-    func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList
+    /// The ACL that a rollback gives to an object whose ACL in the snapshot is `list`.
+    func restored(_ list: ACL, under settings: BucketSettings) -> ACL
 }
 
-/// The rights of the single requests that a job replaces.
-package protocol JobRights: Sendable {
-    /// The access list of the objects and delete markers that the job writes to the target.
-    var access: AccessList { get }
+/// Decides what a job may do at each key, as if its sender had sent a single request for that key.
+package protocol JobPermissions: Sendable {
+    /// The ACL of the objects and delete markers that the job writes to the target.
+    var access: ACL { get }
 
-    /// Whether an answer evaluates a policy, and so may take milliseconds of processor time.
+    /// Whether each check evaluates a policy, and so may take milliseconds of processor time.
     var hasPolicy: Bool { get }
 
-    /// The pause that the job owes to other work, for the evaluations since its last pause.
+    /// Returns how long the job has to pause for the policies that it has evaluated since its last pause.
     func takePause() -> Duration
 
-    /// Whether the sender may read a version, and create its like at a key of the target.
+    /// Whether the sender may read a version, and may create a copy of it at a key of the target.
     ///
     /// `version` is nil for a delete marker.
     func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool
 
-    /// Whether the sender may read an object of the target, which a comparison reveals.
+    /// Whether the sender may read an object of the target; comparing with that object reveals something about it.
     func mayCompare(with object: ObjectSummary, at target: ObjectKey) -> Bool
 
-    /// Whether the sender may delete a version of a source's key; the object if that is nil.
+    /// Whether the sender may delete a version of a key in the source; a nil version stands for the current object.
     func mayDelete(_ version: VersionName?, of key: ObjectKey) -> Bool
 }
 
-/// The rights of the root user.
-package struct AllRights: JobRights, JobAuthority {
-    package let access = AccessList()
+/// The permissions of the root user.
+package struct AllPermissions: JobPermissions, JobAuthority {
+    package let access = ACL()
     package let hasPolicy = false
 
     package init() {}
 
     package func takePause() -> Duration { .zero }
 
-    package func rights(
+    package func permissions(
         of job: JobRecord,
         source: BucketSummary,
         target: BucketSummary
-    ) -> Result<any JobRights, JobProblem> { .success(self) }
+    ) -> Result<any JobPermissions, JobProblem> { .success(self) }
 
     package func accepts(_ sender: JobSender) -> Bool { true }
 
-    package func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList { list }
+    package func restored(_ list: ACL, under settings: BucketSettings) -> ACL { list }
 
     package func mayCopy(_ version: ObjectSummary?, of key: ObjectKey, to target: ObjectKey) -> Bool { true }
 
@@ -70,7 +70,7 @@ package struct AllRights: JobRights, JobAuthority {
 }
 
 extension JobSender {
-    /// The admin API, whose jobs no access key can cancel.
+    /// The sender of the jobs that the admin API starts; no access key can cancel such a job.
     package static let administrator: JobSender = {
         guard let sender = JobSender(accessKey: "", user: "") else {
             preconditionFailure("Empty texts are short.")

@@ -5,34 +5,34 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// What the tasks of one page of a job share: the sender's rights, limits, and whether to stop.
+/// The state that all tasks of one page of a job share: the sender's permissions, the limits, and whether to stop.
 package final class JobControl: WritingJob {
     /// Why the work on a page ends early.
     enum Stop: Hashable, Sendable {
         case cancelled
         case failed(JobProblem)
-        /// Nothing is recorded: the page is done again, by another node or under new settings.
+        /// The page is given up without a checkpoint, and is processed again by another node or under new settings.
         case abandoned
     }
 
     private struct State {
-        var rights: any JobRights
+        var permissions: any JobPermissions
         var stop: Stop?
         var hasRenewedTimes = false
-        /// The copies in progress that move content.
+        /// The running copies that transfer content, and do not just add a reference.
         var transfers: [CopyProgress] = []
-        /// The keys at which a write has had an unknown outcome.
+        /// The keys at which a write has ended without a known outcome.
         var unknown: Set<ObjectKey> = []
         var begunReads = 0
-        /// The last read of the job's record that has ended; they are numbered from 1.
+        /// The last completed read of the job's record; reads are numbered from 1.
         var lastRead: (number: Int, result: Result<Void, ClusterError>)?
     }
 
-    /// Limits the copies that move content at the same time.
+    /// Limits how many copies transfer content at the same time.
     let transferSlots: AsyncSemaphore
-    /// Limits the keys with a long ``KeyHistory`` that are in memory at the same time.
+    /// Limits how many keys with many versions are held in memory at the same time.
     let historySlots: AsyncSemaphore
-    /// Serializes the evaluations of policies, together with the pauses after them.
+    /// A lock that lets one task at a time evaluate a policy and take the pause that follows.
     private let policyTurn = AsyncMutex()
     private let reads = SingleFlight<JobID>()
     private let job: JobRecord
@@ -40,42 +40,42 @@ package final class JobControl: WritingJob {
     private let metadata: MetadataClient
     private let state: Mutex<State>
 
-    init(of job: JobRecord, rights: any JobRights, share: JobShare, metadata: MetadataClient) {
+    init(of job: JobRecord, permissions: any JobPermissions, share: JobShare, metadata: MetadataClient) {
         self.transferSlots = AsyncSemaphore(permits: share.longKeys)
         self.historySlots = AsyncSemaphore(permits: share.longKeys)
         self.job = job
         self.share = share
         self.metadata = metadata
-        self.state = Mutex(State(rights: rights))
+        self.state = Mutex(State(permissions: permissions))
     }
 
-    var rights: any JobRights {
-        get { self.state.withLock { $0.rights } }
-        set { self.state.withLock { $0.rights = newValue } }
+    var permissions: any JobPermissions {
+        get { self.state.withLock { $0.permissions } }
+        set { self.state.withLock { $0.permissions = newValue } }
     }
 
-    /// See ``JobRecord/hasRenewedTimes``.
+    /// Whether some copy of this page could not keep the `Last-Modified` of its source.
     var hasRenewedTimes: Bool {
         get { self.state.withLock { $0.hasRenewedTimes } }
         set { self.state.withLock { $0.hasRenewedTimes = newValue } }
     }
 
-    /// Checks a right of the sender for a key in a batch.
+    /// Checks one permission of the sender for a key in a batch.
     ///
-    /// A sender can choose a policy that is slow to evaluate. That delays only its own job.
+    /// A sender can choose a policy that is slow to evaluate; such a policy delays only the sender's own job.
     ///
-    /// - Throws: ``JobProblem/accessDenied``; `cancelled` if the work is to stop.
-    func require(_ isAllowed: (any JobRights) -> Bool) async throws {
-        guard self.rights.hasPolicy else {
-            guard isAllowed(self.rights) else { throw JobProblem.accessDenied }
+    /// - Throws: ``JobProblem/accessDenied``; `cancelled` if the job has to stop.
+    func require(_ isAllowed: (any JobPermissions) -> Bool) async throws {
+        guard self.permissions.hasPolicy else {
+            guard isAllowed(self.permissions) else { throw JobProblem.accessDenied }
             return
         }
         try await self.metadata.outsideBatch {
             try await self.policyTurn.run {
                 try self.check()
-                let rights = self.rights
-                let answer = isAllowed(rights)
-                let pause = rights.takePause() * self.share.ownJobs
+                let permissions = self.permissions
+                let answer = isAllowed(permissions)
+                let pause = permissions.takePause() * self.share.ownJobs
                 if pause > .zero { await self.metadata.environment.time.sleep(for: pause) }
                 guard answer else { throw JobProblem.accessDenied }
             }
@@ -84,13 +84,15 @@ package final class JobControl: WritingJob {
 
     var rollback: JobID? { self.job.definition.operation == .rollback ? self.job.id : nil }
 
-    /// Waits for a read of the job's record that begins after the call; a batch shares its reads.
+    /// Confirms that this node still runs the job, by a read of the job's record that begins after this call.
+    ///
+    /// The keys of a batch share one read.
     func confirm() async throws(ClusterError) {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.runnerNotConfirmed) { return }
         #endif
         let earlier = self.state.withLock { $0.begunReads }
-        // Only the first round can join a read that has begun too early.
+        // The loop runs at most twice, because only the first read that it joins can have begun before the call.
         while true {
             await self.reads.run(self.job.id) {
                 let number = self.state.withLock { state in
@@ -117,14 +119,14 @@ package final class JobControl: WritingJob {
         throw ClusterError(.cancelled)
     }
 
-    /// The keys at which a write may still take effect, in order.
+    /// The keys at which a write with an unknown outcome may still take effect, in order.
     var undecidedKeys: [ObjectKey] { self.state.withLock { $0.unknown.sorted() } }
 
     func recordUnknownOutcome(at key: ObjectKey) {
         self.state.withLock { _ = $0.unknown.insert(key) }
     }
 
-    /// The first reason to stop; nil while the work goes on.
+    /// The first reason for which the page has to stop; nil while the work goes on.
     var reasonToStop: Stop? { self.state.withLock { $0.stop } }
 
     func stop(_ reason: Stop) {
@@ -135,12 +137,12 @@ package final class JobControl: WritingJob {
         for transfer in transfers { transfer.stop() }
     }
 
-    /// - Throws: `cancelled` if the work is to stop.
+    /// Throws `cancelled` if the work on the page has to stop.
     package func check() throws(ClusterError) {
         if self.reasonToStop != nil { throw ClusterError(.cancelled) }
     }
 
-    /// Stops a copy together with the job, until ``forget(_:)``.
+    /// Registers a copy, so that it is cancelled when the job stops; ``forget(_:)`` ends the registration.
     func watch(_ transfer: CopyProgress) {
         self.state.withLock { $0.transfers.append(transfer) }
         if self.reasonToStop != nil { transfer.stop() }

@@ -5,29 +5,29 @@ package import StoreModel
 
 /// One kind of job: which keys it visits, and what it does with each.
 ///
-/// ``JobWorker`` does all that jobs have in common: turns, checkpoints, takeovers and progress. Every call may be
+/// ``JobWorker`` does all that jobs have in common: scheduling, checkpoints, takeovers and progress. Every call may be
 /// repeated, and may run on two nodes at once. A new kind is a type and a line in
 /// `NodeFeatures.runner(for:authority:)`. Source: docs/protocol/jobs.md.
 package protocol JobKind: Sendable {
-    /// Reads the job's buckets and the rights of its sender; a problem ends the job.
+    /// Reads the job's buckets and the permissions of its sender; if it returns a problem, the job ends.
     static func basis(
         of job: JobRecord,
         operations: ClientOperations,
         authority: any JobAuthority
     ) async throws(ClusterError) -> Result<JobBasis, JobProblem>
 
-    /// Cleans up after the job's record has ended.
+    /// Cleans up after the job has ended.
     static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError)
 
     init(_ context: JobContext)
 
-    /// Whether a key that is done vanishes from the job's list.
+    /// Whether a processed key disappears from the job's list, as it does in a deletion.
     var consumesKeys: Bool { get }
 
     /// Whether the job's report names the keys that it has skipped, too.
     var reportsSkippedKeys: Bool { get }
 
-    /// Adds the job's keys among those of a request to a page.
+    /// Lists the keys that `request` selects, and adds to a page those on which the job has to work.
     static func list(
         _ request: ListRequest,
         of job: JobRecord,
@@ -35,7 +35,7 @@ package protocol JobKind: Sendable {
         lister: ObjectLister
     ) async throws(ClusterError)
 
-    /// Reserves the room of all keys once they are counted; nil if no room has to be reserved.
+    /// Reserves room in the quotas for all keys, once they are counted; nil if the job needs no room.
     ///
     /// - Throws: `quotaExceeded`, which ends the job before its first write.
     func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation?
@@ -52,19 +52,19 @@ extension JobKind {
     package func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? { nil }
 }
 
-/// The present state of a job's buckets, and of its sender's rights.
+/// The present state of a job's buckets, and of its sender's permissions.
 package struct JobBasis: Sendable {
-    /// A job without a target has its source as both.
+    /// The records of the source and target buckets; a job without a target has its source in both places.
     let buckets: (source: BucketRecord, target: BucketRecord)
-    let rights: any JobRights
+    let permissions: any JobPermissions
 
-    package init(buckets: (source: BucketRecord, target: BucketRecord), rights: any JobRights) {
+    package init(buckets: (source: BucketRecord, target: BucketRecord), permissions: any JobPermissions) {
         self.buckets = buckets
-        self.rights = rights
+        self.permissions = permissions
     }
 }
 
-/// What a job works with during one step.
+/// The buckets, permissions and limits with which a job executes one step.
 package struct JobContext: Sendable {
     package let job: JobRecord
     package let buckets: (source: BucketRecord, target: BucketRecord)

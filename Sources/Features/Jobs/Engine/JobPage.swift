@@ -4,19 +4,20 @@ package import ObjectStore
 import PeerProtocol
 package import StoreModel
 
-/// The next keys of a job, in order.
+/// One page of the keys on which a job works, in order.
 package struct JobPage: Sendable {
     struct Entry: Sendable {
         let key: ObjectKey
-        /// One key, with the size of its object, or of all its versions if the job includes them.
+        /// The count of this entry: one key, with the size of its object, or of all its versions if the job includes
+        /// versions.
         var count: KeyCount
     }
 
     private(set) var entries: [Entry] = []
-    /// The position after the page; nil if it is the last one.
+    /// The position at which the next page begins; nil if this page is the last one.
     private(set) var next: [UInt8]?
 
-    /// Lists the keys of a job after a position, by the listing that `list` adds to the page.
+    /// Builds the page that follows a position, from the keys that `list` adds.
     init(
         of job: JobRecord,
         after position: [UInt8]?,
@@ -34,25 +35,26 @@ package struct JobPage: Sendable {
             guard let record = error.undecodable, record.endsListing, case .object(_, let key) = record.key else {
                 throw error
             }
-            // The job tries the key like any other, reports its failure, and goes on behind it.
+            // A key with a damaged record is added like any other, so the job reports its failure and continues after
+            // it.
             self.add(key, bytes: 0)
             self.next = key.bytes
         }
         if definition.isSingleKey {
-            // A key sorts before all others that begin with it.
+            // A job on a single key keeps only that key, which sorts before all other keys that begin with it.
             self.entries.removeAll { $0.key.bytes != definition.source.bytes }
             self.next = nil
         }
     }
 
-    /// Adds the keys that have an object.
+    /// Adds the keys that have a current object to the page.
     package mutating func addObjects(_ request: ListRequest, lister: ObjectLister) async throws(ClusterError) {
         let page = try await lister.list(request)
         for case .object(let key, let object) in page.entries { self.add(key, bytes: object.size) }
         self.next = page.next
     }
 
-    /// Adds the keys that differ from a snapshot.
+    /// Adds the keys that have changed since a snapshot to the page.
     package mutating func addChanges(
         since snapshot: JobSnapshot,
         _ request: ListRequest,
@@ -63,7 +65,7 @@ package struct JobPage: Sendable {
         self.next = page.next
     }
 
-    /// Ends the page after the entry with which it reaches a size, in bytes.
+    /// Shortens the page, so that it ends with the entry at which its size reaches `bytes`.
     mutating func cut(atBytes bytes: UInt64) {
         var count = KeyCount()
         let last = self.entries.dropLast().firstIndex { entry in
@@ -77,7 +79,7 @@ package struct JobPage: Sendable {
 
     var count: KeyCount { self.entries.reduce(KeyCount()) { $0 + $1.count } }
 
-    /// What is gone of a page that an earlier runner has begun at the same position.
+    /// The keys and bytes that an earlier runner has already removed from the same page, before it was interrupted.
     func missing(of earlier: JobRecord.Page) -> KeyCount {
         if let next = self.next, next.lexicographicallyPrecedes(earlier.last.bytes) {
             return KeyCount()
@@ -87,7 +89,8 @@ package struct JobPage: Sendable {
         }
     }
 
-    /// Adds the keys that have versions or delete markers, with all versions of the last one.
+    /// Adds the keys that have versions or delete markers to the page; the page never ends in the middle of a key's
+    /// versions.
     mutating func addVersions(_ keys: ListRequest, lister: ObjectLister) async throws(ClusterError) {
         let first = ListVersionsRequest(
             bucket: keys.bucket,
@@ -122,7 +125,7 @@ package struct JobPage: Sendable {
 }
 
 extension ObjectLister {
-    /// A page of the keys that a rollback to a snapshot changes.
+    /// Lists one page of the keys that a rollback to a snapshot would change.
     package func changes(
         since snapshot: JobSnapshot,
         _ request: ListRequest

@@ -9,12 +9,12 @@ package import Runtime
 package import StoreModel
 import Synchronization
 
-/// The jobs of the cluster, which are one register; ``JobWorker`` runs them.
+/// Creates, lists and cancels the jobs of the cluster, which are stored in one register. ``JobWorker`` runs the jobs.
 ///
 /// Source: docs/protocol/jobs.md.
 package final class JobRegistry: Sendable {
     private struct Alarm {
-        /// Ends the pause in progress.
+        /// Wakes the worker if it is pausing.
         var sleeper: AsyncStream<Void>.Continuation?
         /// Whether ``wake()`` was called since the last pause.
         var isSet = false
@@ -40,11 +40,13 @@ package final class JobRegistry: Sendable {
         JobWorker(registry: self, runner: runner)
     }
 
-    /// Creates a job, which runs until it ends whatever happens to this node.
+    /// Creates a job, which runs until it ends, even if this node crashes.
     ///
-    /// With `earlier` it counts as started when that job did, and so spares all writes since then.
+    /// With `earlier` the job counts as started at the same time as that earlier job, and so leaves alone all writes
+    /// since then.
     ///
-    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after `outcomeUnknown` it may run.
+    /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after `outcomeUnknown` the job may be
+    ///   running.
     package func start(
         _ definition: JobDefinition,
         in bucket: some BucketSelector,
@@ -77,11 +79,11 @@ package final class JobRegistry: Sendable {
         if definition.includesVersions, definition.target != nil, !target.keepsVersions {
             return .failure(.targetNotVersioned)
         }
-        try await bucket.reference.confirmRights()
+        try await bucket.reference.confirmPermissions()
         return try await self.create(definition, for: sender, buckets: (source.id, target.id), following: earlier)
     }
 
-    /// Creates the record of a job that has been checked, with this node as its runner.
+    /// Stores the record of a job whose definition has been validated, with this node as its runner.
     package func create(
         _ definition: JobDefinition,
         as id: JobID? = nil,
@@ -102,7 +104,7 @@ package final class JobRegistry: Sendable {
         return try await self.create(job)
     }
 
-    /// Stores the record of a new job, unless too many are active.
+    /// Stores the record of a new job, unless too many jobs are active.
     package func create(_ job: JobRecord) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
         defer { self.wake() }
         switch try await self.metadata.writer.change(.jobs, JobsChange.create(job)).outcome {
@@ -114,12 +116,12 @@ package final class JobRegistry: Sendable {
         }
     }
 
-    /// The active jobs and the last ended ones, oldest first.
+    /// Returns the active jobs and the most recently ended jobs, oldest first.
     package func jobs() async throws(ClusterError) -> [JobRecord] {
         try await self.metadata.jobs()
     }
 
-    /// Asks an active job to stop; what it has done stays.
+    /// Asks an active job to stop; the work that it has done is not undone.
     ///
     /// - Returns: nil if the job is unknown.
     package func cancel(_ id: JobID) async throws(ClusterError) -> JobRecord? {
@@ -127,9 +129,9 @@ package final class JobRegistry: Sendable {
         return try await self.change(.cancel(id))
     }
 
-    /// Stores a runner's record of a job.
+    /// Stores the progress of a job that this node runs.
     ///
-    /// - Returns: the job as stored; nil if another node runs it by now.
+    /// - Returns: the job as it is stored; nil if another node has taken the job over.
     @discardableResult
     package func update(_ job: JobRecord) async throws(ClusterError) -> JobRecord? {
         var job = job
@@ -137,6 +139,8 @@ package final class JobRegistry: Sendable {
         return try await self.change(.update(job))
     }
 
+    /// Applies a change to the register of jobs.
+    ///
     /// - Returns: the job after the change; nil if the change was refused.
     func change(_ change: JobsChange) async throws(ClusterError) -> JobRecord? {
         let outcome = try await self.metadata.writer.change(.jobs, change).outcome
@@ -161,7 +165,7 @@ package final class JobRegistry: Sendable {
         self.alarm.withLock { $0.isSet = false }
     }
 
-    /// Makes the worker read the jobs again, since one is new or has finished a step.
+    /// Makes the worker read the jobs again at once, because a job is new or has finished a step.
     func wake() {
         let sleeper = self.alarm.withLock { alarm in
             alarm.isSet = true
@@ -173,22 +177,22 @@ package final class JobRegistry: Sendable {
 
 /// Why a job was not created.
 package enum JobRefusal: Error, Hashable, Sendable {
-    /// A key can be both a source and a target.
+    /// The source and the target overlap, so that some key would be in both.
     case overlap
     /// Old versions are to be copied, and the target's bucket does not keep versions.
     case targetNotVersioned
-    /// The user has ``Limit/userJobs`` active jobs.
+    /// The user already has ``Limit/userJobs`` active jobs.
     case userLimit
     /// The cluster has too many active jobs.
     case clusterLimit
-    /// Another rollback writes to the bucket.
+    /// Another rollback is writing to the bucket.
     case conflict
-    /// A member runs release 0.2.0.
+    /// A member of the cluster still runs release 0.2.0, which has no jobs.
     case olderRelease
 }
 
 extension JobDefinition {
-    /// The freeze of a rollback that covers keys of this job; nil if there is none.
+    /// The write freeze of a running rollback that covers keys of this job; nil if there is none.
     func conflictingFreeze(source: BucketRecord, target: BucketRecord) -> WriteFreeze? {
         [source.freeze, target.freeze].compactMap(\.self).first { $0.conflicts(with: self) }
     }

@@ -1,7 +1,8 @@
 package import ObjectStore
 package import StoreModel
 
-/// Executes the steps of all jobs that have one operation; the node supplies a runner for each operation.
+/// Executes the steps of all jobs of one operation, such as copy or import; the node supplies a runner for each
+/// operation.
 package protocol JobRunner: Sendable {
     /// Executes one step of a job between two checkpoints, and stores the job's record.
     ///

@@ -3,13 +3,13 @@ import StoreModel
 
 /// Settings of jobs, with defaults for production.
 package struct JobSettings: Sendable {
-    /// Entries of a listing that are processed between two checkpoints.
+    /// The number of listed keys that a job processes between two checkpoints.
     package var pageEntries = Limit.listEntries
-    /// Pause between two reads of the jobs on an idle node, and between a runner's heartbeats.
+    /// The pause between two reads of the jobs on an idle node, and between two heartbeats of a runner.
     package var interval = Duration.seconds(1)
-    /// How long the record of an active job stands still before another node takes the job over.
+    /// If the record of an active job has not changed for this long, another node takes the job over.
     package var takeoverDelay = Duration.seconds(5)
-    /// The pause before keys with a transient error are tried again; it doubles each time.
+    /// The first pause before keys with a transient error are tried again; the pause doubles with each retry.
     package var retryPause = Duration.milliseconds(100)
 
     package init() {}

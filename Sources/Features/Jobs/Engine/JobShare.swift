@@ -1,19 +1,21 @@
 import PeerProtocol
 import StoreModel
 
-/// Fair share: the part of its node that a job gets during one step; pure.
+/// The share of a node's capacity that a job gets during one step (fair share); pure.
 ///
-/// Each user gets the same part and divides it among its jobs, so their number is no advantage.
+/// Each user gets an equal share, which is divided among that user's jobs. So starting more jobs gives a user no
+/// advantage.
 package struct JobShare: Sendable {
-    /// The longest pause; it stays well below ``JobSettings/takeoverDelay``.
+    /// The longest pause of a job for clients; it is well below ``JobSettings/takeoverDelay``, so that no other node
+    /// takes over.
     private static let pauseMax = Duration.seconds(2)
 
-    /// The users that have jobs on the node.
+    /// The number of users that have jobs on this node.
     private let parties: Int
-    /// The jobs of this job's user on the node.
+    /// The number of jobs that this job's user has on this node.
     package let ownJobs: Int
 
-    /// `all` has the party of each job of the node, this one included.
+    /// `all` has the user of each job on this node, including this job.
     init(of party: JobSender.Party, among all: [JobSender.Party]) {
         self.parties = Set(all).count
         self.ownJobs = all.count { $0 == party }
@@ -23,10 +25,11 @@ package struct JobShare: Sendable {
     /// The number of keys in one batch.
     package var batchKeys: Int { max(1, RequestBatcher.requestsMax / self.ownJobs) }
 
-    /// The number of objects whose content moves at a time, and that of long histories in memory.
+    /// How many objects the job transfers at a time, and how many keys with many versions it holds in memory.
     package var longKeys: Int { max(1, 4 / self.ownJobs) }
 
-    /// The pause after work of this duration, with which all jobs together leave three quarters of the time to clients.
+    /// The pause after work of the given duration, chosen so that all jobs together leave three quarters of the time to
+    /// clients.
     package func pause(after work: Duration) -> Duration {
         min(work * (4 * self.parties * self.ownJobs - 1), Self.pauseMax)
     }

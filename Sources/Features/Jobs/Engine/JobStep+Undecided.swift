@@ -6,19 +6,20 @@ import StoreModel
 
 /// Decides the writes of a job that may still take effect, before the job moves on or ends.
 ///
-/// A write that only its runner's replica has accepted is invisible, and any later reader can complete it. A user would
-/// see the source of a cancelled move, delete the copy, and then lose the source, too. A recommit by a quorum either
-/// completes such a write now, or excludes it for good.
+/// A write that only its runner's replica has accepted is invisible, and any later reader can complete it. After a
+/// cancelled move, a user could see that the source still exists and delete the copy, and the source would then be
+/// deleted, too. A recommit by a quorum either completes such a write now, or excludes it for good.
 ///
 /// Source: docs/protocol/jobs.md, rules JOB-7 and JOB-8.
 extension JobStep {
-    /// Decides the keys of the page that an earlier step has begun and not finished, if any.
+    /// Decides the writes at the keys of a page that an earlier step has begun and not finished.
     ///
     /// - Throws: if a key stays undecided for lack of a quorum; the step is then repeated.
     func decideInterruptedPage(of job: JobRecord) async throws(ClusterError) {
         guard let last = job.page?.last else { return }
         try await self.keeping(job) { () throws(ClusterError) in
-            // A list no longer shows the keys whose sources have been deleted since.
+            // The whole bucket is marked, because a list no longer shows the keys whose sources have been deleted
+            // since.
             try await self.registry.operations.buckets.markUndecidedWrites(of: job)
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.interruptedPageNotDecided) { return }
@@ -40,7 +41,8 @@ extension JobStep {
         }
     }
 
-    /// Lists one page, or more if clients have added keys to its range.
+    /// Decides the writes at the keys up to `last`; that takes one page of a list, or more if clients have added keys
+    /// to the range.
     private func decideKeys(of job: JobRecord, through last: ObjectKey) async throws(ClusterError) {
         var position = job.position
         repeat {
@@ -50,7 +52,10 @@ extension JobStep {
         } while position?.lexicographicallyPrecedes(last.bytes) == true
     }
 
-    /// - Returns: whether all registers that the job writes for these keys are decided.
+    /// Commits the current value of each register that the job writes for these keys again, which decides any write in
+    /// doubt.
+    ///
+    /// - Returns: whether all those registers are decided.
     private func recommit(_ keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) -> Bool {
         var errors: [ClusterError] = []
         if job.definition.operation != .copy, job.definition.operation != .fork {
@@ -77,9 +82,9 @@ extension JobStep {
         return outcomes.count == keys.count ? outcomes.compactMap(\.outcome) : [ClusterError(.cancelled)]
     }
 
-    /// The error of a key whose rows are damaged; nil for all other keys.
+    /// The error of a key whose rows are damaged; nil for any other key.
     ///
-    /// A proposal counts a damaged replica as an absent one, and only a listing tells them apart.
+    /// The key is listed, because a proposal cannot tell a damaged replica from a replica that is down.
     private func damage(of key: ObjectKey, in bucket: BucketRecord, name: BucketReference) async -> ClusterError? {
         let request = ListRequest(bucket: name, prefix: key.bytes, limit: 1)
         do throws(ClusterError) {
@@ -88,7 +93,7 @@ extension JobStep {
         } catch { return error.undecodable?.key == .object(bucket.id, key) ? error : nil }
     }
 
-    /// Runs `work`, and meanwhile keeps other nodes from taking the job over.
+    /// Runs `work`, and meanwhile sends heartbeats, so that no other node takes the job over.
     private func keeping(
         _ job: JobRecord,
         during work: () async throws(ClusterError) -> Void
@@ -112,14 +117,14 @@ extension JobRecord {
         BucketReference(self.definition.source.bucket, id: self.sourceBucket)
     }
 
-    /// The bucket to which the job copies; its source if it has no other.
+    /// The bucket to which the job copies; for a job without a target this is the source bucket.
     package var target: BucketReference {
         self.definition.target.map { BucketReference($0.bucket, id: self.targetBucket) } ?? self.source
     }
 
-    /// Whether the job stays active after this error, because another try may decide the key.
+    /// Whether the job stays active after this error, because a later try may decide the key.
     ///
-    /// A fork never does: its clients would have to wait, and it writes only to absent keys.
+    /// A fork never waits: its clients would be blocked meanwhile, and it writes only to keys that are absent.
     fileprivate func hasToWait(after error: ClusterError) -> Bool {
         self.definition.operation != .fork && error.undecodable == nil && JobProblem(error) == .unavailable
     }

@@ -4,13 +4,14 @@ import ObjectStore
 import Runtime
 import StoreModel
 
-/// One step of a job between two checkpoints: it counts some pages, or processes one.
+/// One step of a job between two checkpoints: it either counts the keys of several pages, or processes one page.
 struct JobStep: Sendable {
-    /// Pages that one step counts.
+    /// The number of pages whose keys one step counts.
     private static let countedPages = 10
-    /// Size of a page whose content may move, in bytes, so that its progress shows (1 GiB).
+    /// The most bytes in a page whose content may have to be transferred (1 GiB), so that the job's progress is stored
+    /// often.
     private static let movedBytesPerPage: UInt64 = 1 << 30
-    /// The settings of the target that a page reads only once; it starts over if one changes.
+    /// The settings of the target that are read only once for each page; the page starts over if one of them changes.
     private static let documentsOfPage: [BucketDocument.Kind] = [.encryption, .ownershipControls, .publicAccessBlock]
 
     let type: any JobKind.Type
@@ -20,7 +21,7 @@ struct JobStep: Sendable {
 
     var metadata: MetadataClient { self.registry.metadata }
 
-    /// Does one step of a job, and stores its record.
+    /// Executes one step of a job, and stores the job's record.
     func advance(_ job: JobRecord) async throws(ClusterError) {
         try await self.decideInterruptedPage(of: job)
         var job = job
@@ -31,7 +32,12 @@ struct JobStep: Sendable {
             switch try await self.basis(of: job) {
             case .failure(let problem): job.end(as: .failed, failure: problem)
             case .success(let basis):
-                let control = JobControl(of: job, rights: basis.rights, share: self.share, metadata: self.metadata)
+                let control = JobControl(
+                    of: job,
+                    permissions: basis.permissions,
+                    share: self.share,
+                    metadata: self.metadata
+                )
                 let context = JobContext(
                     job: job,
                     buckets: basis.buckets,
@@ -48,16 +54,17 @@ struct JobStep: Sendable {
             }
         }
         let stored = try await room.covering { () throws(ClusterError) in
-            // Each measurement that begins after this update finds the room in the job's record.
+            // From here on the reservation is in the job's record, where every later measurement of the quotas finds
+            // it.
             room?.markStored()
             return try await self.registry.update(job)
         }
-        // If this fails for a fork or a rollback, the scheduler of snapshots opens the bucket.
+        // If the clean-up after a fork or a rollback fails here, the snapshot scheduler later opens the bucket.
         guard stored != nil, !job.state.isActive else { return }
         try await self.type.finish(job, operations: self.registry.operations)
     }
 
-    /// Lists the job's keys after a position; from the first key on if that is nil.
+    /// Lists one page of the job's keys after a position; a nil position begins at the first key.
     func page(of job: JobRecord, after position: [UInt8]?) async throws(ClusterError) -> JobPage {
         try await JobPage(of: job, after: position, limit: self.registry.settings.pageEntries) {
             page,
@@ -66,24 +73,28 @@ struct JobStep: Sendable {
         }
     }
 
-    /// Reads the job's buckets and the sender's rights; a problem ends the job.
+    /// Reads the job's buckets and the sender's permissions; if it returns a problem, the job ends.
     private func basis(of job: JobRecord) async throws(ClusterError) -> Result<JobBasis, JobProblem> {
         do throws(ClusterError) {
             return try await self.type.basis(of: job, operations: self.registry.operations, authority: self.authority)
         } catch {
-            // A damaged record of another sort, such as that of the access keys, may be repaired.
+            // Only a damaged bucket record ends the job. Another damaged record, such as that of the access keys, may
+            // still be repaired.
             if case .bucket? = error.undecodable?.key { return .failure(.internalError) }
             guard error.code == .bucketNotFound else { throw error }
             return .failure(.noSuchBucket)
         }
     }
 
-    /// Adds some pages to the total; after the last one the job runs, unless it is a dry run.
+    /// Adds the keys of several pages to the job's total.
     ///
-    /// - Returns: the room that the job has reserved in order to run.
+    /// After the last page the job begins to run, unless it is a dry run.
+    ///
+    /// - Returns: the room in the quotas that the job has reserved.
     private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) -> QuotaReservation? {
         let time = self.metadata.environment.time
-        // Counting sends no heartbeats, so its checkpoints have to be as frequent as those.
+        // The step ends after one heartbeat interval, because counting sends no heartbeats and its checkpoints take
+        // their place.
         let end = time.now.advanced(by: self.registry.settings.interval)
         for _ in 0..<Self.countedPages where time.now < end {
             let start = time.now
@@ -99,7 +110,7 @@ struct JobStep: Sendable {
         return nil
     }
 
-    /// Lets a job run whose keys are counted, if the quotas have room for it.
+    /// Lets a job begin to run once its keys are counted, if the quotas have room for those keys.
     private func begin(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) -> QuotaReservation? {
         guard !job.definition.isDryRun else {
             job.end(as: .done)
@@ -160,9 +171,10 @@ struct JobStep: Sendable {
         return true
     }
 
-    /// Keeps the job on this node while a page takes long, and stops the page if the job is over.
+    /// Sends heartbeats while a page takes long, so that the job stays on this node, and stops the page if the job has
+    /// ended.
     ///
-    /// Returns when the task is cancelled.
+    /// The function returns when its task is cancelled.
     private func sendHeartbeats(of job: JobRecord, context: JobContext) async {
         let control = context.control
         while true {
@@ -180,11 +192,12 @@ struct JobStep: Sendable {
                     guard Self.documentsOfPage.allSatisfy({ old[$0] == new[$0] }) else {
                         return control.stop(.abandoned)
                     }
-                    control.rights = basis.rights
+                    control.permissions = basis.permissions
                 case .failure(let problem): control.stop(.failed(problem))
                 }
             } catch {
-                // Without a quorum the job may belong to another node by now, or lack its rights.
+                // Without a quorum the page is given up: another node may have taken the job over, or the sender may
+                // have lost its permissions.
                 if !Task.isCancelled { control.stop(.abandoned) }
                 return
             }

@@ -6,21 +6,21 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Runs the jobs of this node side by side, and takes over those that stand still.
+/// Runs the jobs of this node in parallel, and takes over the jobs of other nodes that make no progress.
 ///
-/// Problem: a copy, move or deletion of millions of keys outlasts its client, and any node. Idea: the job's record has
-/// a position, which the runner stores after each page. Another node takes over when the record stands still. The work
-/// on each key (``JobKind``) consists of conditional writes that can be repeated, so safety never depends on there
-/// being one runner.
+/// Problem: a copy, move or deletion of millions of keys outlasts its client, and may outlast any node. Idea: the job's
+/// record has a position, which the runner stores after each page. Another node takes over when the record stops
+/// changing. The work on each key (``JobKind``) consists of conditional writes that can be repeated, so safety never
+/// depends on there being one runner.
 ///
-/// Each job has a task of its own and a ``JobShare``, so none waits for the page of another one.
+/// Each job has a task of its own and a ``JobShare``, so no job waits for the page of another job.
 ///
-/// Invariant: once a job has counted its keys and runs, its position only moves forward, and only behind keys that have
-/// had their turn.
+/// Invariant: once a job has counted its keys and runs, its position only moves forward, and only past keys that have
+/// been processed.
 ///
 /// Source: docs/protocol/jobs.md.
 struct JobWorker: Worker {
-    /// The result of a ``JobStep``; nil while it runs.
+    /// Holds the result of a ``JobStep``, which is nil while the step runs.
     private final class Ending: Sendable {
         let result = Mutex<Result<Void, ClusterError>?>(nil)
     }
@@ -28,11 +28,12 @@ struct JobWorker: Worker {
     let name = "run-jobs"
     let registry: JobRegistry
     let runner: @Sendable (JobDefinition.Operation) -> any JobRunner
-    /// The revision of each active job of another node, and since when this node sees it.
+    /// For each active job of another node: the revision of its record, and since when this node has seen that
+    /// revision.
     private var seen: [JobID: (revision: UInt64, since: MonotonicInstant)] = [:]
-    /// The steps in progress: one for each job of this node, so about ``Limit/activeJobs`` at most.
+    /// The steps in progress: one for each job that this node runs, and so at most about ``Limit/activeJobs``.
     private var running: [(job: JobID, task: Task<Void, Never>?, ending: Ending)] = []
-    /// The last failure of a job, until that job has a successful step or has left this node.
+    /// The last failure of a job's step; it is reported until that job has a successful step or leaves this node.
     private var stuck: (job: JobID, failure: WorkFailure)?
 
     init(registry: JobRegistry, runner: @escaping @Sendable (JobDefinition.Operation) -> any JobRunner) {
@@ -42,7 +43,7 @@ struct JobWorker: Worker {
 
     private var metadata: MetadataClient { self.registry.metadata }
 
-    /// All waiting happens in here, so that the end of the worker also stops the jobs' tasks.
+    /// The step does all its waiting itself, so that cancelling the worker also cancels the tasks of the jobs.
     mutating func step() async -> NextStep {
         var failure: WorkFailure?
         do throws(ClusterError) { try await self.startSteps() } catch {
@@ -56,11 +57,12 @@ struct JobWorker: Worker {
         return NextStep(after: .zero, failure: failure ?? self.stuck?.failure)
     }
 
-    /// Starts a step of each job that has none; its last one has ended before the jobs are read.
+    /// Starts a step for each of this node's jobs that has none running; a job's previous step has ended before the
+    /// jobs are read.
     private mutating func startSteps() async throws(ClusterError) {
         let active = try await self.registry.jobs().filter(\.state.isActive)
         var own = active.filter { $0.runner == self.metadata.caller.own }
-        // A step that has lost its job must not get it back: its page may be long past.
+        // A job is not taken over while this node still runs an old step of it, whose page may be long out of date.
         let foreign = active.filter { job in !self.running.contains { $0.job == job.id } }
         if let stalled = self.stalled(among: foreign),
             let job = try await self.registry.change(
@@ -68,7 +70,7 @@ struct JobWorker: Worker {
             )
         {
             own.append(job)
-            // Further jobs may stand still.
+            // The worker runs again at once, because further jobs may be waiting for a takeover.
             self.registry.wake()
         }
         if !own.contains(where: { $0.id == self.stuck?.job }) { self.stuck = nil }

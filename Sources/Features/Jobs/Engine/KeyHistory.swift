@@ -5,29 +5,29 @@ package import MetadataClient
 package import ObjectStore
 package import StoreModel
 
-/// The versions of a source's key that a job works on; only the newest one is held in memory.
+/// The versions of one key in a job's source; only the newest version is held in memory in full.
 struct KeyHistory: Sendable {
     struct Entry: Sendable {
         let name: VersionName
-        /// See ``JobRecord/mark(of:)``.
+        /// A hash of the version and the job, by which the job recognizes its own copy; see ``JobRecord/mark(of:)``.
         let mark: UInt64
         let modified: HybridTime
     }
 
-    /// Versions of one key that a job works on: 4 MB of entries.
+    /// The most versions of one key that a job works on; their entries take 4 MB.
     static let versionsMax = 100_000
-    /// Versions of a key that needs none of the ``JobControl/historySlots``: 40 KB of entries.
+    /// A key with at most this many versions needs none of the ``JobControl/historySlots``; its entries take 40 KB.
     static let shortVersionsMax = 1_000
 
-    /// Oldest first, never empty.
+    /// One entry for each version, oldest first; the list is never empty.
     let entries: [Entry]
     let newest: Version
     /// When the key was last changed, in any way.
     let modified: HybridTime
 
-    /// Reads the current version, or all versions and delete markers if the job includes them.
+    /// Reads the current version of a key, or all its versions and delete markers if the job includes versions.
     ///
-    /// - Returns: nil if there are none.
+    /// - Returns: nil if the key has none.
     /// - Throws: a ``ClusterError``, or ``JobProblem/tooManyVersions`` above `limit` versions.
     init?(of source: ObjectLocation, job: JobRecord, archive: VersionArchive, limit: Int) async throws {
         let record = try await archive.metadata.record(source)
@@ -47,10 +47,10 @@ struct KeyHistory: Sendable {
 }
 
 extension JobRecord {
-    /// The last 64 bits of the id of this job's copy of a version.
+    /// The last 64 bits of the version id that this job's copy of a version gets.
     ///
     /// They depend on every field of the version, so any node that continues the job can tell from the target whether
-    /// the source is copied as it is now.
+    /// the current source is already copied.
     func mark(of version: Version) -> UInt64 {
         Idempotency.hash { writer in
             writer.write(self.id.value)
@@ -60,10 +60,11 @@ extension JobRecord {
 }
 
 extension VersionArchive {
-    /// Versions that are read at a time.
+    /// The number of versions that are read from a key's archive at a time.
     private static let versionsPerRead = 250
 
-    /// Maps about `limit` versions of a key, newest first; from the newest on if `after` is nil.
+    /// Reads about `limit` versions of a key, newest first, and transforms each; a nil `after` begins at the newest
+    /// version.
     package func versions<Value>(
         of location: ObjectLocation,
         after: Version?,

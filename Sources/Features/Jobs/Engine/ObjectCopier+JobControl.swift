@@ -5,11 +5,13 @@ import Runtime
 import StoreModel
 
 extension ObjectCopier {
-    /// Executes the copy of a job; those that move content take turns, and stop with the job.
+    /// Executes one copy of a job.
     ///
-    /// - Returns: false if the target remembers that an earlier try has added the copy.
-    /// - Throws: `versionGone` if the source's content is deleted, and as ``copy(_:)``.
-    /// - Precondition: the caller is a key in a batch of ``PageRun``.
+    /// Copies that transfer content wait for a slot, and are cancelled when the job stops.
+    ///
+    /// - Returns: false if the target's record shows that an earlier try has already added the copy.
+    /// - Throws: `versionGone` if the source's content is deleted, and the errors of ``copy(_:)``.
+    /// - Precondition: the caller processes a key in a batch of ``PageRun``.
     @discardableResult
     package func copy(_ copy: JobCopy, under control: JobControl) async throws(ClusterError) -> Bool {
         let request = copy.request

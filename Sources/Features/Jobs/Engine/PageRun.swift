@@ -3,9 +3,9 @@ package import ObjectStore
 import Runtime
 import StoreModel
 
-/// Works through one page of a job: in batches, with retries, and yielding to clients.
+/// Processes the keys of one page of a job in batches, with retries, and with pauses while clients are active.
 package struct PageRun: Sendable {
-    /// Tries of a key with transient errors; the pauses between them add up to 25 seconds.
+    /// How often a key with transient errors is tried; the pauses between the tries add up to 25 seconds.
     package static let triesMax = 9
 
     let registry: JobRegistry
@@ -17,9 +17,9 @@ package struct PageRun: Sendable {
 
     private var time: any TimeSource { self.registry.metadata.environment.time }
 
-    /// Processes the entries, unless the work is stopped before.
+    /// Processes the keys of the page, unless the job is stopped first.
     ///
-    /// - Returns: the job's progress with the keys that were finished.
+    /// - Returns: the job's progress, including the keys that were finished.
     func run(_ entries: [JobPage.Entry]) async -> JobProgress {
         var progress = self.job.progress
         var waiting = entries
@@ -42,14 +42,14 @@ package struct PageRun: Sendable {
         return progress
     }
 
-    /// Tries each entry once, until the work is stopped; a nil outcome is a success.
+    /// Tries each key once, until the job is stopped; a nil outcome is a success.
     private func attempt(_ entries: [JobPage.Entry]) async -> [(key: JobPage.Entry, outcome: JobProblem?)] {
         var outcomes: [(key: JobPage.Entry, outcome: JobProblem?)] = []
         var left = entries[...]
         while !left.isEmpty, self.control.reasonToStop == nil {
             let start = self.time.now
             let isYielding = self.registry.activity.areClientsActive()
-            // Without clients a second batch uses the time in which the first waits for disks.
+            // While no client is active two batches run at once, so that one works while the other waits for disks.
             let first = Array(left.prefix(self.share.batchKeys))
             let second = Array(left.dropFirst(first.count).prefix(isYielding ? 0 : first.count))
             left = left.dropFirst(first.count + second.count)
@@ -66,7 +66,9 @@ package struct PageRun: Sendable {
         return outcomes
     }
 
-    /// - Returns: why the key stays as it is; `unavailable` if another try may succeed.
+    /// Does the job's work on one key.
+    ///
+    /// - Returns: why the key was left as it is; `unavailable` if another try may succeed.
     private func execute(_ key: ObjectKey) async -> JobProblem? {
         do {
             try await self.kind.execute(key)
@@ -95,7 +97,7 @@ package struct PageRun: Sendable {
 }
 
 extension JobProblem {
-    /// The problem of a key whose operation has failed with this error.
+    /// Classifies the error of an operation at one key.
     package init(_ error: ClusterError) {
         switch error.code {
         case .quotaExceeded: self = .quotaExceeded
@@ -109,7 +111,7 @@ extension JobProblem {
         case .rollbackInProgress: self = .rollbackInProgress
         case .replicaOnly: self = .accessDenied
         case .snapshotNotFound: self = .noSuchSnapshot
-        // After a conflict the next try reads both keys again.
+        // A conflict with another write is transient: the next try reads the source and the target again.
         case .preconditionFailed, .versionGone, .tooManyVersions, .busy, .quorumUnavailable, .cancelled,
             .outcomeUnknown, .notReady, .timeUnconfirmed, .keyUnavailable, .forkInProgress:
             self = .unavailable
@@ -117,7 +119,7 @@ extension JobProblem {
         }
     }
 
-    /// Whether the following keys would fail in the same way.
+    /// Whether this problem ends the job, because all following keys would fail in the same way.
     package var endsJob: Bool {
         [.quotaExceeded, .storageFull, .noSuchBucket, .targetNotVersioned, .noSuchSnapshot, .rollbackInProgress]
             .contains(self)

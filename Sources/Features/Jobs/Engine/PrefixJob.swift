@@ -45,11 +45,11 @@ package final class PrefixJob: JobKind {
         if definition.conflictingFreeze(source: source, target: target) != nil {
             return .failure(.rollbackInProgress)
         }
-        return try await authority.rights(
+        return try await authority.permissions(
             of: job,
             source: BucketSummary(sourceName, source),
             target: BucketSummary(targetName, target)
-        ).map { JobBasis(buckets: (source, target), rights: $0) }
+        ).map { JobBasis(buckets: (source, target), permissions: $0) }
     }
 
     package static func list(
@@ -76,7 +76,7 @@ package final class PrefixJob: JobKind {
         }
     }
 
-    /// There is no work if the key has no object any more.
+    /// Processes one key; there is nothing to do if the key no longer has an object.
     private func process(_ key: ObjectKey, versionsMax: Int) async throws {
         let source = self.context.source(key)
         guard
@@ -114,7 +114,8 @@ package final class PrefixJob: JobKind {
         var previous = record.newest
         let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
         if copied == nil { try await self.checkReplacing(record, at: target, by: history.newest) }
-        // With object lock no stolen access key may change what a restore to a past time finds.
+        // In a bucket with object lock a copy never gets a time earlier than the target's history, or a stolen access
+        // key could change what a restore to a past time finds.
         let coversHistory = copied == nil && previous != nil && target.bucket.settings.hasObjectLock
 
         for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
@@ -138,7 +139,8 @@ package final class PrefixJob: JobKind {
             guard !isStored || self.definition.includesVersions else { return }
             previous = try await self.metadata.record(target).newest
             guard previous?.id.low == entry.mark else {
-                // A second runner of this job may be ahead, in which case the key starts over.
+                // If a second runner of this job has already copied later versions, the key is read again and starts
+                // over.
                 let isAhead = history.entries[index...].contains { $0.mark == previous?.id.low }
                 if isAhead { throw ClusterError(.preconditionFailed) }
                 throw JobProblem.targetChanged
@@ -156,9 +158,9 @@ package final class PrefixJob: JobKind {
         }
     }
 
-    /// Throws unless the job may write to a target that is not its own copy (rule JOB-2).
+    /// Throws unless the job may overwrite a target object that is not the job's own copy (rule JOB-2).
     private func checkReplacing(_ record: ObjectRecord, at target: ObjectLocation, by version: Version) async throws {
-        // A history that ends with a delete marker exists, too.
+        // For the option `keep`, a target whose newest version is a delete marker counts as existing, too.
         if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil {
             throw JobProblem.targetExists
         }
@@ -181,9 +183,9 @@ package final class PrefixJob: JobKind {
         }
     }
 
-    /// Adds a copy to the target if `previous` is still its newest version (rule JOB-1).
+    /// Adds a copy to the target key if `previous` is still that key's newest version (rule JOB-1).
     ///
-    /// - Returns: false if the key remembers that an earlier try has added the copy (rule JOB-3).
+    /// - Returns: false if the key's record shows that an earlier try has already added the copy (rule JOB-3).
     private func copy(
         _ version: Version,
         from source: ObjectLocation,
@@ -194,27 +196,29 @@ package final class PrefixJob: JobKind {
     ) async throws(ClusterError) -> Bool {
         var copy = JobCopy(of: version, at: source, to: target, mark: mark, if: .unchanged(previous?.comparable))
         copy.request.storageClass = self.definition.storageClass ?? version.storageClass
-        copy.request.access = self.control.rights.access
+        copy.request.access = self.control.permissions.access
         if keepsTime { copy.request.keptTime = version.lastModified }
-        // The copy is not older than the job by any clock, so neither is a write that follows it.
+        // The copy gets a time no earlier than the job's start, so any later write is newer than the job on every
+        // node's clock.
         copy.earliest = self.job.created
         copy.attempt = self.attempt(ofCopy: mark)
         return try await self.operations.copier.copy(copy, under: self.control)
     }
 
-    /// What the target remembers of a copy (rule JOB-3).
+    /// The idempotency key under which the target's record remembers this copy (rule JOB-3).
     private func attempt(ofCopy mark: UInt64) -> RequestTry? {
         #if INJECTED_BUGS
-        // Otherwise rule JOB-3 would hide the bug for five minutes.
+        // The injected bug also turns off the memory of earlier tries (rule JOB-3), which would hide the bug for five
+        // minutes.
         if self.metadata.settings.injects(.jobReplacesLaterWrite) { return nil }
         #endif
         return RequestTry(IdempotencyKey(high: self.job.id.value, low: mark))
     }
 
-    /// Reads a version of the history again.
+    /// Reads one version of the key again.
     ///
-    /// - Returns: nil if it is deleted.
-    /// - Throws: `sourceChanged` if it differs; `cancelled` if the job has stopped.
+    /// - Returns: nil if the version has been deleted.
+    /// - Throws: `sourceChanged` if the version has changed; `cancelled` if the job has stopped.
     private func version(
         _ entry: KeyHistory.Entry,
         of history: KeyHistory,
@@ -222,7 +226,7 @@ package final class PrefixJob: JobKind {
     ) async throws -> Version? {
         try self.control.check()
         if entry.name == history.newest.name { return history.newest }
-        // The keys of other jobs get their turn between two versions.
+        // Between two versions the key leaves its batch, so that the keys of other jobs can run.
         await self.metadata.outsideBatch {}
         let version = try await self.manifests.archive.read(source) { record, pages in
             pages.version(entry.name, of: record)
@@ -233,20 +237,20 @@ package final class PrefixJob: JobKind {
 
     // MARK: - Deleting
 
-    /// Deletes what the key had when the job started, oldest first.
+    /// Deletes the versions that the key had when the job started, oldest first.
     private func delete(_ history: KeyHistory, at source: ObjectLocation) async throws {
         for entry in history.entries {
-            // A renamed object keeps its time, so the time of the key counts. That also grows with each deleted
-            // version, but buckets with versions have no renames.
+            // Without versions the key's time of change decides, because a renamed object keeps its own old time. With
+            // versions each version's time decides; such buckets have no renames.
             let modified = self.definition.includesVersions ? entry.modified : history.modified
             guard modified < self.job.created else { throw JobProblem.sourceChanged }
             try await self.delete(entry, of: history, at: source)
         }
     }
 
-    /// Deletes the versions of a key, oldest first, as long as the target has their copies.
+    /// Deletes the source's versions of a key, oldest first, as long as the target has a copy of each.
     ///
-    /// - Precondition: this job's copy of the newest one was committed.
+    /// - Precondition: this job has committed its copy of the newest version.
     private func delete(_ history: KeyHistory, at source: ObjectLocation, copiedTo target: ObjectLocation) async throws
     {
         var copies = Set(history.entries.suffix(1).map(\.mark))
@@ -266,9 +270,9 @@ package final class PrefixJob: JobKind {
         }
     }
 
-    /// Deletes a version if it is unchanged in every field, inside the change (rule JOB-4).
+    /// Deletes a version on the condition that none of its fields has changed (rule JOB-4).
     ///
-    /// Unless the job includes versions, a bucket that keeps them gets a delete marker.
+    /// Unless the job includes versions, a versioned bucket gets a delete marker instead.
     private func delete(_ entry: KeyHistory.Entry, of history: KeyHistory, at source: ObjectLocation) async throws {
         guard let version = try await self.version(entry, of: history, at: source) else { return }
         if version.id != history.newest.id { try await self.checkDeletion(of: version, at: source) }
@@ -288,7 +292,8 @@ package final class PrefixJob: JobKind {
             _ = try await self.operations.deleter.delete(request, at: source, promised: nil)
         } catch {
             guard error.code == .preconditionFailed else { throw error }
-            // Another runner of this job, or a client, may have deleted the version.
+            // The condition also fails if another runner of this job, or a client, has already deleted the version,
+            // which is no failure.
             let left = try await self.manifests.archive.read(source) { [name = request.version] record, pages in
                 if let name { pages.version(name, of: record) } else { record.current }
             }
@@ -302,7 +307,7 @@ package final class PrefixJob: JobKind {
         }
     }
 
-    /// The version id in the deletion of a version; nil for a deletion of the object.
+    /// The version id that the deletion names; nil if the current object is deleted without naming a version.
     private func deletedName(of version: Version) -> VersionName? {
         self.definition.includesVersions ? version.name : nil
     }

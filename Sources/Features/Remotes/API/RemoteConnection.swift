@@ -9,10 +9,10 @@ import S3Protocol
 
 /// Sends the requests of imports and of replication to another store, over a pool of connections.
 package struct RemoteConnection: RemoteTransport {
-    /// The longest time for the head of a response, and without a byte of its body.
+    /// The longest wait for the head of a response, and the longest wait for the next byte of its body.
     private static let timeout = TimeAmount.seconds(60)
 
-    /// A body extends the time for the head by one second for this many bytes.
+    /// The wait for a response is extended by one second for each so many bytes in the request's body.
     private static let bytesPerSecondMin: UInt64 = 4 << 10
 
     // The class is unchecked because `RemoteResponse.next` has one caller at a time.
@@ -24,9 +24,9 @@ package struct RemoteConnection: RemoteTransport {
 
     private let endpoint: HTTPEndpoint
 
-    /// - Throws: if `authorities` is neither empty nor PEM.
-    package init(to url: ServerURL, authorities: String) throws {
-        self.endpoint = try HTTPEndpoint(pooledTo: url, authorities: authorities, idleTimeout: Self.timeout)
+    /// - Throws: if `caCertificates` is neither empty nor PEM.
+    package init(to url: ServerURL, caCertificates: String) throws {
+        self.endpoint = try HTTPEndpoint(pooledTo: url, caCertificates: caCertificates, idleTimeout: Self.timeout)
     }
 
     func send(_ request: RemoteRequest) async throws -> RemoteResponse {
@@ -49,7 +49,7 @@ package struct RemoteConnection: RemoteTransport {
             deadline: .now() + timeout
         )
         let body = Body(parts)
-        // The connection returns to the pool only at the end of the response.
+        // The empty body of a HEAD is read, because the connection returns to the pool only at the end of the response.
         if request.method == .head { _ = try await body.parts.next() }
         return RemoteResponse(
             status: Int(head.status.code),

@@ -1,17 +1,17 @@
 import AdminAPI
 
-/// Another store, with the key for it: the body of `POST /v1/remotes`.
+/// A remote, which is another S3 store with an access key for it: the body of `POST /v1/remotes`.
 package struct RemoteDocument: Sendable, Codable, AuditedBody, CustomReflectable {
     package var name: String
-    /// Scheme, host and port.
+    /// The address of the store: scheme, host and port.
     package var url: String
     package var accessKey: String
-    /// No response has it, except the export of the settings.
+    /// The secret of the access key; only the export of the settings returns it.
     package var secretKey: String?
-    /// By default `us-east-1`, or the one that the store demands.
+    /// The region for which requests are signed; by default `us-east-1`, or the region that the store demands.
     package var region: String?
-    /// The certificates to trust, as PEM; by default those of the system.
-    package var authorities: String?
+    /// The CA certificates to trust, as PEM; by default those of the system.
+    package var caCertificates: String?
 
     package init(name: String, url: String, accessKey: String) {
         self.name = name
@@ -23,20 +23,21 @@ package struct RemoteDocument: Sendable, Codable, AuditedBody, CustomReflectable
         var document = self
         document.secretKey = nil
         document.url = self.url.urlWithoutSecrets
-        // A file with a private key is refused, but audited, too.
-        document.authorities = nil
+        // The certificates are left out, because a refused request is audited, too, and may contain a private key by
+        // mistake.
+        document.caCertificates = nil
         return document
     }
 
     package var customMirror: Mirror { Mirror(self, children: ["name": self.name]) }
 }
 
-/// `GET /v1/remotes`.
+/// The response of `GET /v1/remotes`.
 package struct RemoteList: Sendable, Codable {
     package var remotes: [RemoteDocument]
 }
 
-/// `GET /v1/remotes/NAME/buckets`.
+/// The response of `GET /v1/remotes/NAME/buckets`.
 package struct RemoteBucketList: Sendable, Codable {
     package var buckets: [String]
 }

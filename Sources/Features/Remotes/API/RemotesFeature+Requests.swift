@@ -16,7 +16,7 @@ extension RemotesFeature {
         )
     }
 
-    /// Stores a remote if it accepts the key.
+    /// Tries the access key at the other store, and saves the remote only if the store accepts the key.
     func add(_ document: RemoteDocument) async throws -> RemoteDocument {
         var document = document
         var remote = try RemoteRecord(checking: document)
@@ -40,13 +40,13 @@ extension RemotesFeature {
         }
     }
 
-    /// What the deletion of a remote would do to a bucket that uses it; nil if none does.
+    /// Describes what the deletion of a remote would do to a bucket that uses the remote; nil if no bucket uses it.
     func use(ofRemote name: String) async throws -> String? {
         guard try await self.store.servers().remotes[name] != nil else { return nil }
         let listing = self.store.metadata.listing()
         for (bucket, record) in try await listing.buckets(keeping: [.upstream, .replication]) {
             if let upstream = record.settings.upstream, upstream.remote == name, upstream.state == .open {
-                return "the move of \(bucket) is open, and would go on with any store that gets"
+                return "the import of \(bucket) is open, and would go on with any store that gets"
                     + " this name: finish it first"
             }
             if record.settings.replication?.target.remote == name {
@@ -60,7 +60,8 @@ extension RemotesFeature {
         try await self.changeRemotes {
             guard $0.removeValue(forKey: name) != nil else { throw Self.absent(remote: name) }
         }
-        // If this second change is lost, a later remote of this name only imports fewer users.
+        // The names of imported users are forgotten last. If that fails, a later remote of this name only skips those
+        // users.
         if try await self.store.accessKeys().imports[name] != nil {
             try await self.access.change { $0.imports[name] = nil }
         }
@@ -85,7 +86,9 @@ extension RemotesFeature {
         return RemoteBucketList(buckets: try await client.buckets())
     }
 
-    /// Swift 6.3 crashes in a release build without the attribute.
+    /// Returns a client of a remote.
+    ///
+    /// The function must not be inlined, or Swift 6.3 crashes in a release build.
     @inline(never)
     package func client(of name: String, importingInto target: ImportTarget? = nil) async throws -> RemoteClient {
         try self.connector.client(of: try await self.remote(name), importingInto: target)
@@ -108,13 +111,15 @@ extension RemoteDocument {
         self.init(name: name, url: remote.url, accessKey: remote.accessKey)
         self.secretKey = remote.secret.revealed
         self.region = remote.region
-        self.authorities = remote.authorities.unlessEmpty
+        self.caCertificates = remote.caCertificates.unlessEmpty
     }
 }
 
 extension RemoteRecord {
-    /// Refuses a replacement with another URL: the next run of an open move would replace its objects by those of the
-    /// other store, and a replication would send it all objects.
+    /// Refuses to change the URL of a remote.
+    ///
+    /// An open import would replace its objects by those of the new store, and a replication would send all objects
+    /// there.
     package func checkAddress(of new: RemoteRecord, named name: String) throws(AdminError) {
         guard new.url != self.url else { return }
         throw AdminError(.conflict, "\(name) is \(self.url): delete it first if that store has a new address")
@@ -130,8 +135,8 @@ extension RemoteRecord {
             accessKey: document.accessKey,
             secret: SecretText(document.secretKey ?? "")
         )
-        self.authorities = document.authorities ?? ""
-        try AdminError.checkServer(named: document.name, authorities: self.authorities)
+        self.caCertificates = document.caCertificates ?? ""
+        try AdminError.checkServer(named: document.name, caCertificates: self.caCertificates)
         try AdminError.require(
             ServerURL(self.url, allowsPlain: true)?.target == "/",
             "URL (valid: https://HOST:PORT or http://HOST:PORT, without a bucket)"

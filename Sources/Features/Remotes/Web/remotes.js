@@ -19,7 +19,7 @@ function edit(old) {
         field("Secret key", { name: "secret_key", type: "password", required: true }),
         field("Region", { name: "region", value: old?.region, hint: "Optional." }),
         field("CA certificates", {
-            name: "authorities",
+            name: "ca_certificates",
             rows: 3,
             hint: "For a private CA, as PEM. Enter them again with each change.",
         }),

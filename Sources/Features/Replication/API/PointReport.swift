@@ -1,18 +1,20 @@
 /// The recovery points of a bucket, as its source or its target sees them.
 package struct PointReport: Hashable, Sendable, Codable {
-    /// The pause between two points while the bucket changes.
+    /// The time between two recovery points while the bucket changes, in seconds.
     package var everySeconds: UInt32
-    /// The age of the state that the newest point has; null without a point.
+    /// How old the bucket's state in the newest recovery point is, in seconds; null if there is no point.
     package var ageSeconds: UInt64?
-    /// That age; without a point the time since the replication has begun.
+    /// The seconds of changes that a failover would lose: the age of the newest point, or without a point the time
+    /// since the replication began.
     package var exposedSeconds: UInt64
-    /// Why there is no newer point; only the source knows that.
+    /// Why there is no newer recovery point; only the source reports this.
     package var obstacle: String?
-    /// When a comparison has found and repaired differences, in seconds since 1970.
+    /// When a resync has found and repaired differences at the target, in seconds since 1970.
     ///
-    /// Earlier points may have them. It is null once a later comparison has found none.
+    /// Recovery points from before that time may contain the differences. The field is null once a later resync has
+    /// found none.
     package var differed: UInt64?
-    /// The number of the request for a point that this report answers, if it answers one.
+    /// The number of the request for a recovery point to which this report belongs; null if no point was requested.
     package var request: UInt64?
 
     /// All times are in seconds since 1970.
@@ -23,23 +25,23 @@ package struct PointReport: Hashable, Sendable, Codable {
     }
 }
 
-/// A bucket that gets recovery points, or has got them.
+/// A target bucket that receives recovery points, or has received some.
 package struct PointTargetReport: Hashable, Sendable, Codable {
     package enum State: String, Hashable, Sendable, Codable, CaseIterable {
-        /// Only its source writes.
+        /// The bucket is read-only for clients, and only its source writes to it.
         case following
-        /// The replication has ended, and the bucket is closed until its rollback is complete.
+        /// The replication has ended, and the bucket refuses clients until it is rolled back to the recovery point.
         case promoting
-        /// The bucket is open, and keeps its point until all nodes have been up.
+        /// The bucket accepts clients, and keeps the recovery point until all nodes have been up at once.
         case settling
         case promoted
     }
 
     package var bucket: String
     package var state: State
-    /// The number of points.
+    /// The number of recovery points that the bucket has.
     package var count: Int
-    /// The name of the newest one.
+    /// The name of the newest recovery point.
     package var newest: String?
     package var points: PointReport
 

@@ -14,7 +14,7 @@ import StoreModel
 
 /// Starts, changes and reports the replication of one bucket.
 final class ReplicationAdmin {
-    /// Tries of a change that the bucket's owner keeps overtaking.
+    /// How often a change of the rules is tried if the bucket's owner keeps changing them at the same time.
     private static let attemptsMax = 10
     private static let prefixBytesMax = 512
 
@@ -31,7 +31,7 @@ final class ReplicationAdmin {
     static func list(of feature: ReplicationFeature) async throws -> ReplicationList {
         let reported = await Self.reportsOfSenders(of: feature)
         let buckets = try await feature.store.metadata.listing().buckets(keeping: [
-            .replication, .comparison, .acceptedSource, .objectLock, .pointTarget, .rounds,
+            .replication, .resync, .acceptedSource, .objectLock, .pointTarget, .rounds,
         ])
         let roster = try await feature.access.roster()
         let now = feature.store.metadata.ballots.now()
@@ -41,7 +41,7 @@ final class ReplicationAdmin {
                     ReplicationReport(
                         of: name,
                         by: $0,
-                        comparison: bucket.settings.comparison(of: $0),
+                        resync: bucket.settings.resync(of: $0),
                         rounds: bucket.settings.rounds(of: $0),
                         counts: reported[name.text],
                         at: now
@@ -62,7 +62,9 @@ final class ReplicationAdmin {
         return Dictionary(all.map { ($0.bucket, $0) }) { $0.lagSeconds > $1.lagSeconds ? $0 : $1 }
     }
 
-    /// The counts are exact up to one page of keys, so that a caller can wait for 0.
+    /// Reports the replication.
+    ///
+    /// Counts up to one page of keys are exact at this moment, so that a caller can wait for 0.
     func report() async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
         return try await self.report(on: bucket, by: rules)
@@ -72,7 +74,7 @@ final class ReplicationAdmin {
         var report = ReplicationReport(
             of: self.name,
             by: rules,
-            comparison: bucket.settings.comparison(of: rules),
+            resync: bucket.settings.resync(of: rules),
             rounds: bucket.settings.rounds(of: rules),
             counts: await Self.reportsOfSenders(of: self.feature)[self.name.text],
             at: self.store.metadata.ballots.now()
@@ -89,9 +91,10 @@ final class ReplicationAdmin {
         return report
     }
 
-    /// Like ``report()``; an empty backlog counts only if the target has not been replaced.
+    /// Like ``report()``, but also asks the target whether it still has what was sent, before an empty backlog is
+    /// reported as verified.
     ///
-    /// With recovery points it requests one. `request` is the number of an earlier call's request.
+    /// With recovery points it requests a point instead; `request` is the number that an earlier call has returned.
     func verify(request: UInt64? = nil) async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
         var report = try await self.report(on: bucket, by: rules)
@@ -125,18 +128,20 @@ final class ReplicationAdmin {
             report.error = "\(error)"
             report.markIfPromoted()
         } catch let error as ClusterError where error.code == .cancelled {
-            // The rules have just changed, so the caller asks again.
+            // The rules have just changed, so this report is not verified, and the caller asks again.
         }
         return report
     }
 
-    /// `confirm` throws unless the caller accepts the risk that it is given.
+    /// Starts or changes the replication.
+    ///
+    /// `confirm` gets the description of each risk, and throws unless the caller accepts it.
     func start(_ request: ReplicationRequest, confirm: (String) async throws -> Void) async throws -> StartedReplication
     {
         let target = try Self.target(request.target)
         try AdminError.require(
-            (1...366 * 86_400).contains(request.comparisonSeconds ?? 1),
-            "pause between comparisons (valid: 1 second to 366 days)"
+            (1...366 * 86_400).contains(request.resyncSeconds ?? 1),
+            "pause between resyncs (valid: 1 second to 366 days)"
         )
         try AdminError.require(
             !(1..<RunRequest.rateMin).contains(request.bytesPerSecond ?? 0),
@@ -149,7 +154,7 @@ final class ReplicationAdmin {
         )
         let bucket = try await self.store.bucket(self.name)
         let settings = bucket.settings
-        if settings.isReplicaOnly { throw ClusterError(replicaOnly: self.name) }
+        if settings.takesOnlyRemoteCopies { throw ClusterError(replicaOnly: self.name) }
         let url = try await self.feature.remotes.remote(target.remote).url
         let profile: TargetProfile
         let lack: String?
@@ -165,11 +170,11 @@ final class ReplicationAdmin {
         let isConfirmed = settings.replication.map { $0.target == target && $0.dropsLocks } ?? false
         var risks: [String] = []
         if dropsLocks, !isConfirmed {
-            risks.append("\(self.name) has object lock and \(target) has none, so replicas lose their locks")
+            risks.append("\(self.name) has object lock and \(target) has none, so remote copies lose their locks")
         }
         if scope == .originals, settings.replication?.scope != .originals {
             risks.append(
-                "\(self.name) takes replicas, and does not send those on; after a failover, first "
+                "\(self.name) takes remote copies, and does not send those on; after a failover, first "
                     + "promote it as it is (triolet replication promote \(self.name) --current)"
             )
         }
@@ -190,13 +195,13 @@ final class ReplicationAdmin {
                 isDelegated: request.delegated == true,
                 at: now
             )
-            new.comparisonSeconds = request.comparisonSeconds.map(UInt32.init) ?? (old ?? new).comparisonSeconds
+            new.resyncSeconds = request.resyncSeconds.map(UInt32.init) ?? (old ?? new).resyncSeconds
             new.bytesPerSecond = request.bytesPerSecond ?? (old ?? new).bytesPerSecond
             new.scope = scope
             new.pointSeconds = request.pointSeconds.map(UInt32.init) ?? (old ?? new).pointSeconds
             new.dropsLocks = dropsLocks
             new.released = (old ?? new).released
-            // A script that sets the cluster up must not end the pause after a recovery.
+            // A paused replication stays paused, so that a set-up script cannot resume it after a recovery.
             new.isPaused = old?.isPaused == true
             if let old, new.isDelegated {
                 new.rules = old.rules
@@ -214,14 +219,14 @@ final class ReplicationAdmin {
         return StartedReplication(replication: report, warnings: warnings)
     }
 
-    /// Why the target gets no recovery points; nil if it gets them.
+    /// Why the target cannot get recovery points; nil if it gets them.
     ///
-    /// - Throws: if the request requires points and cannot have them, or the reverse.
+    /// - Throws: if the request demands points that are impossible, or declines points that the target needs.
     private func lackOfPoints(
         for request: ReplicationRequest,
         from bucket: BucketSummary,
         to target: ReplicationTarget,
-        in store: any ReplicaStore
+        in store: any TargetStore
     ) async throws -> String? {
         let bound = store.profile.points?.target
         let conditions = [
@@ -229,7 +234,7 @@ final class ReplicationAdmin {
             (store.profile.isTriolet, "the target is no Triolet"),
             (request.deletions, "deletions are not passed on"),
             (request.delegated != true && target.prefix.isEmpty, "they need whole buckets, and no delegation"),
-            (bucket.settings.acceptedSource == nil, "\(self.name) takes replicas itself"),
+            (bucket.settings.acceptedSource == nil, "\(self.name) takes remote copies itself"),
             (store.profile.points != nil, "the target has an import, or a target of its own"),
         ]
         var lack = conditions.first { !$0.0 }?.1
@@ -263,7 +268,7 @@ final class ReplicationAdmin {
         return ReplicationTarget(remote: parts[0], bucket: parts[1], prefix: prefix)
     }
 
-    /// What a target does not protect against; `lack` says why it has no recovery points.
+    /// Warnings about the losses against which this target does not protect; `lack` says why it has no recovery points.
     private func warnings(
         of request: ReplicationRequest,
         from settings: BucketSettings,
@@ -281,7 +286,7 @@ final class ReplicationAdmin {
             )
         }
         if settings.hasObjectLock, !profile.hasObjectLock {
-            warnings.append("\(target) has no object lock, so replicas have no locks")
+            warnings.append("\(target) has no object lock, so remote copies have no locks")
         }
         if !profile.keepsVersions, !profile.takesSnapshots, lack != nil {
             warnings.append(
@@ -296,7 +301,7 @@ final class ReplicationAdmin {
             )
         }
         if !url.hasPrefix("https:"), !self.store.metadata.keyring.keys.isEmpty {
-            warnings.append("\(url) has no TLS, so encrypted objects are plain on their way")
+            warnings.append("\(url) has no TLS, so encrypted objects are unencrypted on their way")
         }
         return warnings
     }
@@ -304,7 +309,7 @@ final class ReplicationAdmin {
     func stop() async throws {
         _ = try await self.read()
         try await self.store.set(.document(.replication, nil), of: self.name)
-        try await self.store.set(.document(.comparison, nil), of: self.name)
+        try await self.store.set(.document(.resync, nil), of: self.name)
     }
 
     func setPaused(_ isPaused: Bool) async throws -> ReplicationReport {
@@ -342,17 +347,18 @@ final class ReplicationAdmin {
     func compare() async throws -> ReplicationReport {
         for _ in 0..<Self.attemptsMax {
             let (bucket, rules) = try await self.read()
-            var progress = bucket.settings.comparison(of: rules)
+            var progress = bucket.settings.resync(of: rules)
             progress.restart()
-            // A plain write could remove a doubt that the sender has just recorded.
+            // The progress is replaced by compare-and-swap, so that a doubt which the sender has just recorded is not
+            // overwritten.
             try await self.store.set(
-                .replacement(.comparison, of: bucket.settings[.comparison], by: progress.encoded),
+                .replacement(.resync, of: bucket.settings[.resync], by: progress.encoded),
                 of: self.name
             )
-            let stored = try await self.read().bucket.settings.comparison(of: rules)
+            let stored = try await self.read().bucket.settings.resync(of: rules)
             if stored.number >= progress.number { return try await self.report() }
         }
-        throw AdminError(.conflict, "a comparison keeps advancing: repeat the command")
+        throw AdminError(.conflict, "a resync keeps advancing: repeat the command")
     }
 
     func failedKeys(after: String?) async throws -> FailedKeyList {
@@ -361,21 +367,21 @@ final class ReplicationAdmin {
             after == nil || position?.count ?? .max <= Limit.keyBytes,
             "after (valid: the next of a response)"
         )
-        let page = try await self.feature.replicator.notes(
+        let page = try await self.feature.replicator.entries(
             in: self.name,
             bucket: try await self.read().bucket,
             failed: true,
             after: position
         )
-        let shown = page.notes.filter { $0.note.problem != nil || $0.note.skipped != nil }
-        let keys = shown.map { key, note in
+        let shown = page.entries.filter { $0.pending.problem != nil || $0.pending.skipped != nil }
+        let keys = shown.map { key, pending in
             let (problem, detail) =
-                switch note.problem {
-                case .conflict: ("Conflict", "the target's object is no replica from this bucket")
+                switch pending.problem {
+                case .conflict: ("Conflict", "the target's object is no remote copy from this bucket")
                 case .newerAtTarget: ("NewerAtTarget", "the target has a later version")
                 case .customerKey: ("CustomerKey", "only the client has the key (SSE-C)")
-                case .unsupportedKey: ("UnsupportedKey", note.detail)
-                case .refused: ("Refused", note.detail)
+                case .unsupportedKey: ("UnsupportedKey", pending.detail)
+                case .refused: ("Refused", pending.detail)
                 case nil: ("Skipped", "an operator has given up versions")
                 }
             return FailedKeyList.Key(key: key.description, problem: problem, detail: detail)
@@ -398,7 +404,8 @@ final class ReplicationAdmin {
         for attempt in 1...Self.attemptsMax {
             let old = try await self.store.bucket(self.name).settings.replication
             let new = try edit(old)
-            // The first write also repeats a fence that an earlier command may have missed.
+            // The first attempt writes even unchanged settings, which repeats a fence that an interrupted command may
+            // have left out.
             if new == old, attempt > 1 { return }
             try await self.store.set(.replacement(.replication, of: old?.encoded, by: new.encoded), of: self.name)
         }

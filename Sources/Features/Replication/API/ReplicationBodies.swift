@@ -2,19 +2,25 @@ package import AdminAPI
 
 /// The body of `PUT /v1/replication/{bucket}`.
 package struct ReplicationRequest: Codable, Sendable {
-    /// `REMOTE/BUCKET`, or `REMOTE/BUCKET/PREFIX`.
+    /// The target, as `REMOTE/BUCKET` or `REMOTE/BUCKET/PREFIX`.
     package var target: String
-    /// Whether deletions are passed on; it has no default, since each choice has its danger.
+    /// Whether deletions are sent to the target.
+    ///
+    /// The field has no default, because either choice can lose data.
     package var deletions: Bool
-    /// Whether the bucket's owner writes the rules, by PutBucketReplication.
+    /// Whether the bucket's owner sets the rules, with PutBucketReplication.
     package var delegated: Bool?
-    /// The pause between two comparisons; by default a day.
-    package var comparisonSeconds: Int?
-    /// The limit of the content that is sent: 0 for none, or at least 64 KiB; by default it stays.
+    /// The time between two resyncs, in seconds; by default a day.
+    package var resyncSeconds: Int?
+    /// The bandwidth limit for sending content: 0 for none, or at least 64 KiB per second.
+    ///
+    /// If the field is absent, the limit is unchanged.
     package var bytesPerSecond: UInt64?
-    /// Whether the target gets recovery points; by default it does if it can.
+    /// Whether the target gets recovery points; by default it gets them if that is possible.
     package var points: Bool?
-    /// The pause between two points, which it also requires; by default it stays, at first 60.
+    /// The time between two recovery points, in seconds; setting it demands points.
+    ///
+    /// If the field is absent the time is unchanged, and at first 60.
     package var pointSeconds: Int?
 
     package init(target: String, deletions: Bool) {
@@ -32,54 +38,57 @@ package struct SkipRequest: Codable, Sendable {
 
 /// The body of `PUT /v1/replication/{bucket}/source`.
 package struct AcceptRequest: Codable, Sendable {
-    /// The user that writes the replicas; by default the present one, or else a new one.
+    /// The user that writes the remote copies; by default the bucket's current such user, or else a new user.
     package var user: String?
-    /// Whether versioning is enabled.
+    /// Whether versioning is turned on in the target bucket.
     package var versions: Bool?
-    /// Whether object lock is enabled, and with it versioning.
+    /// Whether object lock, and with it versioning, is turned on in the target bucket.
     package var objectLock: Bool?
-    /// Whether a source that was recovered, or set up again, may replace what the bucket has.
+    /// Whether a source that was restored from a backup, or set up again, may overwrite the target bucket's objects.
     package var again: Bool?
-    /// The number of newest recovery points that stay; by default it stays, at first 10.
+    /// How many of the newest recovery points are kept.
+    ///
+    /// If the field is absent the number is unchanged, and at first 10.
     package var keepLast: Int?
-    /// The same for the first points of hours; at first 24.
+    /// For how many hours the first recovery point of the hour is kept; at first 24.
     package var keepHourly: Int?
-    /// The same for the first points of days; at first 30.
+    /// For how many days the first recovery point of the day is kept; at first 30.
     package var keepDaily: Int?
 
     package init() {}
 }
 
-/// A bucket that takes replicas.
+/// A bucket of this cluster that is the target of a replication.
 package struct TargetReport: Codable, Sendable {
     package let bucket: String
-    /// The name of the only user that writes them; empty if there is none, or if it has no key.
+    /// The name of the only user that may write remote copies; empty if there is no such user, or if the user has no
+    /// key.
     package let user: String
     package let versions: Bool
     package let objectLock: Bool
-    /// Null unless a source has begun to send recovery points.
+    /// The bucket's recovery points; null unless a source has begun to send points.
     package let points: PointTargetReport?
 }
 
 package struct AcceptedTarget: Codable, Sendable {
     package let target: TargetReport
-    /// Null if the user has had a key.
+    /// The new access key for the source; null if the user already had a key.
     package let key: NewKey?
-    /// With `again`: the snapshot that keeps the present state.
+    /// If the request had `again`: the name of the snapshot that keeps the bucket's current state.
     package let kept: String?
-    /// What this bucket does not protect against.
+    /// Warnings about the losses against which this target bucket does not protect.
     package let warnings: [String]
 }
 
 package struct StartedReplication: Codable, Sendable {
     package let replication: ReplicationReport
-    /// What this target does not protect against.
+    /// Warnings about the losses against which the target does not protect.
     package let warnings: [String]
 }
 
 package struct ReplicationList: Codable, Sendable {
     package let replications: [ReplicationReport]
-    /// The buckets of this cluster that take replicas.
+    /// The buckets of this cluster that take remote copies.
     package let targets: [TargetReport]
 }
 
@@ -87,7 +96,8 @@ package struct ReplicationList: Codable, Sendable {
 package struct FailedKeyList: Codable, Sendable {
     package struct Key: Codable, Sendable {
         package let key: String
-        /// `Conflict`, `NewerAtTarget`, `CustomerKey`, `UnsupportedKey`, `Refused` or `Skipped`.
+        /// Why the key cannot be sent: `Conflict`, `NewerAtTarget`, `CustomerKey`, `UnsupportedKey`, `Refused` or
+        /// `Skipped`.
         package let problem: String
         package let detail: String
     }

@@ -10,7 +10,7 @@ extension ReplicationSettings {
 
     private var arn: String { "arn:aws:s3:::\(self.target.bucket)" }
 
-    /// Takes the rules of a document, as far as the administrator has allowed them.
+    /// Replaces the rules by those of an XML document, within what the administrator has allowed.
     ///
     /// - Throws: `MalformedXML`, `InvalidArgument`, `AccessDenied`, `NotImplemented`.
     package mutating func readRules(_ body: [UInt8]) throws(S3Error) {
@@ -37,7 +37,8 @@ extension ReplicationSettings {
     }
 
     private func rule(_ element: XMLNode, number: Int) throws(S3Error) -> ReplicationRule {
-        // The last two change nothing: existing objects and encrypted ones are always sent.
+        // The last two elements are accepted and ignored, because existing objects and encrypted objects are always
+        // sent.
         try element.check(hasOnly: [
             "ID", "Priority", "Status", "Prefix", "Filter", "Destination", "DeleteMarkerReplication",
             "DeleteReplication", "ExistingObjectReplication", "SourceSelectionCriteria",
@@ -94,7 +95,8 @@ extension ReplicationSettings {
 }
 
 extension XMLNode {
-    /// Refuses other elements unless they are empty: ignoring a filter would send too much.
+    /// Refuses unknown elements unless they are empty: ignoring an unknown filter would send objects that the owner
+    /// meant to exclude.
     fileprivate func check(hasOnly known: [String]) throws(S3Error) {
         guard
             let other = self.children.first(where: {

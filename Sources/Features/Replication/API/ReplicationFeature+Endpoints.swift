@@ -3,11 +3,11 @@ import NIOHTTP1
 import S3Protocol
 
 // swift-format-ignore
-/// The replication of buckets to other stores.
+/// The admin endpoints of replication, for the source and for the target.
 extension ReplicationFeature {
     package static let endpoints: [any AnyEndpoint<Self>] = [
         Self.replications, Self.replication, Self.startReplication, Self.stopReplication,
-        Self.pauseReplication, Self.resumeReplication, Self.compareReplication, Self.failedKeys,
+        Self.pauseReplication, Self.resumeReplication, Self.resyncReplication, Self.failedKeys,
         Self.verifyReplication, Self.releaseDeletions, Self.skipFailure, Self.acceptReplication,
         Self.revokeReplication, Self.planPromotion, Self.promote,
     ]
@@ -79,9 +79,9 @@ extension ReplicationFeature {
         .init("resumeReplication", "Send again.")
     ) { feature, call in try await ReplicationAdmin(call.names[0], of: feature).setPaused(false) }
 
-    static let compareReplication = Endpoint<EmptyBody, ReplicationReport>(
-        .POST, "/v1/replication/{bucket}/compare", access: .token,
-        .init("compareReplication", "Start a comparison, and try the failed keys again.")
+    static let resyncReplication = Endpoint<EmptyBody, ReplicationReport>(
+        .POST, "/v1/replication/{bucket}/resync", access: .token,
+        .init("resyncReplication", "Start a resync, and try the failed keys again.")
     ) { feature, call in try await ReplicationAdmin(call.names[0], of: feature).compare() }
 
     static let releaseDeletions = Endpoint<EmptyBody, ReplicationReport>(
@@ -116,7 +116,7 @@ extension ReplicationFeature {
 
     static let revokeReplication = Endpoint<EmptyBody, EmptyBody>(
         .DELETE, "/v1/replication/{bucket}/source", access: .token,
-        .init("revokeReplication", "Take no more replicas; all stay.", statuses: [.noContent])
+        .init("revokeReplication", "Take no more remote copies; all stay.", statuses: [.noContent])
     ) { feature, call in
         try await feature.revokeSource(of: call.names[0])
         return EmptyBody()

@@ -7,7 +7,8 @@ package import S3Gateway
 import S3Protocol
 import StoreModel
 
-/// The rules of a bucket that replicates, and the probe and the rounds of one that is a target.
+/// The S3 operations of replication: a source bucket's rules, and the requests with which a source probes its target
+/// and creates recovery points there.
 extension ReplicationFeature {
     package var operations: [S3Operation] {
         [
@@ -50,7 +51,7 @@ extension ReplicationFeature {
     private var getReplicaTarget: S3Operation {
         S3Operation(
             "GetBucketConfiguration",
-            route: .bucket(.GET, ReplicaHeader.subresource),
+            route: .bucket(.GET, RemoteCopyHeader.subresource),
             parameters: ["prefix", "max-keys"],
             action: "s3:ListBucket",
             authority: .bucket(.read),
@@ -65,16 +66,16 @@ extension ReplicationFeature {
     private var postReplicaTarget: S3Operation {
         S3Operation(
             "PutBucketConfiguration",
-            route: .bucket(.POST, ReplicaHeader.subresource),
-            action: ReplicaHeader.action,
+            route: .bucket(.POST, RemoteCopyHeader.subresource),
+            action: RemoteCopyHeader.action,
             authority: .bucketOwner,
             effect: .none
         ) { gateway, request, _ throws(S3Error) in
             try request.authorizeReplica(at: nil)
-            guard let bytes = request.headers.first(ReplicaHeader.name).flatMap(Base64.bytes),
+            guard let bytes = request.headers.first(RemoteCopyHeader.name).flatMap(Base64.bytes),
                 let step = try? RoundRequest(decoding: bytes)
             else {
-                throw .invalidArgument("The step of the round is not valid.", ReplicaHeader.name, "")
+                throw .invalidArgument("The step of the round is not valid.", RemoteCopyHeader.name, "")
             }
             try await gateway.buckets.withS3Errors(request.subject) { () throws(ClusterError) in
                 try await self.replicator.snapshots.perform(step, in: request.authorizedBucket)
@@ -85,7 +86,8 @@ extension ReplicationFeature {
 }
 
 extension BucketOperations {
-    /// Replaces the rules by those of a document, or by none, and keeps all of the administrator.
+    /// Replaces the rules by those of a document, or removes them; the target and the options that the administrator
+    /// has set are kept.
     fileprivate func setReplicationRules(in document: [UInt8]?, for request: GatewayRequest) async throws(S3Error) {
         guard let old = try await self.bucket(request).settings.replication else {
             guard document != nil else { return }

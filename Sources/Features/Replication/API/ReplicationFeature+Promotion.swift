@@ -10,11 +10,12 @@ import StoreModel
 
 /// The body of `POST /v1/replication/{bucket}/promote`, and of the request for its plan.
 package struct PromoteRequest: Codable, Sendable {
-    /// The name or version of a recovery point; by default the newest one.
+    /// The name or version of the recovery point to restore; by default the newest point.
     package var point: String?
-    /// Whether the bucket is taken as it is, without a rollback.
+    /// Whether the bucket is promoted in its current state, without a rollback to a recovery point.
     package var current: Bool?
-    /// False keeps no snapshot of the present state, which needs all nodes.
+    /// If false, no snapshot of the current state is taken before the rollback; such a snapshot needs all nodes to be
+    /// up.
     package var undo: Bool?
 
     package init() {}
@@ -22,29 +23,31 @@ package struct PromoteRequest: Codable, Sendable {
 
 /// What a promotion would do now.
 package struct PromotionPlan: Codable, Sendable {
-    /// The name of the point that is restored; null if the bucket is taken as it is.
+    /// The name of the recovery point that is restored; null if the bucket is promoted in its current state.
     package let point: String?
-    /// The age of that point's state.
+    /// How old the bucket's state in that recovery point is, in seconds.
     package let ageSeconds: UInt64?
     /// Whether all nodes are up, so that a snapshot can keep the present state.
     package let canKeepUndo: Bool
-    /// The same in sentences, with what is lost.
+    /// The plan in sentences for the operator, including what would be lost.
     package let lines: [String]
 }
 
 /// A promotion that has begun.
 package struct StartedPromotion: Codable, Sendable {
-    /// The rollback, at whose end the bucket opens; null if it is open already.
+    /// The rollback to the recovery point; the bucket accepts clients when it ends.
+    ///
+    /// Null if the bucket already accepts clients.
     package let rollback: RestoreReport?
 }
 
-/// Failover to a bucket of this cluster.
+/// Plans and starts promotions, which fail over to a target bucket of this cluster.
 extension ReplicationFeature {
     func plan(_ request: PromoteRequest, of text: String) async throws -> PromotionPlan {
         let name = try NodeAccess.bucketName(text, kind: .unknown)
         let bucket = try await self.store.bucket(name)
-        guard bucket.settings.isReplicaOnly || bucket.settings.acceptedSource != nil else {
-            throw AdminError(.conflict, "\(name) takes no replicas: it is an ordinary bucket already")
+        guard bucket.settings.takesOnlyRemoteCopies || bucket.settings.acceptedSource != nil else {
+            throw AdminError(.conflict, "\(name) takes no remote copies: it is an ordinary bucket already")
         }
         try AdminError.require(
             request.current != true || request.point == nil,
@@ -86,7 +89,7 @@ extension ReplicationFeature {
         )
     }
 
-    /// The warning of the lifecycle rules that have spared current objects until now.
+    /// Warns of lifecycle rules that will begin to expire current objects once the bucket is promoted.
     private static func expiry(in bucket: BucketSummary) -> [String] {
         let rules = (bucket.settings.lifecycle?.rules ?? []).filter {
             switch $0.expiration {
@@ -94,14 +97,16 @@ extension ReplicationFeature {
             case .markers, nil: false
             }
         }
-        guard bucket.settings.isReplicaOnly, !rules.isEmpty else { return [] }
+        guard bucket.settings.takesOnlyRemoteCopies, !rules.isEmpty else { return [] }
         return [
             "Lifecycle rules of this bucket then begin to DELETE current objects; check them first "
                 + "(rules with an expiration: \(rules.count))."
         ]
     }
 
-    /// The point with a label; by default that of an unfinished promotion, or else the newest one.
+    /// Finds the recovery point with a label.
+    ///
+    /// Without a label it is the point of an unfinished promotion, or else the newest point.
     private static func point(_ label: String?, of bucket: BucketSummary) throws(AdminError) -> Snapshot {
         let points = bucket.snapshots.points
         if let label {
@@ -124,7 +129,7 @@ extension ReplicationFeature {
         return point
     }
 
-    /// `plan` is that of the request.
+    /// Starts a promotion; `plan` is the plan that was computed for `request`.
     func promote(_ text: String, by request: PromoteRequest, plan: PromotionPlan) async throws -> StartedPromotion {
         let name = try NodeAccess.bucketName(text, kind: .unknown)
         let started = try await self.replicator.snapshots.promote(name, to: plan.point, keepsUndo: request.undo ?? true)

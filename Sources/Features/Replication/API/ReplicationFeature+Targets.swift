@@ -7,11 +7,13 @@ import Replication
 import S3Gateway
 import StoreModel
 
-/// The buckets of this cluster that take replicas.
+/// Prepares buckets of this cluster as targets of a replication, and ends that role.
 extension ReplicationFeature {
-    /// Makes a bucket a target; it may be repeated, and takes no setting away.
+    /// Makes a bucket a target.
     ///
-    /// The key comes last, so that no error follows the only display of its secret.
+    /// The call may be repeated, and never removes a setting.
+    ///
+    /// The access key is created last, so that no error can follow the only response that shows its secret.
     func accept(_ request: AcceptRequest, in bucket: String) async throws -> AcceptedTarget {
         let name = try NodeAccess.bucketName(bucket, kind: .invalid)
         let roster = try await self.access.roster()
@@ -23,7 +25,7 @@ extension ReplicationFeature {
         guard existing?.replication?.hasPoints != true else {
             throw AdminError(
                 .conflict,
-                "\(name) sends recovery points, and so takes no replicas: accept into a new bucket"
+                "\(name) sends recovery points, and so takes no remote copies: accept into a new bucket"
             )
         }
         guard request.again != true || existing?.pointTarget != nil else {
@@ -32,7 +34,7 @@ extension ReplicationFeature {
         let user = try Self.sourceUser(request.user, of: name, present: present, roster)
         var wanted = BucketSettings(versioning: request.versions == true ? .enabled : .never)
         if request.objectLock == true { wanted.enableObjectLock() }
-        // A broken link leaves incomplete uploads behind.
+        // The bucket gets a rule that aborts incomplete uploads, which a broken connection leaves behind.
         let cleanup = LifecycleRule(id: "abort-incomplete-uploads", abortDays: 7)
         wanted[.lifecycle] = LifecycleRules([cleanup]).encoded
         var source = present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())
@@ -64,7 +66,10 @@ extension ReplicationFeature {
         )
     }
 
-    /// - Throws: if the bucket takes replicas from another user, or the default name is taken.
+    /// Chooses the user that will write the remote copies.
+    ///
+    /// - Throws: if the bucket takes remote copies from another user, or if a user with the default name already
+    ///   exists.
     private static func sourceUser(
         _ requested: String?,
         of bucket: BucketName,
@@ -72,7 +77,7 @@ extension ReplicationFeature {
         _ roster: KeyRoster
     ) throws(AdminError) -> KeyUser {
         guard requested != "root" else {
-            throw AdminError(.invalid, "root writes no replicas: name another user, or none")
+            throw AdminError(.invalid, "root writes no remote copies: name another user, or none")
         }
         let known = present.map { roster.user($0.user).name }.flatMap { $0.isEmpty ? nil : $0 }
         let name = requested ?? known ?? String("source-of-\(bucket)".prefix(Limit.userNameBytes))
@@ -80,11 +85,12 @@ extension ReplicationFeature {
         guard present?.user ?? user.id == user.id else {
             throw AdminError(
                 .conflict,
-                "\(bucket) takes replicas from \(known ?? "a user without keys") "
+                "\(bucket) takes remote copies from \(known ?? "a user without keys") "
                     + "(end that with: triolet replication revoke \(bucket))"
             )
         }
-        // Its keys may be those of a site that was shut out, or of a bucket that was deleted.
+        // An existing user has to be named explicitly: its keys may belong to a site that was shut out, or to a deleted
+        // bucket.
         guard requested != nil || present != nil || !roster.hasUser(named: name) else {
             throw AdminError(
                 .conflict,
@@ -94,11 +100,11 @@ extension ReplicationFeature {
         return user
     }
 
-    /// Creates a bucket, or gives an existing one the settings that it lacks.
+    /// Creates the target bucket, or gives an existing bucket the settings that it lacks.
     ///
-    /// That one gets no lifecycle rule, which could abort the uploads of its clients.
+    /// An existing bucket gets no lifecycle rule, because the rule could abort the uploads of its clients.
     ///
-    /// - Returns: the bucket afterwards.
+    /// - Returns: the bucket after the change.
     private func prepare(
         _ name: BucketName,
         as wanted: BucketSettings,
@@ -118,7 +124,8 @@ extension ReplicationFeature {
         if wanted.hasObjectLock, !existing.settings.hasObjectLock {
             try await self.store.set(.replacement(.objectLock, of: nil, by: wanted[.objectLock]), of: bucket)
         }
-        // Two buckets that are each other's target would send every replica back (rule REPL-4).
+        // A target must not pass remote copies on, or two buckets that are each other's target would send every object
+        // back (rule REPL-4).
         if let old = existing.settings.replication, old.scope == .objects {
             var rules = old
             rules.scope = .originals

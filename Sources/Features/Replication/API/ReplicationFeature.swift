@@ -6,7 +6,7 @@ package import Replication
 
 /// The S3 operations and admin endpoints of replication, for the bucket that sends and for its target.
 ///
-/// The gateway itself stores replicas, like any other write. Source: docs/reference/replication.md.
+/// The gateway itself stores remote copies, like any other write. Source: docs/reference/replication.md.
 package struct ReplicationFeature: FeatureAPI {
     package static var commands: [any ParsableCommand.Type] { [ReplicationCommand.self] }
 

@@ -1,62 +1,65 @@
 /// The replication of one bucket, and what its target lacks.
 package struct ReplicationReport: Hashable, Sendable, Codable {
     package enum State: String, Hashable, Sendable, Codable, CaseIterable {
-        /// The rules are left to the bucket's owner, who has put none.
+        /// The administrator has left the rules to the bucket's owner, who has not set any.
         case unused
         case paused
-        /// The target has been promoted, and takes nothing any more.
+        /// The target has been promoted, and accepts no more remote copies.
         case promoted
-        /// The first copy has not found all keys yet, so the counts are incomplete.
+        /// The initial sync has not found all keys yet, so the counts are incomplete.
         case starting
         case comparing
         case active
     }
 
     package var bucket: String
-    /// The remote, its bucket, and the prefix.
+    /// The target: the name of the remote, its bucket, and the prefix.
     package var target: String
     package var state: State
     package var deletions = false
     package var delegated = false
-    /// Whether replicas from the bucket's own source are left out.
+    /// Whether the objects that this bucket has itself received as remote copies are not sent on.
     package var omitsReplicas = false
-    /// Null without recovery points.
+    /// The state of the recovery points; null if the replication has none.
     package var points: PointReport?
-    /// The limit of the content that is sent.
+    /// The bandwidth limit for sending content, in bytes per second.
     package var bytesPerSecond: UInt64?
-    /// Whether the counts are known; otherwise they are 0, which then means nothing.
+    /// Whether the counts below are known; if not, they are 0, which then does not mean that nothing waits.
     package var counted = false
-    /// Keys that wait, as the sender has last counted them.
+    /// The number of keys that wait to be sent, by the sender's last count.
     package var waiting = 0
-    /// Those of them whose deletion waits for a write that has failed.
+    /// The number of waiting keys whose deletion is held back by an earlier write that has failed.
     package var held = 0
-    /// Those of them whose deletion waits for a copy of its object in another bucket.
+    /// The number of waiting keys whose deletion is held back until a copy of the object in another bucket has been
+    /// sent.
     package var awaitingCopies = 0
-    /// Those whose deletion has long waited, since objects keep changing before they are sent.
+    /// The number of waiting keys whose deletion has been held back for long, because objects keep changing before they
+    /// are sent.
     package var awaitingGaps = 0
-    /// The size of the versions that wait or are refused; copies count, although they may be free.
+    /// The bytes of the versions that wait or were refused; server-side copies count in full, although they may need no
+    /// transfer.
     package var lagBytes: UInt64 = 0
-    /// The age of the oldest of these changes.
+    /// The age of the oldest change that the target lacks, in seconds.
     package var lagSeconds = 0
-    /// Keys that cannot be sent.
+    /// The number of keys that cannot be sent.
     package var failed = 0
-    /// Keys with versions that an operator has given up.
+    /// The number of keys with versions that an operator has chosen to skip.
     package var skipped = 0
-    /// When the last comparison has ended, in seconds since 1970 like the following times.
+    /// When the last resync has ended, in seconds since 1970.
     package var compared: UInt64?
-    /// When the target has last passed a probe.
+    /// When the target has last answered a probe, in seconds since 1970.
     package var contact: UInt64?
-    /// Since when the target may have lost objects; null once a comparison has ended after that.
+    /// Since when the target may have lost objects, in seconds since 1970; null once a later resync has ended.
     package var doubted: UInt64?
-    /// When an operator has last released the deletions.
+    /// When an operator has last released the held deletions, in seconds since 1970.
     package var released: UInt64?
-    /// Whether nothing waits, and the target has just shown that it has not been replaced.
+    /// Whether no key waits, and the target has just shown that it is still the store that has received the objects.
     ///
-    /// With recovery points: whether one has every write from before ``PointReport/request``.
+    /// With recovery points it says whether a point has every write from before ``PointReport/request``.
     package var verified = false
-    /// The name of the node that sends.
+    /// The name of the node that sends this bucket.
     package var sender: String?
-    /// Why nothing is sent, or why the comparison stands still.
+    /// Why nothing is sent, or why the resync makes no progress.
     package var error: String?
 
     package init(bucket: String, target: String, state: State) {

@@ -8,7 +8,7 @@ import Runtime
 import StoreModel
 
 extension PointReport {
-    /// The view of a source; `rounds` is nil if it has not been read.
+    /// Builds the report at the source; `rounds` is nil if the state of the rounds has not been read yet.
     init(of rules: ReplicationSettings, rounds: RoundState?, at now: HybridTime) {
         self.init(
             everySeconds: rules.pointSeconds,
@@ -20,7 +20,7 @@ extension PointReport {
 
     var isLate: Bool { self.exposedSeconds > RecoveryPoint.ageMax(interval: self.everySeconds) }
 
-    /// Such as "the newest recovery point is 40 s old".
+    /// The report as text, such as "the newest recovery point is 40 s old".
     package var summary: String {
         self.ageSeconds.map {
             "the newest recovery point is \(DurationText.rough(seconds: $0)) old"
@@ -29,7 +29,7 @@ extension PointReport {
 }
 
 extension PointTargetReport {
-    /// Nil unless a source has bound the bucket.
+    /// Returns nil unless a source has begun to send recovery points to the bucket.
     init?(_ bucket: BucketSummary, at now: HybridTime) {
         guard let target = bucket.settings.pointTarget else { return nil }
         let points = bucket.snapshots.points
@@ -55,7 +55,7 @@ extension PointTargetReport {
 }
 
 extension ReplicationFeature {
-    /// See ``ReplicationStatus/pointTargets``.
+    /// This node's reports of the buckets that receive recovery points.
     var pointTargetReports: [PointTargetReport]? {
         let now = self.store.metadata.ballots.now()
         let all = self.replicator.pointTargets.compactMap { PointTargetReport($0, at: now) }.sorted {
@@ -66,9 +66,9 @@ extension ReplicationFeature {
 }
 
 extension ClusterReplication {
-    /// The buckets that get recovery points, in order, as the best informed node reports them.
+    /// The buckets that receive recovery points, in order, each as the node with the newest state reports it.
     ///
-    /// A single node may still have the row of a bucket that has been promoted.
+    /// A single node may still have an old row of a bucket that has been promoted.
     package var pointTargets: [PointTargetReport] {
         let statuses = self.statuses
         return Dictionary(grouping: statuses.flatMap { $0.pointTargets ?? [] }, by: \.bucket).values.filter {
@@ -108,7 +108,7 @@ extension ClusterReplication {
             } else if target.points.isLate {
                 warnings.append(
                     StatusWarning(
-                        "the replica \(target.bucket): \(target.points.summary)",
+                        "the remote copy \(target.bucket): \(target.points.summary)",
                         cure: "at the source: triolet replication status; or, if this one is full, "
                             + "delete old points: triolet snapshot list \(target.bucket)"
                     )
@@ -120,7 +120,8 @@ extension ClusterReplication {
 }
 
 extension ReplicationStatus {
-    /// Renews the gauges of the buckets that send recovery points from this node, or get some.
+    /// Updates the gauges of the buckets that this node sends recovery points for, and of the buckets that receive
+    /// points.
     func recordPoints(in registry: MetricsRegistry) {
         let sources = (self.replications ?? []).compactMap { report in
             report.points.map { (report.bucket, $0) }

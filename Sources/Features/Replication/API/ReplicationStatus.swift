@@ -8,48 +8,51 @@ import Runtime
 import StoreModel
 
 extension ReplicationReport {
-    /// `counts` is the report of the bucket's sender.
+    /// Builds the report of a bucket; `counts` is the report of the node that sends the bucket.
     init(
         of name: BucketName,
         by rules: ReplicationSettings,
-        comparison: ComparisonProgress?,
+        resync: ResyncProgress?,
         rounds: RoundState?,
         counts: ReplicationReport? = nil,
         at now: HybridTime
     ) {
         self = counts ?? Self(bucket: name.text, target: "", state: .active)
         self.target = rules.target.description
-        self.state = comparison?.finished == nil ? .starting : comparison?.position == nil ? .active : .comparing
+        self.state = resync?.finished == nil ? .starting : resync?.position == nil ? .active : .comparing
         if !rules.rules.contains(where: \.isEnabled) { self.state = .unused }
         if rules.isPaused { self.state = .paused }
         self.markIfPromoted()
         self.omitsReplicas = rules.scope == .originals
         self.points = rules.hasPoints ? PointReport(of: rules, rounds: rounds, at: now) : nil
         self.points?.obstacle = counts?.points?.obstacle
-        self.points?.differed = comparison?.differed?.seconds
+        self.points?.differed = resync?.differed?.seconds
         self.deletions = rules.allowsDeletions
         self.delegated = rules.isDelegated
         self.bytesPerSecond = rules.bytesPerSecond == 0 ? nil : rules.bytesPerSecond
-        self.compared = comparison?.finished?.seconds
-        self.doubted = comparison?.doubted?.seconds
+        self.compared = resync?.finished?.seconds
+        self.doubted = resync?.doubted?.seconds
         let released = rules.released.microseconds == 0 ? nil : rules.released.seconds
-        // The sender may have counted before a release.
+        // The sender's count of held deletions is out of date if an operator has released deletions since.
         if self.released != released { self.held = 0 }
         self.released = released
     }
 
-    /// Only the answer to a probe says that the target has been promoted.
+    /// Sets the state `promoted` if the error of a probe says that the target has been promoted; nothing else reveals
+    /// that.
     mutating func markIfPromoted() {
         if self.error?.contains(PointTarget.promotedMessage) == true { self.state = .promoted }
     }
 
-    /// A target that may have lost objects is behind from the moment of that doubt.
+    /// Sets the counts and the lag.
+    ///
+    /// If the target may have lost objects, the lag counts from the time of that doubt.
     mutating func set(_ count: ReplicationBacklog.Count, in store: Coordinator) {
         let now = store.metadata.environment.time.wallMicroseconds
         let times = [count.oldest?.microseconds, self.doubted.map { $0 * 1_000_000 }]
         self.counted = true
         self.waiting = count.waiting
-        // Only the sender counts what waits for other buckets, and it may have done so before.
+        // Only the sender knows which deletions wait for other buckets, and its count may be older than this one.
         self.held = max(count.held, min(self.held, self.awaitingCopies, count.waiting))
         self.awaitingCopies = max(count.awaitingCopies, min(self.awaitingCopies, count.waiting))
         self.awaitingGaps = max(count.awaitingGaps, min(self.awaitingGaps, count.waiting))
@@ -59,7 +62,7 @@ extension ReplicationReport {
         self.lagSeconds = Int(now.elapsed(since: times.compactMap(\.self).min() ?? now) / 1_000_000)
     }
 
-    /// Such as "20 s, 1.5 MiB"; "none" only if the target is known to have every change.
+    /// The lag as text, such as "20 s, 1.5 MiB"; it is "none" only if the target is known to have every change.
     package var lag: String {
         guard self.counted, self.doubted == nil || self.waiting > 0 else { return "unknown" }
         guard self.waiting + self.lagSeconds == 0, self.lagBytes == 0 else {
@@ -71,7 +74,7 @@ extension ReplicationReport {
         return isKnown ? "none" : "unknown"
     }
 
-    /// Why the deletions that wait are not simply next; nil if they are.
+    /// Why waiting deletions are held back; nil if they only wait for their turn.
     package var obstacle: String? {
         if self.held > 0 {
             return "deletions that wait for writes which have failed: \(self.held)"
@@ -86,20 +89,20 @@ extension ReplicationReport {
 
 /// What one node reports of replication, as a part of its status.
 package struct ReplicationStatus: Hashable, Sendable, Codable {
-    /// The bound of each of the three lists.
+    /// The most entries in each of the three lists below.
     static let replicationsMax = 1_000
 
-    /// The 1,000 buckets furthest behind among those that it replicates; null if there is none.
+    /// The buckets that this node sends, at most the 1,000 that are furthest behind; null if it sends none.
     package var replications: [ReplicationReport]?
-    /// The first 1,000 buckets that some node has to send; null if it knows of none.
+    /// The first 1,000 buckets that have rules, and so need a sender; null if this node knows of none.
     package var replicatedBuckets: [String]?
-    /// The 1,000 buckets with the oldest points among those that get some; null without any.
+    /// The buckets that receive recovery points, at most the 1,000 with the oldest points; null if there is none.
     package var pointTargets: [PointTargetReport]?
 
     package init() {}
 }
 
-/// The replication of the whole cluster, by the statuses of the nodes that respond.
+/// Combines what the responding nodes report of replication into the lines and warnings of `triolet status`.
 package struct ClusterReplication {
     let statuses: [ReplicationStatus]
 
@@ -112,12 +115,12 @@ package struct ClusterReplication {
                 + ", contact: \(ReplicationReport.age(report.contact)),"
                 + " compared: \(ReplicationReport.age(report.compared))"
                 + (report.points.map { "; " + $0.summary } ?? "")
-        } + self.pointTargets.map { "replica:   " + $0.line }
+        } + self.pointTargets.map { "received:  " + $0.line }
     }
 }
 
 extension ReplicationFeature {
-    /// The status of this node.
+    /// What this node reports of replication in its status.
     package var status: ReplicationStatus {
         var status = ReplicationStatus()
         status.replications = self.replicationReports
@@ -126,14 +129,14 @@ extension ReplicationFeature {
         return status
     }
 
-    /// See ``ReplicationStatus/replications``.
+    /// The reports of the buckets that this node sends, furthest behind first.
     var replicationReports: [ReplicationReport]? {
         let name = self.store.layout?.nodes.first { $0.id == self.store.metadata.caller.own }?.name
         let all = self.replicator.backlogs.map { backlog in
             var report = ReplicationReport(
                 of: backlog.bucket,
                 by: backlog.rules,
-                comparison: backlog.comparison,
+                resync: backlog.resync,
                 rounds: backlog.rounds,
                 at: self.store.metadata.ballots.now()
             )
@@ -142,7 +145,7 @@ extension ReplicationFeature {
             report.error = backlog.error
             report.markIfPromoted()
             report.points?.obstacle = backlog.pointObstacle
-            // A sender that has only just started does not know the newest point.
+            // A sender that has only just started does not know the newest recovery point, so it reports none.
             if backlog.rounds == nil { report.points = nil }
             report.sender = name
             return report
@@ -151,7 +154,7 @@ extension ReplicationFeature {
         return all.isEmpty ? nil : Array(sorted.prefix(ReplicationStatus.replicationsMax))
     }
 
-    /// See ``ReplicationStatus/replicatedBuckets``.
+    /// The names of the buckets that some node should be sending by now.
     var bucketsNeedingSender: [String]? {
         let names = self.replicator.bucketsNeedingSender.prefix(ReplicationStatus.replicationsMax)
         return names.isEmpty ? nil : names.map(\.text)
@@ -159,10 +162,10 @@ extension ReplicationFeature {
 }
 
 extension ClusterReplication {
-    /// A change of this age is a warning, in seconds.
+    /// A change that has waited for this many seconds causes a warning.
     private static let replicationLagMax = 900
 
-    /// What the senders report, in the order of the buckets.
+    /// The reports of all senders, sorted by bucket.
     package var replications: [ReplicationReport] {
         self.statuses.flatMap { $0.replications ?? [] }.sorted { $0.bucket < $1.bucket }
     }
@@ -171,9 +174,9 @@ extension ClusterReplication {
         self.senderWarnings() + self.lagWarnings() + self.pointWarnings()
     }
 
-    /// Warns of the buckets that most of the nodes which store buckets know, and that none sends.
+    /// Warns of each bucket that has rules according to most nodes which store bucket records, but that no node sends.
     ///
-    /// A single node may still have the row of a replication that has ended.
+    /// One node is not enough, because it may still have the old row of a replication that has ended.
     private func senderWarnings() -> [StatusWarning] {
         let statuses = self.statuses
         guard statuses.allSatisfy({ $0.replications?.count != ReplicationStatus.replicationsMax }) else { return [] }
@@ -230,7 +233,8 @@ extension ClusterReplication {
                     )
                 )
             }
-            // Neither a short outage nor a key that no target could take makes a cluster degraded.
+            // These warnings are only advice until changes are late: neither a short outage nor a key that no target
+            // could take degrades the cluster.
             for index in warnings.indices where !isLate { warnings[index].isAdvice = true }
             return warnings
         }
@@ -238,7 +242,7 @@ extension ClusterReplication {
 }
 
 extension ReplicationStatus {
-    /// Renews the gauges of the buckets that this node sends.
+    /// Updates the gauges of the buckets that this node sends.
     package func record(in registry: MetricsRegistry) {
         let reports = self.replications ?? []
         self.recordPoints(in: registry)

@@ -7,12 +7,12 @@ import S3Protocol
 package import StoreModel
 import Synchronization
 
-extension S3Connector: ReplicaConnector {
+extension S3Connector: TargetConnector {
     package func open(
         _ target: ReplicationTarget,
         at remote: RemoteRecord,
         throttle: UploadThrottle?
-    ) async throws(RemoteError) -> any ReplicaStore {
+    ) async throws(RemoteError) -> any TargetStore {
         let client = try self.client(of: remote)
         return S3Target(
             client: client,
@@ -22,16 +22,17 @@ extension S3Connector: ReplicaConnector {
     }
 }
 
-/// The target of a replication, written over S3.
+/// Writes remote copies to a target with S3 requests.
 ///
-/// A Triolet gets the same requests as any other store, with one further header. Other stores keep the mark in user
-/// metadata. What stores really do: docs/reference/replication.md, "Targets".
-final class S3Target: ReplicaStore {
+/// A Triolet gets the same requests as any other store, with one further header that has the mark of a remote copy.
+/// Other stores keep that mark in user metadata. What stores really do: docs/reference/replication.md, "Targets".
+final class S3Target: TargetStore {
     let client: RemoteClient
     let profile: TargetProfile
-    /// The headers with which the target has been seen to encrypt.
+    /// The headers with which a trial upload has shown that the target encrypts; nil before that trial.
     let encryption = Mutex<[HeaderField]?>(nil)
-    /// Whether the target has refused a condition that was true.
+    /// Whether the target has refused a conditional write although the condition was true; later writes are then sent
+    /// without conditions.
     private let refusesConditions = Atomic(false)
     private let throttle: UploadThrottle?
 
@@ -41,7 +42,7 @@ final class S3Target: ReplicaStore {
         self.profile = profile
     }
 
-    func find(_ name: ReplicaName, version: String?) async throws -> TargetObject {
+    func find(_ name: RemoteCopyName, version: String?) async throws -> TargetObject {
         guard self.profile.isTriolet || !name.key.mayLeaveItsFolder && !name.path.contains("__XLDIR__") else {
             throw RemoteError(.unsupportedKey, "another store may take this key for the path of another object")
         }
@@ -53,7 +54,7 @@ final class S3Target: ReplicaStore {
             headers: [HeaderField("x-amz-checksum-mode", "ENABLED")]
         )
         if response.status == 200 { return self.object(name, in: response.headers) }
-        // Only the body of a GET has the reason, and tells a missing key from a proxy's 404.
+        // A GET follows the HEAD, because only its body has the error code that tells a missing key from a proxy's 404.
         if response.status != 404 || !self.profile.isTriolet {
             let answer = try await self.client.send(.get, name.path, query: query)
             if answer.status == 200 { return self.object(name, in: answer.headers) }
@@ -67,12 +68,13 @@ final class S3Target: ReplicaStore {
         return TargetObject(name, state: response.headers.first("x-amz-delete-marker") == "true" ? .deleted : .empty)
     }
 
-    private func object(_ name: ReplicaName, in headers: [HeaderField]) -> TargetObject {
-        // With the mark the metadata may be longer than that of an object here.
+    private func object(_ name: RemoteCopyName, in headers: [HeaderField]) -> TargetObject {
+        // User metadata is left out here, because with the mark it may exceed the limit for an object in this cluster.
         guard let object = try? RemoteObject(headers.filter { !$0.name.hasPrefix(MetadataHeaders.prefix) }),
             let mark = self.profile.isTriolet
-                ? ReplicaHeader.mark(in: headers) : MetadataMark(in: headers)?.mark(confirmedBy: object),
-            // Only its source writes a target with points, so a foreign mark is a stale replica.
+                ? RemoteCopyHeader.mark(in: headers) : MetadataMark(in: headers)?.mark(confirmedBy: object),
+            // Only the source writes to a target with recovery points, so an object with another source's mark is a
+            // stale remote copy there.
             mark.source == name.source || name.ticket != 0
         else { return TargetObject(name, state: .unmarked) }
         var found = TargetObject(name, state: .replica(mark), object: object)
@@ -80,7 +82,7 @@ final class S3Target: ReplicaStore {
         return found
     }
 
-    func versions(of name: ReplicaName) async throws -> [RemoteVersion] {
+    func versions(of name: RemoteCopyName) async throws -> [RemoteVersion] {
         var query = RemoteQuery(includesVersions: true)
         query.prefix = name.key
         query.isForOneKey = true
@@ -96,11 +98,12 @@ final class S3Target: ReplicaStore {
         twin: TargetObject?,
         replacing old: TargetObject
     ) async throws {
-        // MinIO keeps no versions of such an object, and SeaweedFS not its content.
+        // A key that ends with a slash must be empty at other stores: MinIO keeps no versions of such an object, and
+        // SeaweedFS drops its content.
         guard self.profile.isTriolet || version.size == 0 || old.name.key.bytes.last != UInt8(ascii: "/") else {
             throw RemoteError(.unsupportedKey, "other stores lose the content of a folder's key")
         }
-        try await ReplicaUpload(of: version, content: content, twin: twin, replacing: old, at: self).run()
+        try await RemoteCopyUpload(of: version, content: content, twin: twin, replacing: old, at: self).run()
     }
 
     func update(_ replica: TargetObject, to version: Version, keepsEdits: Bool) async throws {
@@ -108,7 +111,7 @@ final class S3Target: ReplicaStore {
         func put(_ subresource: String, _ document: [UInt8], headers: [HeaderField] = []) async throws {
             var headers = headers
             if self.profile.isTriolet, let mark = replica.mark {
-                headers.append(HeaderField(ReplicaHeader.name, Base64.text(mark.encoded)))
+                headers.append(HeaderField(RemoteCopyHeader.name, Base64.text(mark.encoded)))
             }
             try await self.write(
                 .put,
@@ -130,7 +133,7 @@ final class S3Target: ReplicaStore {
         }
         guard var retention = new.retention, retention != old.retention else { return }
         if let present = old.retention, present.until > self.client.time.calendarTime.seconds {
-            // Nothing that happens here shortens a retention there.
+            // Replication never shortens a retention at the target, or weakens its mode.
             guard retention.until >= present.until, retention.mode == .compliance || present.mode == .governance else {
                 return
             }
@@ -139,7 +142,8 @@ final class S3Target: ReplicaStore {
                 do {
                     return try await put("retention", LockDocument.write(retention), headers: [bypass])
                 } catch let error as RemoteError where error.problem == .sourceDenied {
-                    // Only a key that could destroy the version may change its mode.
+                    // Changing the mode needs the permission to bypass governance. Without that permission only the end
+                    // of the retention is extended.
                     retention = Retention(present.mode, until: retention.until)
                 }
             }
@@ -147,12 +151,14 @@ final class S3Target: ReplicaStore {
         try await put("retention", LockDocument.write(retention))
     }
 
-    /// The parameter `versionId` that selects a replica; nil in a bucket without versions.
+    /// The parameter `versionId` that selects a remote copy; nil in a bucket without versions.
     func versionID(of replica: TargetObject) -> String? {
         self.profile.keepsVersions ? replica.object?.versionID : nil
     }
 
-    /// Nil if the store has no tags; some of those would take a write of tags for a new object.
+    /// Reads the tags of a remote copy; nil if the store does not support tags.
+    ///
+    /// Some such stores would store a request to set tags as a new object.
     private func tags(of replica: TargetObject) async throws -> [Tag]? {
         let response = try await self.client.send(
             .get,
@@ -164,7 +170,7 @@ final class S3Target: ReplicaStore {
         return try? TagSet.read(document: document, of: .object)
     }
 
-    /// The lock of a version's replica; none at a target without object lock.
+    /// The lock that a version's remote copy gets; it is empty if the target has no object lock.
     func lock(of version: Version) -> ObjectLock {
         var lock = version.lock
         if lock.retention?.until ?? 0 <= self.client.time.calendarTime.seconds {
@@ -174,7 +180,7 @@ final class S3Target: ReplicaStore {
     }
 
     func delete(_ replica: TargetObject, at time: HybridTime) async throws {
-        let marker = Version(marker: .unstored, isNull: false, modified: time, access: AccessList())
+        let marker = Version(marker: .unstored, isNull: false, modified: time, access: ACL())
         try await self.replace(replica, by: marker) { conditions in
             try await self.write(.delete, replica.name, headers: conditions)
         }
@@ -200,27 +206,29 @@ final class S3Target: ReplicaStore {
         let response = try await self.client.send(
             .post,
             "/\(bucket)",
-            query: [(ReplicaHeader.subresource, "")],
-            headers: [HeaderField(ReplicaHeader.name, Base64.text(request.encoded))]
+            query: [(RemoteCopyHeader.subresource, "")],
+            headers: [HeaderField(RemoteCopyHeader.name, Base64.text(request.encoded))]
         )
         guard response.status == 204 else { throw await self.client.refusal(in: response).error }
     }
 
-    /// Runs a request with the headers that bind it to what the key had.
+    /// Runs a write with conditional headers, so that it succeeds only if the target's key is still as `old` describes
+    /// it.
     func replace(_ old: TargetObject, by version: Version, request: ([HeaderField]) async throws -> Void) async throws {
         let condition =
             old.object == nil
             ? [HeaderField("if-none-match", "*")]
             : old.object?.etag.map { [HeaderField("if-match", "\"\($0)\"")] } ?? []
         if self.profile.isTriolet {
-            let attributes = ReplicaAttributes(of: version, source: old.name.source, replacing: old.mark)
-            return try await request(condition + [HeaderField(ReplicaHeader.name, Base64.text(attributes.encoded))])
+            let attributes = RemoteCopyAttributes(of: version, source: old.name.source, replacing: old.mark)
+            return try await request(condition + [HeaderField(RemoteCopyHeader.name, Base64.text(attributes.encoded))])
         }
         if !self.refusesConditions.load(ordering: .relaxed) {
             do { return try await request(condition) } catch let error as RemoteError
                 where error.description.hasPrefix("412") || error.description.hasPrefix("501")
             {
-                // OpenStack Swift has no conditional writes, and Ceph 16 refuses each If-Match.
+                // The key is checked by a read instead, because OpenStack Swift has no conditional writes, and Ceph 16
+                // refuses every If-Match.
                 try await self.checkUnchanged(old)
             }
         }
@@ -228,25 +236,25 @@ final class S3Target: ReplicaStore {
         self.refusesConditions.store(true, ordering: .relaxed)
     }
 
-    /// Throws `targetChanged` unless the key still has what was found there.
+    /// Throws `targetChanged` unless the target's key is still as `old` describes it.
     func checkUnchanged(_ old: TargetObject) async throws {
         guard try await self.find(old.name, version: nil).state == old.state else {
             throw RemoteError(.targetChanged, "the object changes at the target")
         }
     }
 
-    /// Sends a request that changes something.
+    /// Sends a request that changes the target.
     ///
-    /// - Returns: the headers of a success, and its document if it has one.
+    /// - Returns: the headers of the successful response, and its XML document if it has one.
     @discardableResult
     func write(
         _ method: RemoteRequest.Method,
-        _ name: ReplicaName,
+        _ name: RemoteCopyName,
         query: [(String, String?)] = [],
         headers: [HeaderField] = [],
         body: RemoteRequest.Body? = nil
     ) async throws -> (headers: [HeaderField], document: XMLNode?) {
-        let ticket = name.ticket == 0 ? [] : [HeaderField(ReplicaHeader.ticket, "\(name.ticket)")]
+        let ticket = name.ticket == 0 ? [] : [HeaderField(RemoteCopyHeader.ticket, "\(name.ticket)")]
         func send(_ body: RemoteRequest.Body?) async throws -> RemoteResponse {
             try await self.client.send(method, name.path, query: query, headers: headers + ticket, body: body)
         }
@@ -263,7 +271,7 @@ final class S3Target: ReplicaStore {
         }
         let bytes = try await self.client.body(of: response, bytesMax: 64 << 10)
         let document = try? XMLNode(parsing: Array(bytes.drop { $0 <= 0x20 }), limits: .remote)
-        // A copy and a completion can fail after their status.
+        // A copy and the completion of an upload need a document, because they can still fail after the status 200.
         let needsDocument = method == .post || headers.first("x-amz-copy-source") != nil
         guard document?.name != "Error", document != nil || !needsDocument else {
             throw RemoteClient.Refusal(status: response.status, isTransient: true, fields: document).errorOfWrite
@@ -279,12 +287,12 @@ extension RemoteClient.Refusal {
     }
 }
 
-extension ReplicaName {
+extension RemoteCopyName {
     var path: String { "/\(self.bucket)/\(self.key)" }
 }
 
 extension ObjectKey {
-    /// Whether a store that takes keys for paths could write outside of the target's prefix.
+    /// Whether this key could lead outside of the target's prefix at a store that treats keys as file paths.
     package var mayLeaveItsFolder: Bool {
         let dot = UInt8(ascii: ".")
         return self.bytes.first == UInt8(ascii: "/")

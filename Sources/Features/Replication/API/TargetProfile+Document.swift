@@ -5,11 +5,13 @@ import S3Gateway
 import S3Protocol
 import StoreModel
 
-/// The probe of a target: a Triolet describes its bucket, and other stores list theirs.
+/// The probe with which a source examines its target.
+///
+/// A Triolet answers with a description of the bucket, and other stores with a list of objects.
 extension TargetProfile {
     private static let root = "ReplicaTarget"
 
-    /// The answer of a Triolet; only a sender that may write replicas learns anything.
+    /// Builds a Triolet's answer to the probe; only a sender that may write remote copies gets the description.
     static func document(of bucket: BucketSummary, isAllowed: Bool) -> [UInt8] {
         let settings = bucket.settings
         let source = isAllowed ? settings.acceptedSource : nil
@@ -20,7 +22,7 @@ extension TargetProfile {
             writer.element("Versioning", "\(settings.versioning == .enabled)")
             writer.element("ObjectLock", "\(settings.hasObjectLock)")
             writer.element("Snapshots", "\(settings.snapshotSchedule != nil)")
-            // A bucket with a target of its own or an import cannot be bound.
+            // A bucket that replicates itself, or has an import, cannot receive recovery points.
             guard settings[.replication] ?? settings[.upstream] == nil else { return }
             writer.element("Points", Base64.text(PointProfile(of: bucket).encoded))
         }
@@ -30,7 +32,7 @@ extension TargetProfile {
         self.init()
         let path = "/\(target.bucket)"
         let list = [("max-keys", "2"), ("prefix", ObjectKey(target.prefix)?.description)]
-        var response = try await client.send(.get, path, query: list + [(ReplicaHeader.subresource, "")])
+        var response = try await client.send(.get, path, query: list + [(RemoteCopyHeader.subresource, "")])
         if [400, 405, 501].contains(response.status) {
             response = try await client.send(.get, path, query: list)
         }
@@ -38,7 +40,7 @@ extension TargetProfile {
         let document = try? XMLNode(parsing: bytes, limits: .remote)
         if let document, document.name == Self.root {
             guard document["Allowed"] == "true" else {
-                throw RemoteError(.sourceDenied, "it takes no replicas from this key")
+                throw RemoteError(.sourceDenied, "it takes no remote copies from this key")
             }
             self.isTriolet = true
             self.identity = document["Identity"].flatMap { UInt64($0) } ?? 0
@@ -50,13 +52,15 @@ extension TargetProfile {
             }
             return
         }
-        // A listed key may have characters that XML lacks, so the list is not parsed.
+        // Only the beginning of the list is checked, because a listed key may have characters that an XML parser
+        // refuses.
         guard bytes.prefix(256).firstRange(of: "<ListBucketResult".utf8) != nil else {
             throw RemoteError(.sourceInvalid, "its answer is no list of a bucket")
         }
         func isEnabled(_ subresource: String, by element: String) async throws(RemoteError) -> Bool {
             let response = try await client.send(.get, path, query: [(subresource, "")])
-            // A key that may not read the setting would silently lose versions or locks.
+            // The probe fails if the access key may not read this setting, or versions or locks would be lost without
+            // any warning.
             guard !response.isTransientError, response.status != 403 else {
                 let error = await client.refusal(in: response).error
                 throw RemoteError(error.problem, "GET ?\(subresource): \(error)")

@@ -6,26 +6,31 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// The sender of one bucket: counts its notes, and passes their keys to ``KeyReplicator``.
+/// Sends one bucket to its target: it counts the bucket's pending replications, and passes their keys to
+/// ``KeyReplicator``.
 ///
-/// Small keys, large keys and failed keys each have a lane, so that none waits behind another sort.
+/// Small keys, large keys and failed keys each have their own queue, called a lane, so that no kind waits behind
+/// another.
 final class BucketReplicator: Sendable {
-    /// The keys in flight from this node to one remote, for all its buckets together.
+    /// Limits the keys that this node sends to one remote at a time, for all its buckets together.
     ///
-    /// A bucket with a limit of bandwidth has its own, since its keys wait in them.
+    /// A bucket with a bandwidth limit has separate slots, because its keys occupy a slot while they wait for
+    /// bandwidth.
     struct Slots {
         let small = AsyncSemaphore(permits: 40)
         let large = AsyncSemaphore(permits: 4)
 
-        func of(_ note: PendingReplication) -> AsyncSemaphore {
-            note.isLarge ? self.large : self.small
+        func of(_ pending: PendingReplication) -> AsyncSemaphore {
+            pending.isLarge ? self.large : self.small
         }
     }
 
-    /// The lane `changed` has the keys that have failed before, and have no problem now.
+    /// The queues of a sender.
+    ///
+    /// The lane `changed` has the keys that have failed before, and have changed since.
     fileprivate enum Lane { case small, large, failed, changed }
 
-    /// The result of a list of the notes that have never failed.
+    /// What the sender has learned from listing the pending replications that have never failed.
     private struct WaitingList {
         let began: MonotonicInstant
         var order: DeletionOrder
@@ -36,7 +41,7 @@ final class BucketReplicator: Sendable {
     private enum Loop: String, CaseIterable {
         case waiting = "replicate-changes"
         case failed = "replicate-failed-keys"
-        case comparison = "resync-target"
+        case resync = "resync-target"
         case rounds = "take-recovery-points"
     }
 
@@ -46,7 +51,8 @@ final class BucketReplicator: Sendable {
 
         var name: String { self.loop.rawValue }
         var retryPauseMax: Duration { self.sender.link.interval * 4 }
-        /// The report of the replication has the error, and its own warning.
+        /// These workers cause no warning of their own, because the report of the replication already warns of their
+        /// errors.
         var warnsOfFailures: Bool { false }
 
         func step() async throws -> NextStep { try await self.sender.step(of: self.loop) }
@@ -56,36 +62,37 @@ final class BucketReplicator: Sendable {
         var backlog: ReplicationBacklog
         var errors: [Loop: String] = [:]
         var lanes: Set<Lane> = []
-        /// The keys in flight; the task is nil for a moment after its start.
+        /// The keys that are being sent, each with its task; the task is nil for a moment while it starts.
         var active: [ObjectKey: Task<Void, Never>?] = [:]
         var workers: Task<Void, Never>?
         var gate: DeletionGate
         var waiting: WaitingList?
-        /// The result of the last list of the other notes, and when that has ended.
-        var failed: (count: ReplicationBacklog.Count, at: MonotonicInstant, notes: Int)?
-        /// As of the last decision about deletions.
+        /// The count from the last list of the pending replications that have failed before, and when that list has
+        /// ended.
+        var failed: (count: ReplicationBacklog.Count, at: MonotonicInstant, entries: Int)?
+        /// Deletions from this time on are held back by a failed write, in microseconds; it is updated with each list.
         var heldFrom = UInt64.max
         var needsDecision = false
-        /// When the target has last been sampled; nil after an outage.
+        /// When the sender has last checked a sample of objects at the target; nil after an outage.
         var sampled: MonotonicInstant?
-        /// Failed keys are retried with exponential back-off.
+        /// When failed keys were last retried, and the pause until the next retry, which grows exponentially.
         var retry: (at: MonotonicInstant, pause: Duration) = (.zero, .zero)
     }
 
-    /// The pause between two samples of the target, in intervals.
+    /// The time between two checks of sample objects at the target, in multiples of ``ReplicatorSettings/interval``.
     private static let sampleIntervals = 120
 
     let link: TargetLink
     let slots: Slots
-    private let comparison: BucketComparison
-    /// Nil without recovery points.
+    private let resync: BucketResync
+    /// Creates the recovery points; nil if the replication has none.
     private let rounds: RecoveryRounds?
     private let state: Mutex<State>
 
     init(_ link: TargetLink, slots: Slots) {
         self.link = link
         self.slots = slots
-        self.comparison = BucketComparison(link)
+        self.resync = BucketResync(link)
         self.rounds = link.rules.hasPoints ? RecoveryRounds(link, slots: slots) : nil
         self.state = Mutex(
             State(
@@ -98,14 +105,15 @@ final class BucketReplicator: Sendable {
 
     private var background: any Background { self.link.metadata.environment.background }
 
-    /// As of the last counts.
+    /// What the target lacks, by the sender's last counts.
     var backlog: ReplicationBacklog {
         self.state.withLock { state in
             var backlog = state.backlog
             backlog.count = state.failed.flatMap { state.waiting?.count.adding($0.count) }
             backlog.contact = self.link.contact
             backlog.rounds = self.rounds?.progress.rounds
-            // A sender that has stopped for new rules has only the errors of its cancellation.
+            // A sender that has stopped because the rules have changed reports no errors, since those only come from
+            // its cancellation.
             guard !self.link.isStopped else { return backlog }
             backlog.pointObstacle = self.rounds?.progress.obstacle
             backlog.error =
@@ -126,7 +134,7 @@ final class BucketReplicator: Sendable {
         }
     }
 
-    /// Also ends the transfers in flight.
+    /// Stops the sender's workers, and cancels the transfers in progress.
     func stop() {
         self.link.stop()
         let tasks = self.state.withLock {
@@ -149,6 +157,8 @@ final class BucketReplicator: Sendable {
         return .after(try result.get())
     }
 
+    /// Does one piece of a worker's work.
+    ///
     /// - Returns: the pause before the next step.
     private func work(of loop: Loop) async throws -> Duration {
         let interval = self.link.interval
@@ -161,11 +171,13 @@ final class BucketReplicator: Sendable {
             if self.isFailedCountDue { try await self.countFailed() }
             return interval / 2
         case .rounds: return try await self.advanceRound() ? .zero : interval
-        case .comparison: return try await self.compare() ? .zero : interval * 4
+        case .resync: return try await self.compare() ? .zero : interval * 4
         }
     }
 
-    /// - Returns: whether the round has a further step.
+    /// Takes the next step towards a recovery point.
+    ///
+    /// - Returns: whether the round can take a further step at once.
     private func advanceRound() async throws -> Bool {
         guard let rounds = self.rounds else { return false }
         let wasFlowing = rounds.phase == .flowing
@@ -173,7 +185,8 @@ final class BucketReplicator: Sendable {
             count: self.backlog.count,
             isIdle: self.state.withLock { $0.active.isEmpty }
         )
-        // A long list is counted seldom, so the keys that a round has held do not wait for a count.
+        // The keys that the round has held back are sent at once, because the next count of a long backlog may be far
+        // off.
         if !wasFlowing, rounds.phase == .flowing {
             self.open(.small)
             self.open(.large)
@@ -181,13 +194,16 @@ final class BucketReplicator: Sendable {
         return hasAdvanced
     }
 
-    /// - Returns: whether the comparison has further keys.
+    /// Probes the target, and compares one page of keys if a resync is running or due.
+    ///
+    /// - Returns: whether the resync has further keys.
     private func compare() async throws -> Bool {
         let bucket = try await self.link.bucket(isFresh: true)
-        let progress = bucket.settings.comparison(of: self.link.rules)
-        self.state.withLock { $0.backlog.comparison = progress }
+        let progress = bucket.settings.resync(of: self.link.rules)
+        self.state.withLock { $0.backlog.resync = progress }
         guard !self.link.rules.isPaused else { return false }
-        // Until a target with points has begun the epoch, it may take requests of an earlier one.
+        // The resync waits until the target has begun the current epoch, because until then the target may still accept
+        // requests of an earlier epoch.
         guard bucket.phase(of: self.link.rules) != .closed else {
             await self.link.time.sleep(for: self.link.interval)
             return true
@@ -199,64 +215,68 @@ final class BucketReplicator: Sendable {
             return state.sampled.map { now.elapsed(since: $0) >= pause } ?? true
         }
         do {
-            guard try await self.comparison.verify(bucket, readsSample: readsSample) else { return true }
+            guard try await self.resync.verify(bucket, readsSample: readsSample) else { return true }
             if readsSample { self.state.withLock { $0.sampled = now } }
         } catch let error as RemoteError where error.problem != .sourceDenied && progress.finished == nil {
-            // The first copy needs no target, and its notes show the lag.
+            // The initial sync goes on while the target is down: it only marks keys as pending, which lets the status
+            // show the lag.
         }
         if progress.position?.isEmpty == true, progress.finished != nil {
             self.state.withLock { $0.retry = (.zero, .zero) }
         }
-        return try await self.comparison.advance(progress, of: bucket)
+        return try await self.resync.advance(progress, of: bucket)
     }
 
-    /// Counts the notes that have never failed, and starts the lanes that have work.
+    /// Counts the pending replications that have never failed, and starts the lanes that have work.
     private func countWaiting() async throws -> Int {
         let began = self.link.time.now
-        let progress = try await self.link.bucket().settings.comparison(of: self.link.rules)
-        var list = WaitingList(began: began, order: self.comparison.deletionOrder(at: progress))
-        var notes = 0
-        let unreadable = try await self.forEachNote(failed: false) { key, note in
-            notes += 1
-            self.add(note, of: key, to: &list.count, and: &list.order)
-            if self.isDue(note, of: key) { self.open(note.lane) }
+        let progress = try await self.link.bucket().settings.resync(of: self.link.rules)
+        var list = WaitingList(began: began, order: self.resync.deletionOrder(at: progress))
+        var entries = 0
+        let unreadable = try await self.forEachPending(failed: false) { key, pending in
+            entries += 1
+            self.add(pending, of: key, to: &list.count, and: &list.order)
+            if self.isDue(pending, of: key) { self.open(pending.lane) }
         }
         list.count.unreadable = unreadable
         if unreadable != nil { list.order.addUnreadableKey() }
         self.state.withLock { [list] in $0.waiting = list }
-        return notes
+        return entries
     }
 
+    /// Whether the failed keys should be counted again.
+    ///
     /// A long list is counted less often, unless deletions wait for the result.
     private var isFailedCountDue: Bool {
         self.state.withLock { state in
             guard let waiting = state.waiting else { return false }
             guard let last = state.failed else { return true }
             let isUrgent = waiting.order.isNeeded || state.needsDecision
-            let intervals = isUrgent ? last.notes / 2_000 : 4 + last.notes / 200
+            let intervals = isUrgent ? last.entries / 2_000 : 4 + last.entries / 200
             return self.link.time.now.elapsed(since: last.at) >= self.link.interval * intervals
         }
     }
 
-    /// Counts the other notes, and decides from both lists which deletions are due (rule REPL-7).
+    /// Counts the pending replications that have failed before, and decides from both lists which deletions may be sent
+    /// (rule REPL-7).
     private func countFailed() async throws {
         guard let waiting = self.state.withLock({ $0.waiting }) else { return }
         var order = waiting.order
         var count = ReplicationBacklog.Count()
-        var notes = 0
-        let unreadable = try await self.forEachNote(failed: true) { key, note in
-            notes += 1
-            self.add(note, of: key, to: &count, and: &order)
-            if note.problem == nil, self.isDue(note, of: key) { self.open(.changed) }
+        var entries = 0
+        let unreadable = try await self.forEachPending(failed: true) { key, pending in
+            entries += 1
+            self.add(pending, of: key, to: &count, and: &order)
+            if pending.problem == nil, self.isDue(pending, of: key) { self.open(.changed) }
         }
         count.unreadable = unreadable
         if unreadable != nil { order.addUnreadableKey() }
         let now = self.link.time.now
-        let isRetryDue = self.state.withLock { [count, notes, order] state in
+        let isRetryDue = self.state.withLock { [count, entries, order] state in
             if count.oldest != state.failed?.count.oldest || count.failed == 0 {
                 state.retry.pause = .zero
             }
-            state.failed = (count, now, notes)
+            state.failed = (count, now, entries)
             state.heldFrom = order.heldFrom
             state.needsDecision = order.isNeeded
             guard count.failed > 0, now.elapsed(since: state.retry.at) >= state.retry.pause else { return false }
@@ -279,36 +299,37 @@ final class BucketReplicator: Sendable {
     }
 
     private func add(
-        _ note: PendingReplication,
+        _ pending: PendingReplication,
         of key: ObjectKey,
         to count: inout ReplicationBacklog.Count,
         and order: inout DeletionOrder
     ) {
         let (heldFrom, obstacle, isInFlight) = self.state.withLock {
-            ($0.heldFrom, $0.gate.obstacle(to: note, of: key), $0.active[key] != nil)
+            ($0.heldFrom, $0.gate.obstacle(to: pending, of: key), $0.active[key] != nil)
         }
-        count.add(note, of: key, heldFrom: heldFrom, obstacle: obstacle)
+        count.add(pending, of: key, heldFrom: heldFrom, obstacle: obstacle)
         #if INJECTED_BUGS
         let settings = self.link.metadata.settings
-        if settings.injects(.deletionOvertakesWrites), note.hasVersions { return }
-        if settings.injects(.deletionOvertakesFailure), note.problem != nil { return }
+        if settings.injects(.deletionOvertakesWrites), pending.hasVersions { return }
+        if settings.injects(.deletionOvertakesFailure), pending.problem != nil { return }
         #endif
-        order.add(note, isInFlight: isInFlight)
+        order.add(pending, isInFlight: isInFlight)
     }
 
-    private func isDue(_ note: PendingReplication, of key: ObjectKey) -> Bool {
+    private func isDue(_ pending: PendingReplication, of key: ObjectKey) -> Bool {
         guard let rounds = self.rounds else {
-            return note.confirms || self.state.withLock { $0.gate.isDue(note, of: key) }
+            return pending.confirms || self.state.withLock { $0.gate.isDue(pending, of: key) }
         }
-        return self.link.admits(note, in: rounds.phase) && self.state.withLock { $0.gate.isDue(note, of: key) }
+        return self.link.admits(pending, in: rounds.phase) && self.state.withLock { $0.gate.isDue(pending, of: key) }
     }
 
-    /// Starts a pass over the keys of a lane, unless one is running.
+    /// Starts a pass that sends the keys of a lane, unless such a pass is running.
     private func open(_ lane: Lane) {
         guard !self.link.rules.isPaused, self.state.withLock({ $0.lanes.insert(lane).inserted }) else { return }
         self.background.runLong {
             do { try await self.pass(lane) } catch {
-                // The link reports a target that is down, and the count a list that fails.
+                // The error is dropped here: the link reports a target that is down, and the next count reports a list
+                // that fails.
                 await self.link.time.sleep(for: self.link.interval)
             }
             let closed = self.state.withLock { $0.lanes.remove(lane) }
@@ -318,19 +339,19 @@ final class BucketReplicator: Sendable {
 
     private func pass(_ lane: Lane) async throws {
         try await self.link.store()
-        _ = try await self.forEachNote(failed: [.failed, .changed].contains(lane)) { key, note in
-            guard note.lane == lane, self.isDue(note, of: key),
-                note.problem != .customerKey || self.link.rules.rule(for: key) == nil,
+        _ = try await self.forEachPending(failed: [.failed, .changed].contains(lane)) { key, pending in
+            guard pending.lane == lane, self.isDue(pending, of: key),
+                pending.problem != .customerKey || self.link.rules.rule(for: key) == nil,
                 self.state.withLock({ $0.active[key] == nil })
             else { return }
             try await self.link.store()
-            await self.send(key, from: note)
+            await self.send(key, from: pending)
         }
     }
 
     /// Waits for a slot, and then sends the key in the background.
-    private func send(_ key: ObjectKey, from note: PendingReplication) async {
-        let slots = self.slots.of(note)
+    private func send(_ key: ObjectKey, from pending: PendingReplication) async {
+        let slots = self.slots.of(pending)
         await slots.acquire()
         let isFree = self.state.withLock { state in
             guard state.active[key] == nil, !self.link.isStopped else { return false }
@@ -340,8 +361,8 @@ final class BucketReplicator: Sendable {
         guard isFree else { return slots.release() }
         let task = self.background.run {
             await RequestBatcher.batching {
-                // The note stays after an error, so a later pass tries again.
-                _ = try? await KeyReplicator(key, link: self.link).run(from: note) {
+                // The pending replication stays after an error, so a later pass tries again.
+                _ = try? await KeyReplicator(key, link: self.link).run(from: pending) {
                     self.isDue($0, of: key)
                 }
             }
@@ -352,10 +373,10 @@ final class BucketReplicator: Sendable {
         self.state.withLock { if $0.active[key] != nil { $0.active[key] = .some(task) } }
     }
 
-    private func forEachNote(failed: Bool, visit: (ObjectKey, PendingReplication) async throws -> Void) async throws
+    private func forEachPending(failed: Bool, visit: (ObjectKey, PendingReplication) async throws -> Void) async throws
         -> ObjectKey?
     {
-        try await self.link.replicator.forEachNote(
+        try await self.link.replicator.forEachPending(
             in: self.link.name,
             failed: failed,
             bucket: { try await self.link.bucket() },

@@ -2,40 +2,44 @@ import Content
 import Runtime
 import StoreModel
 
-/// Turns the lists of a bucket's sender into the decision which deletions are due; pure.
+/// Decides from a sender's lists of pending replications which deletions may be sent; pure.
 ///
 /// Source: docs/protocol/replication.md, rule REPL-7.
 struct DeletionGate {
-    /// What a deletion waits for, other than the earlier writes of its bucket.
+    /// What a deletion waits for, apart from the earlier writes in its own bucket.
     enum Obstacle { case copy, failedCopy, gaps }
 
-    /// The last barrier of a list, and when that list has ended.
+    /// The time of the newest deletion that a list has shown, and when that list has ended.
     private typealias Sighting = (barrier: UInt64, at: MonotonicInstant)
 
-    /// The sender is prompt while no write has waited this long for its start, in microseconds.
+    /// The sender counts as keeping up while no write has waited this many microseconds for its transfer to begin.
     private static let idleMax: UInt64 = 10_000_000
-    /// A deletion waits only for the writes up to the end of so long a time of promptness.
+    /// Once the sender has kept up for this long, a deletion waits only for the writes made until then.
     ///
-    /// Hot keys and short-lived objects leave one gap after the other, and would hold it for ever.
+    /// Without this limit, keys that are overwritten or deleted before they are sent could hold a deletion back for
+    /// ever.
     private static let patience = Duration.seconds(15)
-    /// A deletion is reported once the writes are this much further, in microseconds.
+    /// A deletion is reported as held back once writes that are this many microseconds newer have arrived at the
+    /// target.
     private static let lateMicroseconds: UInt64 = 60_000_000
 
-    /// Only a list that has begun well after a deletion has all writes from before it.
+    /// Tracks up to which deletion all earlier writes were listed; only a list that began well after a deletion is sure
+    /// to have them.
     private var known: (barrier: UInt64, next: Sighting?) = (0, nil)
     private var promptSince: Sighting?
-    /// The cut that applies, and the one that waits for its writes.
+    /// The limit that currently lets deletions pass, and the next limit, which applies once its writes have arrived.
     private var cuts: (reached: DeletionOrder.Cut?, next: DeletionOrder.Cut?) = (nil, nil)
     private var limit: UInt64 = 0
-    /// The writes before this time have arrived.
+    /// All writes before this time, in microseconds, have arrived at the target.
     private var arrived: UInt64 = 0
     private var copies = UnsentCopies.Sources()
-    /// The deletions up to this time wait for no copy, by an operator's decision.
+    /// An operator has released the deletions up to this time, so they wait for no copy in another bucket.
     private let released: HybridTime
 
     init(by rules: ReplicationSettings) { self.released = rules.released }
 
-    /// Takes the lists of all notes of the bucket, and one of the copies that has begun no earlier.
+    /// Updates the decision from a list of the bucket's pending replications, and a list of unsent copies that began no
+    /// earlier.
     mutating func update(
         _ order: DeletionOrder,
         copies: UnsentCopies.Sources,
@@ -70,16 +74,16 @@ struct DeletionGate {
         self.copies = copies
     }
 
-    /// Whether the next step of a note may be executed.
-    func isDue(_ note: PendingReplication, of key: ObjectKey) -> Bool {
-        guard !note.hasVersions, note.edited == nil else { return true }
-        guard let barrier = note.barrier else { return false }
+    /// Whether the next step of a pending replication may be executed.
+    func isDue(_ pending: PendingReplication, of key: ObjectKey) -> Bool {
+        guard !pending.hasVersions, pending.edited == nil else { return true }
+        guard let barrier = pending.barrier else { return false }
         return barrier.microseconds < self.limit && self.copy(holding: barrier, of: key) == nil
     }
 
-    /// Why a deletion waits although the earlier writes have arrived; nil if it does not.
-    func obstacle(to note: PendingReplication, of key: ObjectKey) -> Obstacle? {
-        guard let barrier = note.barrier, note.deleted != nil else { return nil }
+    /// Why a deletion still waits although the earlier writes of its bucket have arrived; nil if it does not wait.
+    func obstacle(to pending: PendingReplication, of key: ObjectKey) -> Obstacle? {
+        guard let barrier = pending.barrier, pending.deleted != nil else { return nil }
         if let copy = self.copy(holding: barrier, of: key) {
             return copy.hasFailed ? .failedCopy : .copy
         }

@@ -7,24 +7,26 @@ import ObjectStore
 import Runtime
 import StoreModel
 
-/// Executes the steps of one key: reads the target, reads the record, writes, and acknowledges.
+/// Replicates one key in steps. Each step reads the target's key, reads the local record, writes to the target, and
+/// acknowledges the write in the record.
 ///
 /// Source: docs/protocol/replication.md, rule REPL-2.
 final class KeyReplicator {
-    /// After this many steps the key gives its slot to others.
+    /// After this many steps a key with many versions gives its slot to other keys.
     private static let stepsMax = 64
-    /// Tries of a request that fails although the target passes its probes.
+    /// How often a failed request is tried if the target otherwise answers its probes.
     private static let attemptsMax = 4
-    /// Old versions of the target that are read in the search for one of them.
+    /// The most old versions at the target that are read in the search for one particular version.
     private static let candidatesMax = 100
 
     private let name: ObjectName
     private let link: TargetLink
     private var failures = 0
     private var lastSent: VersionID?
-    /// The step that is being executed.
+    /// The replication step that is being executed.
     private var attempt: ReplicationStep?
-    /// The epoch whose ticket the writes carry; it is read before the target and the record.
+    /// The epoch of recovery points that the writes of a step name; it is read before the target and the record are
+    /// read.
     private var epoch: Epoch?
 
     init(_ key: ObjectKey, link: TargetLink) {
@@ -35,9 +37,9 @@ final class KeyReplicator {
     private var metadata: MetadataClient { self.link.metadata }
     private var manifests: ManifestStore { self.link.replicator.operations.versions.manifests }
 
-    /// Works on the key's note until it is gone, has a problem, or is not due.
+    /// Sends the key's changes until nothing is pending, the key has a problem, or its next step has to wait.
     ///
-    /// `listed` is the note as a list has shown it; it is due.
+    /// `listed` is the pending replication as a list has shown it; its first step may be executed.
     func run(from listed: PendingReplication, while isDue: (PendingReplication) -> Bool) async throws {
         guard self.link.rules.rule(for: self.name.key) != nil else {
             try await self.change { .discard(through: $0.generation) }
@@ -53,7 +55,9 @@ final class KeyReplicator {
         }
         for _ in 0..<Self.stepsMax {
             do {
-                guard let note = try await self.step(if: isDue), note.problem == nil, isDue(note) else { return }
+                guard let pending = try await self.step(if: isDue), pending.problem == nil, isDue(pending) else {
+                    return
+                }
             } catch let error as RemoteError {
                 guard try await self.mayRetry(after: error) else { return }
             } catch let error as ClusterError
@@ -64,11 +68,11 @@ final class KeyReplicator {
         }
     }
 
-    /// Makes the target's key equal to the snapshot of a round (rule POINT-6).
+    /// Makes the target's key equal to the key in the snapshot of a round (rule POINT-6).
     ///
-    /// `listed` is the note as a list has shown it.
+    /// `listed` is the pending replication as a list has shown it.
     ///
-    /// - Throws: if that fails, or if the bucket does not confirm this snapshot any more.
+    /// - Throws: if the key cannot be sent, or if the round of this snapshot has ended.
     func confirm(_ snapshot: Snapshot, in epoch: Epoch, from listed: PendingReplication) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.roundIgnoresFailedKey), listed.problem != nil { return }
@@ -96,7 +100,9 @@ final class KeyReplicator {
         }
     }
 
-    /// - Returns: whether the key is confirmed.
+    /// Executes one step towards the snapshot.
+    ///
+    /// - Returns: whether the target's key now equals the snapshot's.
     private func confirmationStep(toward snapshot: Snapshot) async throws -> Bool {
         let store = try await self.link.store()
         let found = try await self.find(in: store)
@@ -108,7 +114,8 @@ final class KeyReplicator {
                 ReplicationStep(confirming: $0, of: record, at: snapshot.generation, in: situation, pages: &pages)
             }
         }
-        // The revisions of a deleted snapshot are pruned, which looks like an absence (rule S6).
+        // The round is checked after the read, because a deleted snapshot loses its old versions, and the key would
+        // look absent in it (rule S6).
         let bucket = try await self.link.bucket(isFresh: true)
         guard bucket.phase(of: self.link.rules) == .confirming(snapshot) else {
             throw ClusterError(.busy, "another sender has ended the round")
@@ -116,19 +123,19 @@ final class KeyReplicator {
         guard let step else { return true }
         guard step.action != nil || step.isConfirmed else {
             let isConflict = step.rest?.problem == .conflict
-            throw RemoteError(.differs, isConflict ? "the target has no replica there" : "SSE-C")
+            throw RemoteError(.differs, isConflict ? "the target has no remote copy there" : "SSE-C")
         }
         await self.metadata.environment.failpoint(.job)
         try await self.execute(step, on: found, in: store)
-        if step.rest != step.note { try await self.acknowledge(step) }
+        if step.rest != step.pending { try await self.acknowledge(step) }
         return step.isConfirmed
     }
 
-    /// Gives the key a note, so that its object is sent if the target lacks it.
+    /// Marks the key as pending, so that its object is sent if the target lacks the object.
     ///
-    /// `stale` is a version whose replica may have got outdated tags or locks from this sender.
+    /// `stale` is a version whose remote copy may have got outdated tags or locks from this sender.
     @discardableResult
-    func requestComparison(repairing stale: Version? = nil) async throws -> PendingReplication? {
+    func requestResync(repairing stale: Version? = nil) async throws -> PendingReplication? {
         let now = self.link.wallTime
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.promotedMarksCount), self.link.rules.scope == .objects {
@@ -142,29 +149,30 @@ final class KeyReplicator {
         }.new
     }
 
-    /// Does the same only if the target is behind, so that equal keys cost no write.
+    /// Marks the key as pending only if the target is behind, so that a key which is equal costs no write.
     ///
-    /// If a target with recovery points `isDoubted`, each key that may differ gets the note.
+    /// If a target with recovery points may have lost objects (`isDoubted`), each key that may differ is marked.
     ///
-    /// - Returns: whether such a target has differed.
+    /// - Returns: whether a target with recovery points has differed.
     func compare(isDoubted: Bool) async throws -> Bool {
         guard self.link.rules.hasPoints else {
-            try await self.compareReplica()
+            try await self.compareRemoteCopy()
             return false
         }
         let isLost = try await self.isLost(judgesEdits: isDoubted)
-        if isLost ?? isDoubted { try await self.requestComparison() }
+        if isLost ?? isDoubted { try await self.requestResync() }
         return isLost == true
     }
 
-    private func compareReplica() async throws {
+    private func compareRemoteCopy() async throws {
         let store = try await self.link.store()
         do {
             let found = try await self.find(in: store)
             var probe = PendingReplication(created: .zero, generation: 0, at: self.link.rules.started)
             probe.compares = true
-            // A key that has a note gets the request in any case: its own work may be only an edit.
-            if let step = try await self.plan(for: found, in: store, note: { $0.replication == nil ? probe : nil }) {
+            // A key that is already pending is marked in any case, because its pending work may be only a change of
+            // tags or locks.
+            if let step = try await self.plan(for: found, in: store, pending: { $0.replication == nil ? probe : nil }) {
                 if case .update = step.action {
                     return try await self.execute(step, on: found, in: store)
                 }
@@ -173,13 +181,13 @@ final class KeyReplicator {
         } catch is RemoteError {
             try await self.link.store(after: self.link.time.now)
         }
-        try await self.requestComparison()
+        try await self.requestResync()
     }
 
-    /// Whether the target lacks the key's object, or has an older one; nil unless that has arrived.
+    /// Whether the target lacks the key's object, or has an older one; nil if the object has not been sent yet.
     ///
-    /// At a target with recovery points any other state counts, also for a key without an object. With `judgesEdits`
-    /// the result is nil for an object with tags or a lock, which are not read.
+    /// At a target with recovery points any difference counts, also at a key without an object. With `judgesEdits` the
+    /// result is nil for an object with tags or a lock, because those are not read.
     func isLost(judgesEdits: Bool = false) async throws -> Bool? {
         let isMirror = self.link.rules.hasPoints
         let before = try await self.metadata.record(try await self.location())
@@ -207,9 +215,9 @@ final class KeyReplicator {
         return after.replication == nil && isSame ? true : nil
     }
 
-    /// Gives up what has failed at the key.
+    /// Skips the version that has failed at the key, so that later versions can be sent.
     ///
-    /// - Returns: false, with nothing changed, unless the key has a problem and keeps it meanwhile.
+    /// - Returns: false, with nothing changed, if the key has no problem or has changed meanwhile.
     func skip() async throws -> Bool {
         let step = try await self.manifests.archive.read(try await self.location()) { record, pages in
             record.replication.flatMap {
@@ -218,10 +226,12 @@ final class KeyReplicator {
             }
         }
         guard let step else { return false }
-        return try await self.acknowledge(step).old == step.note
+        return try await self.acknowledge(step).old == step.pending
     }
 
-    /// - Returns: the note afterwards.
+    /// Executes the next step of the key.
+    ///
+    /// - Returns: the key's pending replication after the step.
     private func step(if isDue: (PendingReplication) -> Bool) async throws -> PendingReplication? {
         self.attempt = nil
         if self.link.rules.hasPoints {
@@ -229,8 +239,8 @@ final class KeyReplicator {
         }
         let store = try await self.link.store()
         let found = try await self.find(in: store)
-        guard let step = try await self.plan(for: found, in: store, note: { $0.replication }), isDue(step.note),
-            try await self.isAdmitted(step.note)
+        guard let step = try await self.plan(for: found, in: store, pending: { $0.replication }), isDue(step.pending),
+            try await self.isAdmitted(step.pending)
         else { return nil }
         await self.metadata.environment.failpoint(.job)
         self.attempt = step
@@ -240,33 +250,34 @@ final class KeyReplicator {
             return try await self.change { .discard(through: $0.generation) }.new
         }
         #endif
-        if step.rest == step.note { return step.note }
+        if step.rest == step.pending { return step.pending }
         let (old, new) = try await self.acknowledge(step)
-        // Another sender has finished the note meanwhile, and this write may have replaced its own. With recovery
-        // points the next round confirms each key at which that can happen.
-        if step.action != nil, old?.created != step.note.created, self.epoch == nil {
-            return try await self.requestComparison(repairing: step.written)
+        // Another sender has finished this key meanwhile, and this write may have overwritten that sender's newer one,
+        // so the key is compared again. With recovery points the next round does that.
+        if step.action != nil, old?.created != step.pending.created, self.epoch == nil {
+            return try await self.requestResync(repairing: step.written)
         }
         return new
     }
 
-    /// Whether no round holds the note back, by a bucket record that is not older than the note.
-    private func isAdmitted(_ note: PendingReplication) async throws -> Bool {
+    /// Whether the current round of recovery points lets the change be sent, judged by a bucket record that is at least
+    /// as new as the change.
+    private func isAdmitted(_ pending: PendingReplication) async throws -> Bool {
         guard let epoch = self.epoch else { return true }
         var bucket = try await self.link.bucket()
-        if bucket.generation < note.generation {
+        if bucket.generation < pending.generation {
             bucket = try await self.link.bucket(isFresh: true)
         }
         return bucket.settings.rounds(of: self.link.rules).epoch == epoch
-            && self.link.admits(note, in: bucket.phase(of: self.link.rules))
+            && self.link.admits(pending, in: bucket.phase(of: self.link.rules))
     }
 
-    /// Records the failure in the key's note, unless another try is worthwhile.
+    /// Records the failure in the key's pending replication, unless another try is worthwhile.
     ///
     /// - Throws: if the target is down; the key then waits like all others.
     private func mayRetry(after error: RemoteError) async throws -> Bool {
         let profile = try await self.link.store(after: self.link.time.now).profile
-        // The end of an epoch is no fault of the key.
+        // A write that was refused because the target's epoch has ended is not recorded as a failure of the key.
         if let epoch = self.epoch, profile.points?.target?.epoch != epoch { return false }
         self.failures += 1
         if [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax {
@@ -274,23 +285,23 @@ final class KeyReplicator {
             return true
         }
         let record = try await self.metadata.record(try await self.location())
-        guard let note = record.replication, note.hasWork else { return false }
-        // The target may refuse even the read of a key that has nothing to send any more.
+        guard let pending = record.replication, pending.hasWork else { return false }
+        // A key with nothing left to send is dropped instead of failed, because the target may refuse even to read it.
         var step = ReplicationStep(
-            refusing: note,
+            refusing: pending,
             in: self.attempt,
             as: error.problem == .unsupportedKey ? .unsupportedKey : .refused,
             detail: error.description
         )
-        if record.versions.isEmpty, note.deleted == nil || error.problem == .unsupportedKey {
-            step = ReplicationStep(dropping: note)
+        if record.versions.isEmpty, pending.deleted == nil || error.problem == .unsupportedKey {
+            step = ReplicationStep(dropping: pending)
         }
-        if step.rest != note { try await self.acknowledge(step) }
+        if step.rest != pending { try await self.acknowledge(step) }
         return false
     }
 
-    private func find(in store: any ReplicaStore) async throws -> TargetObject {
-        guard var name = ReplicaName(of: self.name.key, in: self.link.id, at: self.link.rules.target) else {
+    private func find(in store: any TargetStore) async throws -> TargetObject {
+        guard var name = RemoteCopyName(of: self.name.key, in: self.link.id, at: self.link.rules.target) else {
             throw RemoteError(.unsupportedKey, "the key is too long with the target's prefix")
         }
         name.ticket = self.epoch?.ticket ?? 0
@@ -299,7 +310,7 @@ final class KeyReplicator {
 
     private func situation(
         _ found: TargetObject,
-        in store: any ReplicaStore,
+        in store: any TargetStore,
         at location: ObjectLocation
     ) -> ReplicationStep.Situation {
         ReplicationStep.Situation(
@@ -313,15 +324,15 @@ final class KeyReplicator {
 
     private func plan(
         for found: TargetObject,
-        in store: any ReplicaStore,
-        note: (ObjectRecord) -> PendingReplication?
+        in store: any TargetStore,
+        pending: (ObjectRecord) -> PendingReplication?
     ) async throws -> ReplicationStep? {
         let location = try await self.location()
         let situation = self.situation(found, in: store, at: location)
         return try await self.manifests.archive.read(location) { record, pages in
             var situation = situation
             situation.target = found.state(beside: record.current)
-            return note(record).map {
+            return pending(record).map {
                 ReplicationStep(for: $0, of: record, in: self.injectingBugs(into: situation), pages: &pages)
             }
         }
@@ -332,7 +343,7 @@ final class KeyReplicator {
         if self.metadata.settings.injects(.unmarkedObjectReplaced), situation.target == .unmarked {
             situation.target = .deleted
         }
-        if self.metadata.settings.injects(.comparisonRestoresOldVersion) {
+        if self.metadata.settings.injects(.resyncRestoresOldVersion) {
             situation.hasVersions = false
         }
         if self.metadata.settings.injects(.refusedVersionDropped) { situation.sendsHistory = false }
@@ -340,7 +351,7 @@ final class KeyReplicator {
         return situation
     }
 
-    private func execute(_ step: ReplicationStep, on found: TargetObject, in store: any ReplicaStore) async throws {
+    private func execute(_ step: ReplicationStep, on found: TargetObject, in store: any TargetStore) async throws {
         switch step.action {
         case nil: break
         case .send(let version):
@@ -349,8 +360,8 @@ final class KeyReplicator {
             }
             assert(!version.isMarker, "A delete marker is sent as a deletion.")
             try self.checkKeepsLock(of: version, in: store)
-            let origin = step.note.copy.flatMap { $0.version == version.id ? $0.origin : nil }
-            try await self.send(version, origin: origin, replacing: found, in: store)
+            let copySource = step.pending.copy.flatMap { $0.version == version.id ? $0.copySource : nil }
+            try await self.send(version, copySource: copySource, replacing: found, in: store)
             self.lastSent = version.id
             self.link.recordArrival(of: self.name.key, isNew: found.mark == nil)
         case .update(let version, let keepsEdits):
@@ -363,8 +374,8 @@ final class KeyReplicator {
         }
     }
 
-    /// Refuses a version whose replica would lose its lock, unless an administrator allows that.
-    private func checkKeepsLock(of version: Version, in store: any ReplicaStore) throws {
+    /// Refuses a version whose remote copy would lose its lock, unless an administrator allows that.
+    private func checkKeepsLock(of version: Version, in store: any TargetStore) throws {
         guard !store.profile.hasObjectLock, !self.link.rules.dropsLocks,
             version.lock.legalHold == true || version.lock.retention?.until ?? 0 > self.link.wallTime.seconds
         else { return }
@@ -373,9 +384,9 @@ final class KeyReplicator {
 
     private func send(
         _ version: Version,
-        origin: CopyOrigin?,
+        copySource: CopiedObject?,
         replacing old: consuming TargetObject,
-        in store: any ReplicaStore
+        in store: any TargetStore
     ) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.replicaSentUnconditionally) {
@@ -385,20 +396,21 @@ final class KeyReplicator {
         let found = old
         let location = try await self.location()
         let content = ObjectReader(manifests: self.manifests, target: location, version: version)
-        if let origin, store.profile.isTriolet, self.failures < Self.attemptsMax - 1 {
+        if let copySource, store.profile.isTriolet, self.failures < Self.attemptsMax - 1 {
             do {
-                if let twin = try await self.twin(of: origin, in: store) {
+                if let twin = try await self.twin(of: copySource, in: store) {
                     try await store.put(version, content: content, twin: twin, replacing: found)
                     return self.count(version, method: "copy")
                 }
             } catch let error as RemoteError where ![.sourceUnavailable, .targetChanged].contains(error.problem) {
-                // The target refuses the copy, and may still take an upload.
+                // The target has refused the server-side copy, so the content is uploaded instead.
             }
         }
-        // A short transfer ends long before the content of a replaced version is collected.
+        // Only a long transfer protects its content with a reference; a short one ends before the content of a replaced
+        // version is collected.
         var reference: TemporaryReference?
         if version.size > Limit.chunkBytes, let shared = SharedContent(of: version) {
-            // A full cluster may refuse the reference, and has to be replicated all the same.
+            // A failure to add the reference is ignored: a full cluster may refuse it, and still has to be replicated.
             reference = try? await self.manifests.protect(shared, for: location)
         }
         defer { if let reference { self.manifests.release(reference) } }
@@ -413,29 +425,32 @@ final class KeyReplicator {
         ).increment(by: version.size)
     }
 
-    /// The replica of a copy's source, if ETag and checksum show the same content (rule REPL-8).
-    private func twin(of origin: CopyOrigin, in store: any ReplicaStore) async throws -> TargetObject? {
+    /// Finds the remote copy of the object from which this version was copied, if its ETag and checksum show the same
+    /// content (rule REPL-8).
+    private func twin(of copySource: CopiedObject, in store: any TargetStore) async throws -> TargetObject? {
         let bucket =
-            origin.bucket == self.link.name
-            ? try await self.link.bucket() : try? await self.metadata.bucketRecord(origin.bucket)
-        guard origin.checksum != nil, let bucket, let target = bucket.settings.replication?.target,
+            copySource.bucket == self.link.name
+            ? try await self.link.bucket() : try? await self.metadata.bucketRecord(copySource.bucket)
+        guard copySource.checksum != nil, let bucket, let target = bucket.settings.replication?.target,
             target.remote == self.link.rules.target.remote,
-            let name = ReplicaName(of: origin.key, in: bucket.id, at: target)
+            let name = RemoteCopyName(of: copySource.key, in: bucket.id, at: target)
         else { return nil }
         let current = try await store.find(name, version: nil)
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.copyTrustsName), current.mark != nil { return current }
         #endif
-        return try await self.search(from: current, like: (origin.size, origin.lastModified), in: store) {
-            $0.object?.etag == origin.etag && $0.object?.size == origin.size && $0.object?.checksum == origin.checksum
+        return try await self.search(from: current, like: (copySource.size, copySource.lastModified), in: store) {
+            $0.object?.etag == copySource.etag && $0.object?.size == copySource.size
+                && $0.object?.checksum == copySource.checksum
         }
     }
 
-    /// The current object of a key if it is wanted, or else a wanted old version of this size.
+    /// Searches a key of the target for a wanted version: first its current object, and then its old versions of the
+    /// given size.
     private func search(
         from current: TargetObject,
         like model: (size: UInt64, time: HybridTime),
-        in store: any ReplicaStore,
+        in store: any TargetStore,
         isWanted: (TargetObject) -> Bool
     ) async throws -> TargetObject? {
         if isWanted(current) { return current }
@@ -466,10 +481,14 @@ final class KeyReplicator {
         try await self.change { _ in .acknowledge(step, at: self.metadata.ballots.now()) }
     }
 
-    /// Changes the note, in a generation in which the bucket has the link's rules.
+    /// Changes the key's pending replication, but only while the bucket still has the rules with which this sender
+    /// started.
     @discardableResult
     private func change(_ make: (BucketRecord) -> ReplicationChange) async throws -> ReplicationChange.Outcome {
-        try await self.metadata.change(try await self.location(), WriteTerms(ignoresFreeze: true, keepsOrigin: true)) {
+        try await self.metadata.change(
+            try await self.location(),
+            WriteTerms(ignoresFreeze: true, keepsImportState: true)
+        ) {
             bucket in
             make(try self.link.check(bucket))
         }

@@ -2,24 +2,27 @@ package import StoreModel
 
 /// What the target of a bucket lacks.
 package struct ReplicationBacklog: Sendable {
-    /// The sum of some notes; only those that the target may still take have bytes and an age.
+    /// The totals of a list of pending replications; bytes and age count only the keys that the target may still
+    /// accept.
     package struct Count: Sendable {
-        /// The keys that have work and no problem.
+        /// The number of keys that have changes to send, and have not failed.
         package private(set) var waiting = 0
-        /// Those of them whose deletion waits for a write that has failed.
+        /// The number of waiting keys whose deletion is held back by an earlier write that has failed.
         package private(set) var held = 0
-        /// Those whose deletion waits for a copy in another bucket; only the sender knows them.
+        /// The number of waiting keys whose deletion is held back by an unsent copy in another bucket; only the sender
+        /// counts these.
         package private(set) var awaitingCopies = 0
-        /// Those whose deletion has long waited for a chain of gaps; likewise.
+        /// The number of waiting keys whose deletion has long been held back by objects that changed before they were
+        /// sent; only the sender counts these.
         package private(set) var awaitingGaps = 0
         package private(set) var failed = 0
-        /// The keys with versions that an operator has given up.
+        /// The number of keys with versions that an operator has chosen to skip.
         package private(set) var skipped = 0
-        /// The first of the failed keys.
+        /// The first key that cannot be sent.
         package private(set) var firstFailed: ObjectKey?
-        /// The keys that may have changed since the newest recovery point.
+        /// The number of keys that may have changed since the newest recovery point.
         package private(set) var unconfirmed = 0
-        /// The keys that a comparison has found, and that have not arrived.
+        /// The number of keys that a resync has marked, and that have not been sent yet.
         package private(set) var comparing = 0
         package private(set) var bytes: UInt64 = 0
         package private(set) var oldest: HybridTime?
@@ -35,23 +38,24 @@ package struct ReplicationBacklog: Sendable {
 
         package init() {}
 
-        /// `heldFrom` is that of the bucket's `DeletionOrder`.
+        /// Adds one key to the totals; `heldFrom` is the time from which a failed write holds deletions back
+        /// (`DeletionOrder`).
         mutating func add(
-            _ note: PendingReplication,
+            _ pending: PendingReplication,
             of key: ObjectKey,
             heldFrom: UInt64,
             obstacle: DeletionGate.Obstacle? = nil
         ) {
-            if note.skipped != nil { self.skipped += 1 }
-            if note.isUnconfirmed { self.unconfirmed += 1 }
-            if note.compares, note.first == 0 { self.comparing += 1 }
-            guard note.hasWork else { return }
-            if note.problem != nil {
+            if pending.skipped != nil { self.skipped += 1 }
+            if pending.isUnconfirmed { self.unconfirmed += 1 }
+            if pending.compares, pending.first == 0 { self.comparing += 1 }
+            guard pending.hasWork else { return }
+            if pending.problem != nil {
                 self.failed += 1
                 self.firstFailed = self.firstFailed ?? key
             } else {
                 self.waiting += 1
-                if !note.hasVersions, note.edited == nil, let barrier = note.barrier,
+                if !pending.hasVersions, pending.edited == nil, let barrier = pending.barrier,
                     barrier.microseconds >= heldFrom || obstacle == .failedCopy
                 {
                     self.held += 1
@@ -63,9 +67,9 @@ package struct ReplicationBacklog: Sendable {
                     "Only a waiting key is held."
                 )
             }
-            guard note.problem ?? .refused == .refused else { return }
-            self.bytes &+= note.bytes
-            self.oldest = min(self.oldest ?? note.time, note.time)
+            guard pending.problem ?? .refused == .refused else { return }
+            self.bytes &+= pending.bytes
+            self.oldest = min(self.oldest ?? pending.time, pending.time)
         }
 
         func adding(_ other: Count) -> Count {
@@ -88,17 +92,17 @@ package struct ReplicationBacklog: Sendable {
 
     package let bucket: BucketName
     package let rules: ReplicationSettings
-    /// Nil until the notes have been listed.
+    /// The totals of the bucket's pending replications; nil until the sender has listed them.
     package var count: Count?
-    /// Nil until the sender has read it.
-    package var comparison: ComparisonProgress?
-    /// Nil without recovery points, and until the sender has read it.
+    /// The progress of the resync; nil until the sender has read it.
+    package var resync: ResyncProgress?
+    /// The state of the rounds; nil without recovery points, and until the sender has read that state.
     package var rounds: RoundState?
     /// Why there is no newer recovery point.
     package var pointObstacle: String?
-    /// When the target has last passed a probe; nil if it never has since the sender's start.
+    /// When the target has last answered a probe; nil if it has not answered since the sender started.
     package var contact: HybridTime?
-    /// Why nothing is sent, or why the comparison stands still.
+    /// Why nothing is sent, or why the resync makes no progress.
     package var error: String?
 
     init(of bucket: BucketName, by rules: ReplicationSettings) {

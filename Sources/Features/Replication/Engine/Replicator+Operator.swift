@@ -4,51 +4,51 @@ import MetadataClient
 import ObjectStore
 package import StoreModel
 
-/// What an operator asks of any node, which need not be the bucket's sender.
+/// The operations that an operator can request on any node, whether or not that node sends the bucket.
 ///
-/// A function that changes something throws `cancelled` if the bucket has other rules by now.
+/// A function that changes something throws `cancelled` if the bucket's rules have changed meanwhile.
 extension Replicator {
-    /// A count reads further pages of an index only while it has found no work, and at most these.
+    /// The most pages of an index that one count reads; the count stops earlier once a page has a key to send.
     private static let pagesMax = 100
 
-    /// Counts the notes of a bucket now.
+    /// Counts the pending replications of a bucket now.
     ///
-    /// - Returns: `isComplete` is false if there are further notes, or if a record cannot be read.
+    /// - Returns: `isComplete` is false if there are further pending replications, or if a record cannot be read.
     package func count(
         in name: BucketName,
         bucket: BucketRecord,
         by rules: ReplicationSettings
     ) async throws -> (count: ReplicationBacklog.Count, isComplete: Bool) {
-        var notes: [(key: ObjectKey, note: PendingReplication)] = []
+        var entries: [(key: ObjectKey, pending: PendingReplication)] = []
         var isComplete = true
         var unreadable: ObjectKey?
         for failed in [false, true] {
             var position: [UInt8]?
             for _ in 0..<Self.pagesMax {
-                let page = try await self.notes(in: name, bucket: bucket, failed: failed, after: position)
-                notes += page.notes
+                let page = try await self.entries(in: name, bucket: bucket, failed: failed, after: position)
+                entries += page.entries
                 position = page.next
                 unreadable = unreadable ?? page.unreadable
-                if position == nil || page.notes.contains(where: \.note.hasWork) { break }
+                if position == nil || page.entries.contains(where: \.pending.hasWork) { break }
             }
             if position != nil { isComplete = false }
         }
-        var order = DeletionOrder(by: rules, hasWalked: false, progress: bucket.settings.comparison(of: rules))
-        for (_, note) in notes { order.add(note) }
+        var order = DeletionOrder(by: rules, hasWalked: false, progress: bucket.settings.resync(of: rules))
+        for (_, pending) in entries { order.add(pending) }
         if unreadable != nil { order.addUnreadableKey() }
         let heldFrom = order.heldFrom
         var count = ReplicationBacklog.Count()
         count.unreadable = unreadable
-        for (key, note) in notes { count.add(note, of: key, heldFrom: heldFrom) }
+        for (key, pending) in entries { count.add(pending, of: key, heldFrom: heldFrom) }
         return (count, isComplete && unreadable == nil)
     }
 
-    /// Asks the target now whether it is the one that has got the objects (rule REPL-10).
+    /// Asks the target now whether it is still the store that has received the objects (rule REPL-10).
     ///
-    /// - Returns: false if that is not known yet; a comparison may have been started.
+    /// - Returns: false if that is not known yet; a resync may have been started.
     /// - Throws: also `RemoteError`.
     package func verify(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings) async throws -> Bool {
-        try await BucketComparison(self.link(name, bucket: bucket, by: rules)).verify(bucket, readsSample: true)
+        try await BucketResync(self.link(name, bucket: bucket, by: rules)).verify(bucket, readsSample: true)
     }
 
     /// Asks the sender for a recovery point with all writes that were acknowledged before the call.
@@ -69,7 +69,7 @@ extension Replicator {
         return edit.record.settings.rounds(of: rules).requested
     }
 
-    /// Gives up what has failed at a key (rule REPL-11).
+    /// Skips the version that has failed at a key, so that later versions are sent (rule REPL-11).
     ///
     /// - Returns: false, with nothing changed, if the key has no problem.
     package func skip(

@@ -14,7 +14,9 @@ import Synchronization
 
 /// Settings of replication, with defaults for production.
 package struct ReplicatorSettings: Sendable {
-    /// The pause between two lists of a bucket's waiting keys; other pauses are multiples of it.
+    /// The sender interval: the pause between two lists of a bucket's waiting keys.
+    ///
+    /// Other pauses are multiples of this interval.
     package var interval = Duration.milliseconds(500)
     /// The longest pause before failed keys are tried again.
     package var retryPauseMax = Duration.seconds(300)
@@ -26,18 +28,19 @@ package struct ReplicatorSettings: Sendable {
 /// Asynchronous replication of buckets to other stores.
 ///
 /// Problem: a second site must get every change, although it may be away for weeks, and although its own clients may
-/// write there after a failover. Idea: each write leaves a note in its key's record. One node lists the notes of a
-/// bucket, and sends the state of those keys.
+/// write there after a failover. Idea: each write leaves a pending replication in its key's record. One node lists the
+/// pending replications of a bucket, and sends the state of those keys.
 ///
-///     write ─► note ─► BucketReplicator ─► KeyReplicator ─► target ─► acknowledgement
-///               └───── BucketComparison
+///     write ─► pending ─► BucketReplicator ─► KeyReplicator ─► target ─► acknowledgement
+///                 ▲
+///                 └── BucketResync
 ///
-/// Invariant: a note is removed only after the target has what it stands for. No rule depends on there being one
-/// sender. Source: docs/protocol/replication.md.
+/// Invariant: a pending replication is removed only after the target has the change that it records. No rule depends on
+/// there being one sender. Source: docs/protocol/replication.md.
 package final class Replicator: Sendable {
     let operations: ClientOperations
     package let snapshots: SnapshotRegistry
-    let connector: (any ReplicaConnector)?
+    let connector: (any TargetConnector)?
     let settings: ReplicatorSettings
     let runner: WorkerRunner
     let logger: Logger
@@ -50,7 +53,7 @@ package final class Replicator: Sendable {
     /// bucket.
     package init(
         snapshots: SnapshotRegistry,
-        connector: (any ReplicaConnector)?,
+        connector: (any TargetConnector)?,
         settings: ReplicatorSettings,
         runner: WorkerRunner,
         logger: Logger
@@ -67,20 +70,20 @@ package final class Replicator: Sendable {
 
     package var workers: [any Worker] {
         guard self.connector != nil else { return [] }
-        let cleaner = PeriodicWorker("discard-replication-notes", every: self.settings.interval * 20) {
-            try await self.discardNotes(failed: false)
-            try await self.discardNotes(failed: true)
+        let cleaner = PeriodicWorker("discard-pending-replications", every: self.settings.interval * 20) {
+            try await self.discardPending(failed: false)
+            try await self.discardPending(failed: true)
         }
         return [Election(replicator: self), cleaner]
     }
 
-    /// The buckets that this node sends.
+    /// What the targets lack, for each bucket that this node sends.
     package var backlogs: [ReplicationBacklog] { self.senders.withLock { $0 }.map(\.backlog) }
 
-    /// All buckets with rules, if this node stores the records of buckets; otherwise none.
+    /// All buckets that have replication rules; empty unless this node stores the records of buckets.
     var replicatedBuckets: [ReplicatedBucket] { self.buckets.withLock { $0 } }
 
-    /// Those of them that have had their rules long enough for some node to send them.
+    /// The buckets that have had their rules for so long that some node should be sending them by now.
     package var bucketsNeedingSender: [BucketName] {
         let now = self.metadata.environment.time.now
         return self.replicatedBuckets.filter {
@@ -88,17 +91,17 @@ package final class Replicator: Sendable {
         }.map(\.name)
     }
 
-    /// The buckets that get recovery points, by this node's rows of buckets.
+    /// The buckets that receive recovery points, according to this node's own rows.
     package var pointTargets: [BucketSummary] { self.targets.withLock { $0 } }
 
     package func stop() {
         for sender in self.senders.withLock({ exchange(&$0, with: []) }) { sender.stop() }
     }
 
-    /// Tries a target with the key that its remote has now.
+    /// Connects to a target with the access key that its remote has now, and probes the target.
     ///
     /// - Throws: `RemoteError`, or a `ClusterError`.
-    package func open(_ target: ReplicationTarget, throttle: UploadThrottle? = nil) async throws -> any ReplicaStore {
+    package func open(_ target: ReplicationTarget, throttle: UploadThrottle? = nil) async throws -> any TargetStore {
         guard let connector = self.connector else { throw ClusterError(.notReady) }
         let remote = try await self.metadata.remote(target.remote)
         do { return try await connector.open(target, at: remote, throttle: throttle) } catch {
@@ -110,14 +113,15 @@ package final class Replicator: Sendable {
         }
     }
 
-    /// A page of the keys of a bucket whose notes have never failed, or of the others.
-    package func notes(
+    /// Lists one page of a bucket's pending replications: either those that have never failed, or with `failed` those
+    /// that have.
+    package func entries(
         in name: BucketName,
         bucket: BucketRecord,
         failed: Bool,
         after position: [UInt8]?,
         skipsDamage: Bool = true
-    ) async throws(ClusterError) -> NotePage {
+    ) async throws(ClusterError) -> PendingPage {
         let listing = self.operations.lister.listing(of: bucket, name: name) { record in
             record.replication.flatMap { $0.hasFailed == failed ? $0.encoded : nil }
         }
@@ -127,8 +131,8 @@ package final class Replicator: Sendable {
             after: position,
             skipsDamage: skipsDamage
         )
-        return NotePage(
-            notes: try decoding {
+        return PendingPage(
+            entries: try decoding {
                 try page.rows.map { ($0.key, try PendingReplication(decoding: $0.body)) }
             },
             next: page.next,
@@ -136,10 +140,12 @@ package final class Replicator: Sendable {
         )
     }
 
-    /// Lists one of the two indexes of a bucket; `bucket` returns its record before each page.
+    /// Visits each pending replication of a bucket that has never failed, or with `failed` each that has.
+    ///
+    /// `bucket` returns the bucket's record before each page.
     ///
     /// - Returns: the first key that the list has skipped, because its record cannot be read.
-    func forEachNote(
+    func forEachPending(
         in name: BucketName,
         failed: Bool,
         bucket: () async throws -> BucketRecord,
@@ -148,13 +154,13 @@ package final class Replicator: Sendable {
         var unreadable: ObjectKey?
         try await self.forEachPage(in: name, failed: failed, bucket: bucket) { page in
             unreadable = unreadable ?? page.unreadable
-            for (key, note) in page.notes { try await visit(key, note) }
+            for (key, pending) in page.entries { try await visit(key, pending) }
             return true
         }
         return unreadable
     }
 
-    /// Lists the same notes by pages, until `visit` returns false.
+    /// Visits a bucket's pending replications page by page, until `visit` returns false.
     ///
     /// - Returns: whether `visit` has always returned true.
     @discardableResult
@@ -163,11 +169,11 @@ package final class Replicator: Sendable {
         failed: Bool,
         skipsDamage: Bool = true,
         bucket: () async throws -> BucketRecord,
-        visit: (NotePage) async throws -> Bool
+        visit: (PendingPage) async throws -> Bool
     ) async throws -> Bool {
         var position: [UInt8]?
         repeat {
-            let page = try await self.notes(
+            let page = try await self.entries(
                 in: name,
                 bucket: try await bucket(),
                 failed: failed,
@@ -181,7 +187,9 @@ package final class Replicator: Sendable {
         return true
     }
 
-    /// A page of a listing; by default it skips a record that cannot be read, and returns that key as `unreadable`.
+    /// Reads one page of a listing.
+    ///
+    /// By default it skips a record that cannot be read, and returns that key as `unreadable`.
     func rows(
         of subject: ScanRequest.Subject,
         in listing: Listing,
@@ -203,11 +211,11 @@ package final class Replicator: Sendable {
         }
     }
 
-    /// Starts and stops the senders of this node.
+    /// Decides which buckets this node sends, and starts and stops their senders.
     ///
-    /// The replicas of the buckets' records share the buckets, and stand in for each other. So a cluster without
-    /// replication reads local rows only. A full node may lack the newest rows, so it sends only if all that are up are
-    /// full.
+    /// The nodes that store the bucket records divide the buckets among them, and take over from each other. So a
+    /// cluster without replication reads only local rows here. A full node may lack the newest rows, so it sends only
+    /// if all nodes that are up are full.
     private struct Election: Worker {
         let name = "replicate-buckets"
         let replicator: Replicator
@@ -219,7 +227,7 @@ package final class Replicator: Sendable {
             var rows = 0
             for try await (name, record) in metadata.local.buckets() {
                 if record.settings.isReplicating { buckets.append((name, record.id)) }
-                if record.settings.isReplicaOnly { targets.append(BucketSummary(name, record)) }
+                if record.settings.takesOnlyRemoteCopies { targets.append(BucketSummary(name, record)) }
                 rows += 1
             }
             self.replicator.remember(buckets)
@@ -248,7 +256,7 @@ package final class Replicator: Sendable {
 
     /// Makes this node the sender of exactly these buckets.
     ///
-    /// A sender that has stopped for new rules stays listed until its successor exists.
+    /// A sender that has stopped because its rules have changed stays in the status until its successor exists.
     private func send(_ names: [BucketName]) async {
         let wanted = Set(names)
         for sender in self.senders.withLock({ $0 }) where !wanted.contains(sender.link.name) {
@@ -258,7 +266,7 @@ package final class Replicator: Sendable {
         defer { self.senders.withLock { $0.removeAll { old in stopped.contains { $0 === old } } } }
         let running = Set(self.senders.withLock { $0 }.map(\.link.name)).subtracting(stopped.map(\.link.name))
         for name in names where !running.contains(name) {
-            // The local row may be behind.
+            // The bucket is read from a quorum, because the local row may be outdated.
             guard let bucket = try? await self.metadata.bucketRecord(name), bucket.settings.isReplicating,
                 let rules = bucket.settings.replication, !Task.isCancelled
             else { continue }
@@ -278,8 +286,8 @@ package final class Replicator: Sendable {
         }
     }
 
-    /// Removes the local notes of buckets that are deleted, or replicate no more.
-    private func discardNotes(failed: Bool) async throws {
+    /// Removes the pending replications in this node's rows of buckets that are deleted, or no longer replicate.
+    private func discardPending(failed: Bool) async throws {
         let local = self.metadata.local
         for id in try await local.bucketIDs(withRowsOf: .replicating(failed: failed)) {
             let bucket = try await self.metadata.bucket(withID: id)
@@ -288,7 +296,7 @@ package final class Replicator: Sendable {
             for try await page in pages {
                 // A key that fails is found again by the next step.
                 _ = await self.metadata.inBatches(page.rows.map(\.key)) {
-                    try? await self.discardNote(at: $0, in: bucket)
+                    try? await self.discardPending(at: $0, in: bucket)
                 }
                 // The bucket may have got new rules, whose keys are then left alone.
                 guard try await self.metadata.bucket(withID: id)?.settings.isReplicating != true else { break }
@@ -296,7 +304,7 @@ package final class Replicator: Sendable {
         }
     }
 
-    private func discardNote(at key: RegisterKey, in bucket: BucketRecord?) async throws {
+    private func discardPending(at key: RegisterKey, in bucket: BucketRecord?) async throws {
         let state =
             if let generation = bucket?.generation {
                 try await self.metadata.writer.change(
@@ -311,17 +319,17 @@ package final class Replicator: Sendable {
     }
 }
 
-/// A bucket that has rules, by the local row.
+/// A bucket that has replication rules, according to this node's own row.
 struct ReplicatedBucket: Sendable {
     let name: BucketName
     let id: BucketID
-    /// When this node has first seen the rules.
+    /// When this node has first seen that the bucket has rules.
     let found: MonotonicInstant
 }
 
-/// Keys with their notes, in order.
-package struct NotePage: Sendable {
-    package let notes: [(key: ObjectKey, note: PendingReplication)]
+/// Keys with their pending replications, in order.
+package struct PendingPage: Sendable {
+    package let entries: [(key: ObjectKey, pending: PendingReplication)]
     /// The position of the next page; nil after the last one.
     package let next: [UInt8]?
     /// A key that the page has skipped, because its record cannot be read.

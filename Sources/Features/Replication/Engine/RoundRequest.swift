@@ -1,27 +1,30 @@
 package import ObjectStore
 package import StoreModel
 
-/// What the source of a bucket with recovery points asks of its target, apart from writes.
+/// A request with which the source of a bucket makes its target begin an epoch, or take a recovery point.
 ///
 ///     step u8 | source's bucket id u64 | epoch | identity u64 | seconds u32 | age u64
 ///
 /// Each request may be repeated. Source: docs/protocol/recovery-points.md.
 package struct RoundRequest: Hashable, Sendable, BinaryRecord {
     package enum Step: UInt8, Hashable, Sendable, BinaryRecord {
-        /// Begins an epoch; an odd one only returns when all earlier writes are decided.
+        /// Begins an epoch.
+        ///
+        /// For an odd epoch the request returns only when all earlier writes are decided.
         case begin = 1
-        /// Takes the point of an odd epoch, or renews its time.
+        /// Takes the recovery point of an odd epoch; if that point exists, its time is renewed.
         case point
     }
 
     package let step: Step
     package let source: BucketID
     package let epoch: Epoch
-    /// The ``TargetProfile/identity`` for which the request is meant.
+    /// The ``TargetProfile/identity`` of the target for which the request is meant; any other target refuses the
+    /// request.
     package let identity: UInt64
-    /// The pause between two rounds.
+    /// The time between two recovery points, in seconds.
     package let seconds: UInt32
-    /// For a point: how long ago the source has had that state, in microseconds.
+    /// In a request for a point: how long ago the source had the state that the point shows, in microseconds.
     package var age: UInt64 = 0
 
     package init(_ step: Step, of source: BucketID, in epoch: Epoch, identity: UInt64, seconds: UInt32) {
@@ -53,11 +56,11 @@ package struct RoundRequest: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// What a Triolet says about the recovery points of a bucket.
+/// The state of a bucket's recovery points, as a Triolet target reports it to the source.
 ///
 ///     target? | ticket of the newest point u64?
 package struct PointProfile: Hashable, Sendable, BinaryRecord {
-    /// Nil until a source binds the bucket.
+    /// The target's state; nil until a source has begun to send recovery points.
     package let target: PointTarget?
     package let newestTicket: UInt64?
 

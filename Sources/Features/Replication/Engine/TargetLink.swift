@@ -6,10 +6,10 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// The way from one bucket to its target, for as long as the bucket has these rules.
+/// The connection from one bucket to its target, valid for as long as the bucket keeps its current rules.
 ///
 /// It is a circuit breaker: after each failure a probe decides whether the target is down, so that all keys wait, or
-/// has only refused one key.
+/// has refused only one key.
 final class TargetLink: Sendable {
     let name: BucketName
     let rules: ReplicationSettings
@@ -22,7 +22,7 @@ final class TargetLink: Sendable {
     private let sent = Mutex<(created: ObjectKey?, replaced: ObjectKey?)>((nil, nil))
     private let stopped = Atomic(false)
     private let probing = AsyncMutex()
-    private let probe = Mutex<(result: Result<any ReplicaStore, any Error>, at: MonotonicInstant)?>(nil)
+    private let probe = Mutex<(result: Result<any TargetStore, any Error>, at: MonotonicInstant)?>(nil)
 
     init(
         of name: BucketName,
@@ -44,16 +44,18 @@ final class TargetLink: Sendable {
     var time: any TimeSource { self.metadata.environment.time }
     var interval: Duration { self.replicator.settings.interval }
     var wallTime: HybridTime { HybridTime(microseconds: self.time.wallMicroseconds) }
-    /// When the target has last passed a probe.
+    /// The time at which the target last passed a probe; nil if it never has.
     var contact: HybridTime? { self.lastContact.withLock { $0 } }
     var isStopped: Bool { self.stopped.load(ordering: .relaxed) }
 
     func stop() { self.stopped.store(true, ordering: .relaxed) }
 
-    /// How long all probes have failed.
+    /// For how long all probes of the target have failed.
     var outage: Duration { self.downSince.withLock { $0 }.map(self.time.now.elapsed) ?? .zero }
 
-    /// The last key that was new to the target, and the last one that was not.
+    /// Two keys of the bucket: the last key that was new to the target, and the last key that the target had already.
+    ///
+    /// A probe reads both, to notice a target that has lost objects.
     var witnesses: [ObjectKey] {
         self.sent.withLock { [$0.created, $0.replaced].compactMap(\.self) }
     }
@@ -62,7 +64,7 @@ final class TargetLink: Sendable {
         self.sent.withLock { if isNew { $0.created = key } else { $0.replaced = key } }
     }
 
-    /// Why the last probe has failed; nil if it has not.
+    /// The error of the last probe of the target; nil if that probe has succeeded.
     var error: String? {
         guard case .failure(let error)? = self.probe.withLock({ $0?.result }) else { return nil }
         return "\(error)"
@@ -78,17 +80,21 @@ final class TargetLink: Sendable {
         return try self.check(try await self.metadata.bucket(withID: self.id))
     }
 
+    /// Whether a pending replication may be sent in this phase of a round of recovery points.
+    ///
     /// See `RoundPhase.admits(_:)`.
-    func admits(_ note: PendingReplication, in phase: RoundPhase) -> Bool {
+    func admits(_ pending: PendingReplication, in phase: RoundPhase) -> Bool {
         #if INJECTED_BUGS
         if case .draining = phase, self.metadata.settings.injects(.roundSendsNewerChange) {
             return true
         }
         #endif
-        return phase.admits(note)
+        return phase.admits(pending)
     }
 
-    /// Stops the link, and throws `cancelled`, unless the bucket still has its rules.
+    /// Returns the bucket if it still has the replication rules of this link.
+    ///
+    /// Otherwise the function stops the link and throws `cancelled`.
     @discardableResult
     func check(_ bucket: BucketRecord?) throws(ClusterError) -> BucketRecord {
         guard let bucket, bucket.id == self.id, bucket.settings.replication == self.rules, !self.isStopped else {
@@ -98,9 +104,11 @@ final class TargetLink: Sendable {
         return bucket
     }
 
-    /// The target, if it has lately passed a probe that began after `failure`.
+    /// Returns the target store once it has passed a recent probe.
+    ///
+    /// That probe must have begun after `failure`, the time at which a request last failed.
     @discardableResult
-    func store(after failure: MonotonicInstant = .zero) async throws -> any ReplicaStore {
+    func store(after failure: MonotonicInstant = .zero) async throws -> any TargetStore {
         await self.probing.acquire()
         defer { self.probing.release() }
         let now = self.time.now

@@ -4,27 +4,33 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// The objects whose copies in other buckets have not arrived, so that their deletions wait.
+/// Finds the objects that were copied into other buckets, where those copies have not been replicated yet.
 ///
-/// Another node may send those buckets, so their notes are listed. The senders of one node share a list. Source:
-/// docs/protocol/replication.md, rule REPL-7.
+/// The replication of such an object's deletion has to wait, since the target needs the object as the copy source.
+///
+/// Another node may send the other buckets, so this class lists their pending replications. All senders of a node share
+/// one list. Source: docs/protocol/replication.md, rule REPL-7.
 final class UnsentCopies: Sendable {
-    /// The effect of the copies of one object.
+    /// How the unsent copies of one object delay the replication of its deletions.
     struct Hold: Sendable {
-        /// The deletions before this time wait.
+        /// Only deletions that were made before this time have to wait.
         var end = HybridTime(microseconds: .max)
         var hasFailed = false
     }
 
-    /// The sources of such copies in one bucket.
+    /// The objects of one bucket that are the copy sources of unsent copies.
     struct Sources: Sendable {
-        /// With this many keys all deletions of the bucket wait.
+        /// The most keys that are tracked.
+        ///
+        /// Once that many are reached, all deletions of the bucket wait.
         private static let countMax = 100_000
 
-        /// By the hash of their key.
+        /// The hold on each copy source, by the hash of its key.
         private var holds: [UInt64: Hold] = [:]
 
-        /// Whether a record of another bucket cannot be read; it may be that of a copy of any key.
+        /// Whether a pending replication of another bucket is unreadable.
+        ///
+        /// It might be a copy of any key, so all deletions wait.
         fileprivate var isUnknown = false
 
         func hold(of key: ObjectKey) -> Hold? {
@@ -44,7 +50,9 @@ final class UnsentCopies: Sendable {
 
     private struct List {
         let began: MonotonicInstant
-        /// The next list begins no earlier, so that lists take a small share of the cluster.
+        /// The earliest start of the next list.
+        ///
+        /// The pause keeps these lists from taking more than a small share of the cluster.
         let rests: MonotonicInstant
         let sources: [BucketName: Sources]
     }
@@ -52,7 +60,7 @@ final class UnsentCopies: Sendable {
     private let listing = AsyncMutex()
     private let last = Mutex<List?>(nil)
 
-    /// The sources in the link's bucket, by a list that has begun at `start` or later.
+    /// Returns the copy sources in the link's bucket, from a list that began at `start` or later.
     func sources(for link: TargetLink, since start: MonotonicInstant) async throws -> Sources {
         let buckets = link.replicator.replicatedBuckets
         #if INJECTED_BUGS
@@ -84,16 +92,16 @@ final class UnsentCopies: Sendable {
                 bucket.settings.isReplicating
             else { continue }
             for failed in [false, true] {
-                let unreadable = try await replicator.forEachNote(in: replicated.name, failed: failed) {
+                let unreadable = try await replicator.forEachPending(in: replicated.name, failed: failed) {
                     bucket
-                } visit: { _, note in
-                    // A copy that has been moved on holds only earlier deletions, so that no two notes wait for each
-                    // other.
-                    guard let origin = note.copy?.origin, origin.bucket != replicated.name,
-                        let end = note.hasVersions ? HybridTime(microseconds: .max) : note.barrier
+                } visit: { _, pending in
+                    // A copy that was itself moved elsewhere delays only deletions that precede it. Otherwise two
+                    // pending replications could wait for each other.
+                    guard let copySource = pending.copy?.copySource, copySource.bucket != replicated.name,
+                        let end = pending.hasVersions ? HybridTime(microseconds: .max) : pending.barrier
                     else { return }
-                    let hold = Hold(end: end, hasFailed: note.problem != nil)
-                    sources[origin.bucket, default: Sources()].add(hold, of: origin.key)
+                    let hold = Hold(end: end, hasFailed: pending.problem != nil)
+                    sources[copySource.bucket, default: Sources()].add(hold, of: copySource.key)
                 }
                 for other in buckets where unreadable != nil && other.id != replicated.id {
                     sources[other.name, default: Sources()].isUnknown = true

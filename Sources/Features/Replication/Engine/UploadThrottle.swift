@@ -3,10 +3,10 @@ package import ObjectStore
 package import Runtime
 import Synchronization
 
-/// Keeps the uploads to one target within a limit of bandwidth, without starving any of them.
+/// Keeps the uploads to one target within a limit of bandwidth, without starving any upload.
 ///
-/// A store ends a request whose body is too slow. So only few long bodies are on their way, in small pieces, and a
-/// short body waits for its turn before its request begins.
+/// A store ends a request whose body arrives too slowly. Therefore only a few long bodies are sent at a time, in small
+/// pieces, and a short body waits for its turn before its request begins.
 package final class UploadThrottle: Sendable {
     private static let pieceBytes = 32 << 10
 
@@ -19,7 +19,9 @@ package final class UploadThrottle: Sendable {
         self.longBodies = AsyncSemaphore(permits: limit.requestsMax)
     }
 
-    /// Runs a request with the reader that it has to use for a body of this size.
+    /// Runs an upload.
+    ///
+    /// The function passes it a throttled reader, which is chosen by the size of the body.
     package func upload<Value>(
         _ body: any BodyReader,
         bytes: UInt64,

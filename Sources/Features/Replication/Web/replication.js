@@ -76,7 +76,7 @@ async function start(bucket) {
 function line(report) {
     const bucket = report.bucket;
     const action = (text, work) => button(text, work, { label: `${text}: ${bucket}` });
-    const compare = () => call("POST", `/v1/replication/${bucket}/compare`);
+    const compare = () => call("POST", `/v1/replication/${bucket}/resync`);
 
     async function showFailed() {
         const { keys } = await call("GET", `/v1/replication/${bucket}/failed`);

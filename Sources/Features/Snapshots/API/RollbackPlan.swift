@@ -8,20 +8,26 @@ import StoreModel
 /// What a rollback would change now: one page of `POST /v1/buckets/NAME/rollback-plan`.
 package struct RollbackPlan: Hashable, Sendable, Codable {
     package struct Folder: Hashable, Sendable, Codable {
-        /// The prefix of a top folder within the rollback's; that prefix itself for keys in none.
+        /// The prefix of a top-level folder below the rollback's prefix.
+        ///
+        /// Keys that are in no such folder are counted under the rollback's prefix itself.
         package var name: String
         package var restoredKeys = 0
         package var deletedKeys = 0
     }
 
-    /// Keys of a page; the longest names of so many folders fit into a response of 4 MiB.
+    /// The most keys that one page covers.
+    ///
+    /// Even if each key is in its own folder with the longest name, the response stays within 4 MiB.
     fileprivate static let pageKeys = 500
 
+    /// The changes in each folder.
+    ///
     /// A folder can occur on several pages.
     package var folders: [Folder] = []
     /// The time of the newest write that the rollback undoes, in seconds since 1970.
     package var newestWrite: Double?
-    /// About formats whose catalog is not rolled back.
+    /// Warnings about table formats among the keys whose catalog lies outside the bucket, and is not rolled back.
     package var warnings: [String] = []
     /// The `after` of the request for the next page; null on the last page.
     package var next: String?
@@ -44,7 +50,9 @@ package struct RollbackPlan: Hashable, Sendable, Codable {
 }
 
 extension SnapshotsFeature {
-    /// - Throws: `unknown` if neither the bucket nor the snapshot has the folder or the key.
+    /// Computes one page of the plan of a rollback.
+    ///
+    /// - Throws: `unknown` if neither the bucket nor the snapshot has the requested folder or key.
     func plan(_ request: RollbackRequest, of bucket: String) async throws -> RollbackPlan {
         let keys = try request.keys(of: bucket)
         let isSingleKey = request.key != nil
@@ -67,7 +75,7 @@ extension SnapshotsFeature {
 
         var seen = page.keys.map(\.key).filter(isMeant)
         if after.isEmpty {
-            // Some formats are known by a file that never changes.
+            // Some table formats are recognized by a file that never changes, so the unchanged keys are listed too.
             let present = try await self.store.list(list)
             for case .object(let key, _) in present.entries where isMeant(key) { seen.append(key) }
             let hasSeenAll = isSingleKey || page.next == nil && present.next == nil

@@ -11,7 +11,9 @@ import Snapshots
 import StoreModel
 
 // swift-format-ignore
-/// Operations that the headers of snapshots select; their handlers authorize them.
+/// The S3 operations that a request selects with a snapshot header.
+///
+/// Each handler authorizes its request itself.
 extension SnapshotOperations {
     var operations: [S3Operation] { [self.createSnapshot, self.listSnapshots, self.deleteSnapshot, self.createFork] }
 
@@ -46,9 +48,11 @@ extension SnapshotOperations {
     }
 }
 
-/// Creates, lists and deletes snapshots, and creates forks.
+/// Handles the S3 requests that create, list and delete snapshots, and that create forks.
 final class SnapshotOperations: StoreClient {
-    /// How long the request for a fork waits for its job; clients wait for 60 s.
+    /// How long the request for a fork waits for the fork's job.
+    ///
+    /// The value stays below the 60 s after which clients give up.
     private static let forkWaitMax = Duration.seconds(30)
 
     let store: any ObjectStore
@@ -91,7 +95,7 @@ final class SnapshotOperations: StoreClient {
         return .empty(.ok, headers: [SnapshotHeaders.version: created.snapshot.version])
     }
 
-    /// Lists the snapshots as buckets, newest first.
+    /// Lists a bucket's snapshots in the format of ListBuckets, newest first.
     func list(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let bucket = try await self.authorize(
             self.listSnapshots,
@@ -120,7 +124,9 @@ final class SnapshotOperations: StoreClient {
         return .empty(.noContent)
     }
 
-    /// Answers when the fork has all its objects, or with 503; the same request then waits again.
+    /// Creates a fork, and answers once the fork has all its objects.
+    ///
+    /// If that takes too long the answer is 503, and a retry of the request waits for the same job.
     func fork(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let source = try await self.authorize(
             self.createSnapshot,
@@ -161,7 +167,7 @@ final class SnapshotOperations: StoreClient {
             throw .notImplemented("A fork with object lock")
         }
         guard [nil, .canned("private")].contains(try AccessHeaders.read(request.headers)) else {
-            throw .notImplemented("A fork with an access list")
+            throw .notImplemented("A fork with an ACL")
         }
         let ownership = request.headers.first("x-amz-object-ownership")
         guard ownership == nil || ownership == ObjectOwnership(of: source.settings).rawValue else {
@@ -169,15 +175,17 @@ final class SnapshotOperations: StoreClient {
         }
     }
 
-    /// - Throws: `forkInProgress` unless the job ends in time, and its bucket opens; `quotaExceeded` if other writes
-    ///   have taken its room before it could reserve that.
+    /// Waits until the fork's job has ended and the new bucket is open.
+    ///
+    /// - Throws: `forkInProgress` if that does not happen in time; `quotaExceeded` if other writes took the room before
+    ///   the job could reserve it.
     private func waitForEnd(of started: JobRecord, _ name: BucketName) async throws(ClusterError) -> JobRecord {
         let began = self.time.now
         while self.time.now.elapsed(since: began) < Self.forkWaitMax, !Task.isCancelled {
             if let job = try await self.snapshots.jobs.jobs().first(where: { $0.id == started.id }), !job.state.isActive
             {
                 if job.failure == .quotaExceeded {
-                    // The answer follows the deletion of the fork's empty bucket.
+                    // A refused fork is reported only after its empty bucket has been deleted.
                     guard (try? await self.store.bucket(name))?.created == job.created else {
                         throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
                     }
@@ -190,6 +198,8 @@ final class SnapshotOperations: StoreClient {
         throw ClusterError(.forkInProgress)
     }
 
+    /// Checks that the sender may perform an action on a bucket.
+    ///
     /// - Throws: `AccessDenied`, or `NoSuchBucket`.
     @discardableResult
     private func authorize(
@@ -203,7 +213,8 @@ final class SnapshotOperations: StoreClient {
         }
         let user = request.sender.user
         let access = await BucketAccess(bucket, for: user, credentials: self.credentials)
-        // These operations ignore the parameters of a list, which must then satisfy no condition.
+        // These operations ignore list parameters such as `prefix`, so such a parameter must not satisfy a policy's
+        // condition.
         let context = try request.policyContext(version: nil).with("s3:prefix", nil).with("s3:delimiter", nil)
         try Authorizer.authorizeSnapshots(
             operation,

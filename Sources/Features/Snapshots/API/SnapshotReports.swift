@@ -3,15 +3,17 @@ package import StoreModel
 
 /// A snapshot of a bucket.
 package struct SnapshotReport: Hashable, Sendable, Codable {
-    /// Null for a snapshot without a name.
+    /// The snapshot's name; null if it has none.
     package var name: String?
-    /// Its time in nanoseconds since 1970, which identifies it.
+    /// The identifier of the snapshot: its time in nanoseconds since 1970.
     package var version: String
-    /// In seconds since 1970.
+    /// When the snapshot was created, in seconds since 1970.
     package var created: Double
-    /// Whether no access key can delete it.
+    /// Whether the snapshot is protected: only an administrator can delete it, and no access key.
     package var isProtected: Bool
-    /// How long writes had to wait, at most; only in the response to its creation.
+    /// The longest time for which the creation made writes wait, in seconds.
+    ///
+    /// Only the response to the creation has this field.
     package var pauseSeconds: Double?
 
     init(_ snapshot: Snapshot) {
@@ -22,9 +24,9 @@ package struct SnapshotReport: Hashable, Sendable, Codable {
     }
 }
 
-/// `GET /v1/buckets/NAME/snapshots`.
+/// The response to `GET /v1/buckets/NAME/snapshots`.
 package struct SnapshotList: Hashable, Sendable, Codable {
-    /// Oldest first.
+    /// The bucket's snapshots, oldest first.
     package var snapshots: [SnapshotReport]
     package var schedule: ScheduleReport?
 }
@@ -59,12 +61,16 @@ package struct ScheduleReport: Hashable, Sendable, Codable {
 package struct RollbackRequest: Hashable, Sendable, Codable {
     /// The name or version of the snapshot.
     package var snapshot: String
-    /// Only the keys of this folder (a missing slash is added), or only this key; by default all.
+    /// Limits the rollback to the keys of this folder; a missing final slash is added.
+    ///
+    /// The field `key` limits it to one key. By default all keys are restored.
     package var prefix: String?
     package var key: String?
-    /// False keeps no snapshot of the present state, which needs all nodes.
+    /// Whether a snapshot of the present state is taken first, which is the default.
+    ///
+    /// Taking that snapshot needs all nodes.
     package var undo: Bool?
-    /// For a plan: the `next` of the page before.
+    /// The position at which a plan continues: the field `next` of the previous page.
     package var after: String?
 
     package init(snapshot: String) { self.snapshot = snapshot }
@@ -72,7 +78,7 @@ package struct RollbackRequest: Hashable, Sendable, Codable {
 
 /// Body of `POST /v1/buckets/NAME/forks`.
 package struct ForkRequest: Hashable, Sendable, Codable {
-    /// The new bucket.
+    /// The name of the new bucket.
     package var name: String
     /// The name or version of a snapshot; by default the present state is forked.
     package var snapshot: String?
@@ -83,7 +89,7 @@ package struct ForkRequest: Hashable, Sendable, Codable {
     }
 }
 
-/// A rollback or a fork.
+/// The state and the progress of the job of a rollback or a fork.
 package struct RestoreReport: Hashable, Sendable, Codable {
     package struct Problem: Hashable, Sendable, Codable {
         package var key: String
@@ -91,13 +97,13 @@ package struct RestoreReport: Hashable, Sendable, Codable {
     }
 
     package var id: String
-    /// `rollback` or `fork`.
+    /// The kind of job: `rollback` or `fork`.
     package var operation: String
-    /// `counting`, `running`, `done`, `cancelled` or `failed`.
+    /// The job's state: `counting`, `running`, `done`, `cancelled` or `failed`.
     package var state: String
     package var totalKeys: UInt64
     package var doneKeys: UInt64
-    /// Keys that clients have written after a cancellation, which stay as they are.
+    /// The number of keys that the job left unchanged, because clients wrote them after the job was cancelled.
     package var skippedKeys: UInt64
     package var failedKeys: UInt64
     package var seconds: Double
@@ -105,9 +111,11 @@ package struct RestoreReport: Hashable, Sendable, Codable {
     package var failure: String?
     /// The first keys that were skipped or have failed.
     package var problems: [Problem]
-    /// About formats with absolute paths or an outside catalog among the keys.
+    /// Warnings about table formats among the keys that contain absolute paths or have a catalog outside the bucket.
     package var warnings: [String]
-    /// The snapshot of the state before a rollback; only in the response to its start.
+    /// The snapshot that keeps the state before a rollback.
+    ///
+    /// Only the response that starts the rollback has this field.
     package var undo: String?
 
     package init(_ job: JobRecord) {

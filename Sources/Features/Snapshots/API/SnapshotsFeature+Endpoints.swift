@@ -2,7 +2,9 @@ package import AdminAPI
 import NIOHTTP1
 
 // swift-format-ignore
-/// Snapshots, rollbacks and forks. A snapshot is named by its name or its version.
+/// The admin endpoints for snapshots, rollbacks and forks.
+///
+/// A path names a snapshot by its name or its version.
 extension SnapshotsFeature {
     package static let endpoints: [any AnyEndpoint<Self>] = [
         Self.snapshots, Self.createSnapshot, Self.deleteSnapshot, Self.setSchedule,

@@ -6,7 +6,7 @@ import ObjectStore
 import Snapshots
 import StoreModel
 
-/// Snapshots, rollbacks and forks, for the admin port.
+/// The handlers of the admin endpoints for snapshots, rollbacks and forks.
 extension SnapshotsFeature {
     func snapshots(of bucket: String) async throws -> SnapshotList {
         let bucket = try await self.store.bucket(try NodeAccess.bucketName(bucket, kind: .unknown))
@@ -88,7 +88,9 @@ extension SnapshotsFeature {
         )
     }
 
-    /// The last rollback or fork of a bucket; a fork counts as running until its bucket is open.
+    /// Reports the last rollback or fork of a bucket, and cancels it if `cancels` is set.
+    ///
+    /// A fork counts as running until its bucket is open.
     func restoreJob(of bucket: String, cancels: Bool) async throws -> RestoreReport {
         let name = try NodeAccess.bucketName(bucket, kind: .unknown)
         guard
@@ -99,7 +101,7 @@ extension SnapshotsFeature {
             throw AdminError(.unknown, "\(name) has had no rollback or fork lately")
         }
         var report = RestoreReport(cancels ? try await self.registry.jobs.cancel(job.id) ?? job : job)
-        // Clients may write as soon as this answer says that a rollback is over.
+        // A client may write as soon as this answer says that a rollback is over, so the freeze has to end first.
         if cancels || !job.state.isActive { try await self.registry.thawIfOver(name) }
         if job.state == .done, job.definition.operation == .rollback {
             try await self.rollbackDidSucceed(name)

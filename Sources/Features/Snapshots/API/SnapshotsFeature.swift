@@ -15,7 +15,9 @@ package struct SnapshotsFeature: FeatureAPI {
 
     let registry: SnapshotRegistry
     let access: NodeAccess
-    /// Runs before a report says that a rollback is done, so that work which has waited for it is complete by then.
+    /// Is called before a report says that a rollback is done.
+    ///
+    /// Work that waited for the rollback, such as a promotion, is then complete when the client sees the report.
     let rollbackDidSucceed: @Sendable (BucketName) async throws -> Void
 
     package init(

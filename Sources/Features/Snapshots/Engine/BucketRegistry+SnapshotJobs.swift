@@ -7,10 +7,10 @@ import StoreModel
 
 /// What rollbacks and forks change in the records of their buckets.
 extension BucketRegistry {
-    /// The buckets of a rollback or a fork; the call is idempotent.
+    /// Prepares and returns the buckets of a rollback or a fork; the call is idempotent.
     ///
-    /// Before the job's first write it keeps the snapshot from being deleted, and creates the fork. The job's record
-    /// comes first, so a fork without an active job is never filled again.
+    /// Before the job's first write, the function protects the snapshot from deletion and creates the fork's bucket.
+    /// The job's record exists before that bucket, so a fork that has no active job is never filled again.
     func buckets(
         of job: JobRecord,
         _ snapshot: JobSnapshot
@@ -29,7 +29,7 @@ extension BucketRegistry {
             return source.freeze?.job == job.id ? .success((source, source)) : .failure(.interrupted)
         }
         if job.state == .counting {
-            var settings = BucketSettings(access: AccessList(owner: source.settings.access.owner))
+            var settings = BucketSettings(access: ACL(owner: source.settings.access.owner))
             for kind in [BucketDocument.Kind.encryption, .ownershipControls, .publicAccessBlock] {
                 settings[kind] = source.settings[kind]
             }
@@ -40,7 +40,7 @@ extension BucketRegistry {
                 created: job.created,
                 settings: settings
             )
-            record.origin = ForkOrigin(bucket: name, created: snapshot.created)
+            record.forkSource = ForkSource(bucket: name, created: snapshot.created)
             _ = try await self.metadata.writer.change(.bucket(fork), BucketChange.create(record)) {
                 // A late runner must not create a fork again that its owner has deleted (JOB-6).
                 guard try await self.metadata.jobs().restoring(job.targetBucket) != nil else {

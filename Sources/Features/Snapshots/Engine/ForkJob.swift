@@ -7,7 +7,9 @@ import StoreModel
 
 /// Fills a new bucket with the objects of a snapshot.
 package struct ForkJob: SnapshotJob {
-    /// Measurements that a refused fork waits for: until then a recent write may count twice.
+    /// How many measurements of usage a fork waits for after a quota has refused it.
+    ///
+    /// Until then the usage may count a recent write twice.
     private static let measurementsAwaited = 2
 
     let context: JobContext
@@ -32,7 +34,7 @@ package struct ForkJob: SnapshotJob {
         try await page.addObjects(request, lister: lister)
     }
 
-    /// A fork takes all its room at once, so that no other write makes it fail half way.
+    /// Reserves the quota for all objects of the fork at once, so that no other write can make the fork fail halfway.
     func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? {
         let metadata = self.context.metadata
         func attempt() throws(ClusterError) -> QuotaReservation? {
@@ -56,13 +58,14 @@ package struct ForkJob: SnapshotJob {
         }
         let target = self.context.target(key)
         var copy = self.copy(of: version, at: source, to: target, if: .absent)
-        // The fork lacks the policy that may have held back the former owner of an object.
-        copy.request.access = AccessList(owner: target.bucket.settings.access.owner)
+        // The copy gets a private ACL: the fork does not inherit the bucket policy, which may have restricted the
+        // object's former owner.
+        copy.request.access = ACL(owner: target.bucket.settings.access.owner)
         copy.request.keptTime = version.lastModified
         do throws(ClusterError) {
             try await self.context.operations.copier.copy(copy, under: self.context.control)
         } catch {
-            // Only this job writes to the fork, so the key has its copy already.
+            // Only this job writes to the fork, so a failed condition means that the key has been copied already.
             guard error.code == .preconditionFailed else { throw error }
         }
     }

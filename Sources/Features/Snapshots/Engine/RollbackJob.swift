@@ -49,7 +49,7 @@ package struct RollbackJob: SnapshotJob {
         guard record.difference(from: self.snapshot.generation) != nil else { return }
         let settings = target.bucket.settings
         let access = version.map { self.context.authority.restored($0.access, under: settings) }
-        // A restored version may have lost grants that the bucket does not allow any more.
+        // The comparison allows for grants that a restored version has lost, because the bucket no longer permits them.
         if let version, let access, let current = record.current, current.id != version.id,
             current.isSame(as: version, access: access)
         {
@@ -59,7 +59,7 @@ package struct RollbackJob: SnapshotJob {
 
         if let version, let access {
             var copy = self.copy(of: version, at: target, to: target, if: condition)
-            // The times are equal if only the tags or the access list of the version have changed.
+            // The times are equal if only the tags or the ACL of the version have changed.
             if record.newest == nil || record.newest?.lastModified == version.lastModified {
                 copy.request.keptTime = version.lastModified
             }
@@ -67,18 +67,20 @@ package struct RollbackJob: SnapshotJob {
             try await self.context.operations.copier.copy(copy, under: self.context.control)
             return
         }
-        // A key has no revision either if its snapshot is deleted, after the end of this job.
+        // A key also has no revision if the snapshot was deleted after this job ended. The check rules out that case.
         try await self.metadata.snapshots.check(self.snapshot.generation, of: target.name.bucket, id: target.bucket.id)
         var request = DeleteRequest(name: target.name, owner: target.bucket.settings.access.owner)
         request.condition = condition
         _ = try await self.context.operations.deleter.delete(request, at: target, promised: nil)
     }
 
-    /// The condition under which a write replaces nothing that a client has written after the job.
+    /// Returns the condition for the job's write to a key.
+    ///
+    /// The condition keeps a late write of the job from replacing what a client has written after the job ended.
     private func condition(ofReplacing record: ObjectRecord, in bucket: BucketReference) async throws -> WriteCondition
     {
         if self.undone.contains(record.since) { return .changed(in: self.undone) }
-        // If the freeze has lasted beyond the read of the record, only its lock has changed.
+        // If the freeze still holds after the record was read, then clients can have changed only the object's lock.
         guard try await self.metadata.bucketRecord(bucket).freeze?.job == self.context.job.id else {
             throw JobProblem.writtenLater
         }

@@ -18,18 +18,21 @@ extension SnapshotJob {
         operations: ClientOperations,
         authority: any JobAuthority
     ) async throws(ClusterError) -> Result<JobBasis, JobProblem> {
-        // Rollbacks and forks are authorized once, when they start, but end with their key.
+        // A rollback or a fork is authorized only once, when it starts. But the job ends if the access key that started
+        // it is no longer valid.
         if job.sender != .administrator, try await !authority.accepts(job.sender) {
             return .failure(.accessKeyDeleted)
         }
         return try await operations.buckets.buckets(of: job, job.restoredSnapshot).map {
-            JobBasis(buckets: $0, rights: AllRights())
+            JobBasis(buckets: $0, permissions: AllPermissions())
         }
     }
 
     var snapshot: JobSnapshot { self.context.job.restoredSnapshot }
 
-    /// The copy of a snapshot's version: by reference, and encrypted as it is.
+    /// Builds the request that copies a version out of the snapshot.
+    ///
+    /// The copy is by reference, and keeps the version's encryption.
     func copy(
         of version: Version,
         at source: ObjectLocation,

@@ -12,7 +12,9 @@ package import StoreModel
 ///
 /// Source: docs/protocol/snapshots.md, "Rollbacks and forks".
 extension SnapshotRegistry {
-    /// Age at which a freeze without a job is ended, in seconds: its coordinator has crashed.
+    /// The age, in seconds, at which a freeze without a job is ended.
+    ///
+    /// The node that began such a freeze has crashed.
     private static let joblessSeconds: UInt64 = 30
 
     /// A page of the keys that a rollback would change now.
@@ -55,8 +57,9 @@ extension SnapshotRegistry {
             throw ClusterError(conflictWith: other.id)
         }
         try bucket.checkHasNoRollback()
-        // It would delete what has arrived since the snapshot, and no run would bring that back.
-        guard !bucket.settings.isMovingIn else {
+        // A rollback during an import would delete the objects imported since the snapshot, and no later import run
+        // would bring them back.
+        guard !bucket.settings.isImporting else {
             throw ClusterError(.snapshotConflict, "the bucket moves in: finish that import first")
         }
         try self.checkRoomForRollback()
@@ -67,7 +70,8 @@ extension SnapshotRegistry {
             let undo = keepsUndo ? try await self.createUndo(beginning: freeze, in: bucket.id) : nil
             let through = if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
             await self.metadata.environment.failpoint(.snapshot)
-            // The bucket may have been opened before the freeze, and cannot be opened under it.
+            // The promotion is checked after the freeze: the bucket may have been opened just before, but cannot be
+            // opened while it is frozen.
             if isPromotion { try await self.checkIsPromoting(keys.bucket, to: snapshot) }
             var definition = JobDefinition(.rollback, keys)
             definition.isSingleKey = isSingleKey
@@ -75,7 +79,8 @@ extension SnapshotRegistry {
             let job = try await self.start(definition, as: id, for: .administrator, buckets: (bucket.id, bucket.id))
             return (job, undo)
         } catch {
-            // After an unknown outcome the job may run. The scheduler ends a freeze that is left.
+            // After an unknown outcome the job may be running, so the freeze stays. If no job exists, the scheduler
+            // ends the freeze later.
             if error.code != .outcomeUnknown {
                 try? await self.buckets.thaw(keys.bucket, after: id)
             }
@@ -83,7 +88,9 @@ extension SnapshotRegistry {
         }
     }
 
-    /// On a full disk a rollback would delete what the snapshot lacks, and restore nothing.
+    /// Refuses a rollback while the disks are full.
+    ///
+    /// The job would delete the keys that the snapshot lacks, but could restore nothing.
     package func checkRoomForRollback() throws(ClusterError) {
         for partition in PartitionID.all { try self.metadata.checkRoom(in: partition) }
     }
@@ -93,10 +100,11 @@ extension SnapshotRegistry {
         guard let bucket = try await self.buckets.existingBucket(name), let freeze = bucket.freeze else { return }
         if let job = try await self.jobs.jobs().first(where: { $0.id == freeze.job }) {
             guard !job.state.isActive || job.isCancelling else { return }
-            // Clients do not wait until a runner has decided the page (rule JOB-8).
+            // The job's last page may have writes whose outcome is unknown. The bucket is marked for a later cleanup,
+            // so that clients need not wait for that (rule JOB-8).
             if job.page != nil { try await self.buckets.markUndecidedWrites(of: job) }
         } else {
-            // A job that is created after all finds no freeze, and fails (rule RESTORE-7).
+            // If the job is created after this thaw, it finds no freeze and fails (rule RESTORE-7).
             let now = self.metadata.ballots.now().seconds
             let age = now.absoluteDifference(to: freeze.began.seconds)
             let isSealing = bucket.snapshots.contains { !$0.isSealed && $0.isProtected }
@@ -129,8 +137,9 @@ extension SnapshotRegistry {
             let bucket = try await self.metadata.writableBucket(name)
             try bucket.checkHasNoRollback()
             guard let frozen = try await self.buckets.advance(name, id: id, by: .freeze(freeze)) else { continue }
-            // A write that only one replica has could surface after the job. Deciding it needs all nodes, and this
-            // rollback must work without them (rule RESTORE-3).
+            // A write that only one replica has could become visible after the job, so the barrier tries to decide such
+            // writes. That needs all nodes; a failure is ignored, because this rollback must work without them (rule
+            // RESTORE-3).
             try? await SnapshotBarrier(of: bucket, name: name, registry: self.buckets).decideRows(generation: frozen)
             return frozen - 1
         }
@@ -139,7 +148,7 @@ extension SnapshotRegistry {
 }
 
 extension BucketRecord {
-    /// - Throws: `snapshotConflict` if keys are frozen.
+    /// Throws `snapshotConflict` if a rollback has frozen keys of the bucket.
     package func checkHasNoRollback() throws(ClusterError) {
         if let freeze = self.freeze { throw ClusterError(conflictWith: freeze.job) }
     }
@@ -152,7 +161,7 @@ extension ClusterError {
 }
 
 extension SnapshotRegistry {
-    /// - Throws: `snapshotConflict` unless the bucket is closed, and waits for this point.
+    /// Throws `snapshotConflict` unless the bucket is closed for a promotion to this recovery point.
     func checkIsPromoting(_ name: BucketName, to point: Snapshot) async throws(ClusterError) {
         let target = try await self.metadata.bucketRecord(name).settings.pointTarget
         guard target?.state == .promoting, target?.promotion?.point == point.generation else {

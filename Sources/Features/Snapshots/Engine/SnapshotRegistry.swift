@@ -15,13 +15,14 @@ package final class SnapshotRegistry: Sendable {
     /// Least time between two snapshots of a bucket, so that its writers make progress (rule B7).
     private static let spacing = Duration.milliseconds(100)
     private static let protectedAttemptsMax = 100
-    /// For how long the request for a fork that has ended counts as a retry.
+    /// For how many seconds after a fork has ended the same request counts as a retry, and succeeds.
     private static let retrySeconds = Limit.recentRequestSeconds
 
     package let buckets: BucketRegistry
     package let jobs: JobRegistry
     private let idempotency: Idempotency
-    /// Serializes the forks of each sender, so that only one of them waits for the owner's lock.
+    /// Serializes the fork requests of each sender, so that only one request per sender waits for the lock of the
+    /// bucket's owner.
     private let forks = KeyedMutex<JobSender.Party>()
 
     package init(jobs: JobRegistry) {
@@ -63,7 +64,7 @@ package final class SnapshotRegistry: Sendable {
             // snapshot from being created.
             let hurries = request.isProtected && number > 0
             let bucket = try await self.metadata.writableBucket(request.bucket)
-            try await request.bucket.confirmRights()
+            try await request.bucket.confirmPermissions()
             if let key = attempt?.retriedKey, let first = bucket.snapshots.last(where: { $0.request == key }) {
                 if first.isSealed { return CreatedSnapshot(first, pause: .zero) }
                 try await self.buckets.change(.delete(first), of: request.bucket.name, id: bucket.id)
@@ -76,14 +77,15 @@ package final class SnapshotRegistry: Sendable {
                 await self.metadata.environment.time.sleep(for: Self.spacing - elapsed)
             }
             let barrier = try SnapshotBarrier(of: bucket, name: request.bucket.name, registry: self.buckets)
-            // This also has nodes compute their digests while no writer waits.
+            // Asking for digests shows that all nodes answer. It also lets them compute the digests now, while no
+            // writer waits.
             if !hurries { _ = try await barrier.digests(of: nil, on: barrier.layout.members) }
             if let created = try await barrier.run(request, key: attempt?.key) { return created }
         }
         throw ClusterError(.busy, "other snapshots of the bucket are being created")
     }
 
-    /// Throws unless the bucket has room for the snapshot, and its name is free.
+    /// Throws if the bucket has reached its limit of snapshots, or if the new snapshot's name is taken.
     private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool) async throws(ClusterError)
     {
         try bucket.checkHasAllKeys()
@@ -104,9 +106,11 @@ package final class SnapshotRegistry: Sendable {
         throw ClusterError(.snapshotConflict, "a bucket has the name \(alias)")
     }
 
-    /// Deletes a snapshot by its name or version; a protected one only `asAdministrator`.
+    /// Deletes a snapshot, given its name or version.
     ///
-    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads it.
+    /// A protected snapshot is deleted only if `asAdministrator` is set.
+    ///
+    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads the snapshot.
     package func delete(
         _ label: String,
         of selector: some BucketSelector,
@@ -125,7 +129,8 @@ package final class SnapshotRegistry: Sendable {
                     "the promotion needs the point, until it has ended with all nodes up"
                 )
             }
-            // A job that starts after this read changes the snapshot before it writes anything.
+            // A job that starts after this read marks the snapshot's entry before writing anything, and so makes this
+            // deletion conflict.
             let reader = try await self.jobs.jobs().first {
                 $0.state.isActive && $0.sourceBucket == bucket.id
                     && $0.definition.snapshot?.generation == snapshot.generation
@@ -133,7 +138,7 @@ package final class SnapshotRegistry: Sendable {
             if let reader {
                 throw ClusterError(.snapshotConflict, "the job \(reader.id) reads the snapshot")
             }
-            try await selector.reference.confirmRights()
+            try await selector.reference.confirmPermissions()
             if try await self.buckets.change(.delete(snapshot), of: name, id: bucket.id) != nil {
                 return
             }
@@ -143,12 +148,12 @@ package final class SnapshotRegistry: Sendable {
 
     // MARK: - Forks
 
-    /// Creates a bucket, and starts the job that fills it from a snapshot.
+    /// Creates a bucket, and starts the job that fills the bucket from a snapshot.
     ///
-    /// If `label` is nil, the job reads a new snapshot.
+    /// If `label` is nil, a new snapshot is taken for the job.
     ///
-    /// - Returns: the job; that of an earlier request if it fills this bucket, or just has.
-    /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
+    /// - Returns: the new job. If the job of an earlier request is filling this bucket or has just filled it, that job
+    ///   is returned. - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
     package func fork(
         _ source: some BucketSelector,
         at label: String?,
@@ -186,7 +191,7 @@ package final class SnapshotRegistry: Sendable {
         return try await self.buckets.withRoom(for: target, of: source.settings.access.owner) {
             () throws(ClusterError) in
             try await self.checkQuotas(ofFork: target, source, isPresent: named == nil)
-            try await bucket.confirmRights()
+            try await bucket.confirmPermissions()
             let snapshot =
                 if let named { named } else {
                     try await self.create(
@@ -201,7 +206,8 @@ package final class SnapshotRegistry: Sendable {
             let id = BucketID(self.metadata.environment.random.next())
             do throws(ClusterError) {
                 let job = try await self.start(definition, for: sender, buckets: (source.id, id))
-                // The job's first step does the same, and reports what goes wrong.
+                // An error can be ignored here: the job's first step prepares the buckets again, and reports what goes
+                // wrong.
                 _ = try? await self.buckets.buckets(of: job, read)
                 return job
             } catch {
@@ -258,7 +264,8 @@ package final class SnapshotRegistry: Sendable {
                 ? try await self.metadata.listing().readableBuckets().buckets.map(\.1).filter {
                     $0.settings.access.owner == owner
                 } : []
-            // Otherwise forks through several nodes would each reserve the same room.
+            // Running forks count against the quota too. Otherwise forks started through different nodes would each
+            // reserve the same room.
             let jobs = try await self.jobs.jobs().filter { $0.definition.operation == .fork }
             guard
                 !jobs.contains(where: { job in
@@ -281,7 +288,9 @@ package final class SnapshotRegistry: Sendable {
 }
 
 extension BucketRecord {
-    /// Recovery points, other protected snapshots, and the rest each have their own limit.
+    /// Throws if the bucket has too many snapshots of the requested kind.
+    ///
+    /// Recovery points, other protected snapshots and ordinary snapshots each have their own limit.
     package func checkHasRoom(for request: SnapshotRequest) throws(ClusterError) {
         let count = self.snapshots.count {
             $0.isProtected == request.isProtected && ($0.point == nil) == (request.point == nil)
@@ -294,6 +303,8 @@ extension BucketRecord {
         }
     }
 
+    /// Returns the complete snapshot with this name or version.
+    ///
     /// - Throws: `snapshotNotFound`.
     package func sealedSnapshot(_ label: String) throws(ClusterError) -> Snapshot {
         guard let snapshot = self.snapshot(labelled: label) else {
@@ -304,7 +315,8 @@ extension BucketRecord {
 }
 
 extension BucketRecord {
-    /// Refuses a round or a point that does not belong to the generation which the snapshot closes.
+    /// Refuses a snapshot for a replication round or a recovery point if that round or point belongs to another
+    /// generation than the one which the snapshot ends.
     func checkAdmitsRole(of request: SnapshotRequest) throws(ClusterError) {
         if request.isRound, self.round != nil || self.settings.replication?.hasPoints != true {
             throw ClusterError(.snapshotConflict, "another round has begun")

@@ -17,7 +17,9 @@ import StoreModel
 struct SnapshotScheduler: Worker {
     /// Age at which a snapshot that is not sealed is deleted, in seconds.
     private static let unsealedSeconds: UInt64 = 60
-    /// Delay of each further replica of a bucket's record, in seconds: the first one acts at once.
+    /// How many seconds each further replica of the bucket's record waits before it acts.
+    ///
+    /// The first replica acts at once, and the others only step in if it is down.
     private static let turnSeconds: UInt64 = 10
     /// How far the clock of a node that follows a schedule may be from a majority's, in seconds.
     private static let skewSecondsMax: UInt64 = 60
@@ -38,13 +40,16 @@ struct SnapshotScheduler: Worker {
     var retryPauseMax: Duration { self.interval }
     private var metadata: MetadataClient { self.registry.metadata }
 
+    /// Does the work that is due for each bucket.
+    ///
     /// - Throws: the last error, after all other buckets have had their turn.
     func step() async throws -> NextStep {
         var overdue: UInt64 = 0
         var failure: (any Error)?
         var marked: [BucketName] = []
         for try await (name, own) in self.local.buckets() {
-            // This work needs all nodes, so the first replica alone can do it.
+            // Deciding writes needs all nodes, so only the first replica tries: if that replica is down, no other could
+            // succeed.
             if own.undecidedBelow != nil, self.metadata.turn(of: .bucket(name)) == 0 { marked.append(name) }
             guard self.hasWork(own, name) else { continue }
             do throws(ClusterError) { try await self.maintain(name) } catch {
@@ -84,7 +89,7 @@ struct SnapshotScheduler: Worker {
             || turn == 0 && !schedule.expired(among: bucket.snapshots).isEmpty
     }
 
-    /// For how long a scheduled snapshot has been due; 0 if none is.
+    /// For how many seconds the bucket's next scheduled snapshot has been due; 0 if none is due.
     private func overdueSeconds(of bucket: BucketRecord) -> UInt64 {
         let now = self.metadata.ballots.now()
         guard let schedule = bucket.settings.snapshotSchedule,
@@ -123,11 +128,13 @@ struct SnapshotScheduler: Worker {
         for snapshot in self.abandoned(in: bucket) {
             try await self.registry.buckets.change(.delete(snapshot), of: name, id: bucket.id)
         }
-        // A snapshot of half a rollback is of no use, and could push a good one out.
+        // No snapshot is taken during a rollback: it would show a half-restored bucket, and could make the schedule
+        // delete a good snapshot.
         guard let schedule = bucket.settings.snapshotSchedule, bucket.freeze == nil else { return }
         var snapshots = bucket.snapshots
         if let due = schedule.dueTime(among: snapshots, at: self.metadata.ballots.now()) {
-            // A snapshot from the future would push all later ones into its own hour.
+            // A node whose clock is ahead takes no snapshot. Snapshot times only increase, so all later snapshots would
+            // get times in the hour of the wrong one.
             guard
                 try await self.metadata.confirmedTime().begunSecond + Self.skewSecondsMax
                     >= self.metadata.ballots.now().seconds

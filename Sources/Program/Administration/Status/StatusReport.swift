@@ -141,7 +141,7 @@ package struct StoreStatus: Hashable, Sendable, Codable {
     package var failingWorkers: [FailingWorker]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
-    /// Null unless the node has further disks.
+    /// Null unless the node has data disks.
     package var disks: [DiskReport]?
     /// Options of `triolet layout set` that would make the layout agree with the node's settings.
     package var differences: [String] = []

@@ -153,7 +153,7 @@ extension DiskReport {
 }
 
 extension StoreStatus {
-    /// Adds the further disks, whose space then replaces that of the data directory.
+    /// Adds the data disks, whose space then replaces that of the data directory.
     ///
     /// The disk of a node without further ones is added only if it is slow or being scanned.
     mutating func add(_ disks: [DiskReport], reserveBytes: UInt64) {

@@ -68,7 +68,7 @@ extension Salvage {
         ["/rows", "/chunks"].contains { FileManager.default.isReadableFile(atPath: path + $0) }
     }
 
-    /// Whether it is a further disk of a node, which has volumes and no metadata.
+    /// Whether it is a data disk of a node, which has volumes and no metadata.
     private static func isDisk(_ path: String) -> Bool {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
         return names.contains { $0 == DiskLocation.markName || $0.hasPrefix("volume-") } && !Self.isDataDirectory(path)
@@ -131,7 +131,7 @@ extension Salvage {
         if !coverage.hasSettings {
             lines.append("- Buckets, keys and policies may lack changes: check them afterwards.")
         }
-        for (name, record) in self.buckets where record.settings.isMovingIn {
+        for (name, record) in self.buckets where record.settings.isImporting {
             guard let upstream = record.settings.upstream else { continue }
             lines.append(
                 "- The \(upstream.isLive ? "live " : "")import of \(upstream) into \(name)"
@@ -197,7 +197,7 @@ struct SalvageOutput {
         }
         Terminal.print("found \(Self.text(summary))")
         guard summary.losses == 0 else {
-            Terminal.print("If a node has further disks (node.disks), name their directories, too.")
+            Terminal.print("If a node has data disks (node.disks), name their directories, too.")
             throw Failure("\(summary.losses) items are missing, as listed", .degraded)
         }
         guard !summary.lacksSettings else {

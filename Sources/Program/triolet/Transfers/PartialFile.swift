@@ -28,7 +28,7 @@ final class PartialFile: Sendable {
         guard parent.mode & S_ISVTX == 0 || [geteuid(), parent.owner].contains(old.st_uid) else {
             throw Failure("\"\(target)\" belongs to another user, and its folder is shared")
         }
-        // Only root can keep another owner. The rights of a group must not pass to another group.
+        // Only root can keep another owner. The permissions of a group must not pass to another group.
         let keepsGroup = [old.st_uid, geteuid()].contains {
             fchown(self.file.descriptor, $0, old.st_gid) == 0
         }

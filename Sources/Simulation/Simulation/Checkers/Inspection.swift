@@ -260,7 +260,7 @@ struct Inspection: Sendable {
 }
 
 extension ChunkSlice {
-    /// Whether plain blocks can be decoded, and encrypted ones have their checksums.
+    /// Whether unencrypted blocks can be decoded, and encrypted ones have their checksums.
     fileprivate var isIntact: Bool {
         self.header.table[0].tag == nil ? (try? self.content()) != nil : (try? self.verify()) != nil
     }

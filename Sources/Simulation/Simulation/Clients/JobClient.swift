@@ -73,7 +73,7 @@ final class JobClient: Sendable {
         for bucket in Self.buckets {
             let settings = BucketSettings(
                 versioning: bucket == Self.buckets[0] ? .never : .enabled,
-                access: AccessList()
+                access: ACL()
             )
             let result = await self.cluster.execute("create \(bucket)") { coordinator throws(ClusterError) in
                 try await coordinator.createBucket(bucket, settings: self.cluster.subscribing(settings))

@@ -13,17 +13,17 @@ package enum DrillFault: String, Hashable, Sendable, CaseIterable {
     case damagedChunks
     /// All its disks are full during some writes.
     case fullNode
-    /// A further disk fails while the node runs.
+    /// A data disk fails while the node runs.
     case failedDisk
-    /// A further disk is empty at a start.
+    /// A data disk is empty at a start.
     case emptiedDisk
-    /// A further disk returns in the state that it had before some writes.
+    /// A data disk returns in the state that it had before some writes.
     case olderDisk
-    /// A further disk fails while its other disks are full, and later all machines lose power.
+    /// A data disk fails while its other disks are full, and later all machines lose power.
     case failedDiskWithoutRoom
-    /// A further disk hangs, sometimes until it is out of service.
+    /// A data disk hangs, sometimes until it is out of service.
     case stalledDisk
-    /// A further disk of each machine is missing at one start, and is scanned after the next.
+    /// A data disk of each machine is missing at one start, and is scanned after the next.
     case returnedDisks
     /// A row of the chunk index of each machine is damaged, so that all disks are scanned.
     case damagedIndexes
@@ -50,7 +50,7 @@ extension Drill {
             for _ in 0..<3 { _ = victim.faultyDisk.flipBit() }
             await self.scrub(victim)
         case .fullNode:
-            await self.fill([victim.machine.disk] + victim.machine.furtherDisks)
+            await self.fill([victim.machine.disk] + victim.machine.dataDisks)
             await self.client.write()
             if self.scenario.expiresObjects { await self.client.checkExpiry() }
         case .failedDisk: await self.client.write { await self.failDisk(of: victim) }
@@ -70,7 +70,7 @@ extension Drill {
             await self.start([victim])
         case .failedDiskWithoutRoom:
             await self.client.write()
-            await self.fill(Array(victim.machine.furtherDisks.dropFirst()))
+            await self.fill(Array(victim.machine.dataDisks.dropFirst()))
             await self.failDisk(of: victim)
             await self.sleep(milliseconds: self.cluster.simulator.draw { $0.pick([0, 1_000]) })
             victim.missDiskOnce()
@@ -115,7 +115,7 @@ extension Drill {
     func undoFaults(of victim: Member) async {
         victim.faultyDisk.hang(for: .zero)
         victim.machine.disk.adjust { $0 = SimulatedDisk.Settings() }
-        for disk in victim.machine.furtherDisks { disk.adjust { $0.sizeBytes = 4 << 30 } }
+        for disk in victim.machine.dataDisks { disk.adjust { $0.sizeBytes = 4 << 30 } }
         let hasFailed = victim.node?.disks.store.status.contains(where: \.isOutOfService)
         guard hasFailed == true, await self.waitUntilWhole() else { return }
         _ = victim.crash(self.cluster.network)

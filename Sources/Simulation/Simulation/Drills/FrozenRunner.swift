@@ -201,7 +201,7 @@ struct FrozenRunner: Sendable {
         try await self.deleteObjects(in: self.target)
         let mode = self.simulator.draw { $0.pick([ImportRun.Mode.finish, .abandon]) }
         try await self.perform("\(mode)") { coordinator in
-            guard try await coordinator.bucket(self.source.bucket).settings.moveState == .open else { return }
+            guard try await coordinator.bucket(self.source.bucket).settings.upstreamState == .open else { return }
             _ = try await self.drill.cluster.features(of: coordinator).imports.start(
                 ImportRun(mode),
                 into: self.source.bucket

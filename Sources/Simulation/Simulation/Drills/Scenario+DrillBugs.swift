@@ -39,12 +39,12 @@ extension Scenario {
     private mutating func freeze(_ operation: JobDefinition.Operation) {
         self.drill([])
         self.codesContent = false
-        self.furtherDisks = 0
+        self.dataDisks = 0
         self.frozenJobs = Array(repeating: operation, count: 6)
     }
     #endif
 
-    /// Three nodes with two further disks each, and coded content.
+    /// Three nodes with two data disks each, and coded content.
     private mutating func drill(_ faults: [DrillFault]) {
         self.contendForKeys(under: [])
         self.workload.clients = 1
@@ -53,7 +53,7 @@ extension Scenario {
         self.skewsFromStart = false
         self.encrypts = false
         self.codesContent = true
-        self.furtherDisks = 2
+        self.dataDisks = 2
         self.drills = faults
     }
 }

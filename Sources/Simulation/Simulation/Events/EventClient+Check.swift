@@ -81,7 +81,7 @@ extension EventClient {
             let isPossible =
                 switch effect.type {
                 case .deletion, .expiry: etags.removeValue(forKey: name) != nil
-                case .tagging, .tagDeletion, .accessList: etags[name] == effect.etag
+                case .tagging, .tagDeletion, .acl: etags[name] == effect.etag
                 case .put, .post, .copy, .completion, .deleteMarker, .expiryMarker:
                     etags.updateValue(effect.etag, forKey: name) == nil || effect.version == .null
                 }

@@ -48,7 +48,7 @@ final class SimulatedReceivers: Sendable {
     func settings(seed: UInt64) -> FeedSettings {
         var settings = FeedSettings()
         settings.takeoverDelay = .milliseconds(seed.isMultiple(of: 2) ? 100 : 1_500)
-        settings.surveyInterval = .milliseconds(700)
+        settings.scanInterval = .milliseconds(700)
         settings.patience = .milliseconds(400)
         for name in [Self.steady, Self.flaky, Self.dead] + Self.late {
             settings.fixedWebhooks[name] = WebhookRecord(url: name, buckets: ["*"])

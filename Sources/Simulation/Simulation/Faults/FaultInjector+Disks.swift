@@ -48,7 +48,7 @@ extension FaultInjector {
 
     /// Injects one fault of ``FaultPlan/Kind/failedDisks``, always into the same disk.
     func failDisk(of member: Member) {
-        guard let disk = member.machine.furtherDisks.first, let node = member.node else { return }
+        guard let disk = member.machine.dataDisks.first, let node = member.node else { return }
         // A crash would fail the requests in flight.
         switch self.draw({ $0.number(in: 0...(self.plan.has(.crashes) ? 9 : 2)) }) {
         case 0...2:
@@ -76,7 +76,7 @@ extension FaultInjector {
 
     /// Cancels the drains of a machine, and begins that of a random disk at once.
     func drainNextDisk(of member: Member) {
-        let paths = member.machine.furtherDisks.indices.map { "/disk\($0 + 1)" }
+        let paths = member.machine.dataDisks.indices.map { "/disk\($0 + 1)" }
         guard member.coordinator != nil, let disks = member.node?.disks.store, !paths.isEmpty else { return }
         let path = self.draw { $0.pick(paths) }
         self.log.record("\(path) of \(member.name) is drained")

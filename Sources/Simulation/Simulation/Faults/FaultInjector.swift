@@ -224,7 +224,7 @@ final class FaultInjector: Sendable {
             self.checkOwnLosses(of: member)
             if failing.contains(member.name) { _ = member.crash(self.network) }
             member.machine.disk.adjust { $0 = SimulatedDisk.Settings() }
-            member.machine.furtherDisks.first?.adjust { settings in
+            member.machine.dataDisks.first?.adjust { settings in
                 settings = SimulatedDisk.Settings()
                 settings.sizeBytes = 4 << 30
             }

@@ -35,7 +35,7 @@ package struct FaultPlan: Hashable, Sendable {
         ///
         /// It is the machine that bit flips would affect.
         case lostDisks
-        /// A further disk of that machine fails, is emptied, is drained, or is missing at a start.
+        /// A data disk of that machine fails, is emptied, is drained, or is missing at a start.
         case failedDisks
         /// Bits flip in the coded blocks that this machine sends.
         case corruptReplies
@@ -43,7 +43,7 @@ package struct FaultPlan: Hashable, Sendable {
         case stalledDisks
         /// That machine crashes, and a row of its chunk index is damaged at the next start.
         case damagedIndexes
-        /// The further disks of that machine are drained in turn, so that its chunks keep moving.
+        /// The data disks of that machine are drained in turn, so that its chunks keep moving.
         case drains
         /// A machine closes its stores, as a process does at its end, and then restarts.
         case cleanStops
@@ -105,7 +105,7 @@ package struct FaultPlan: Hashable, Sendable {
         case .lostDisks: 60
         // Only for the injected bug that needs it.
         case .resettingClocks: 0
-        // Only runs with further disks or coded content draw them.
+        // Only runs with data disks or coded content draw them.
         case .failedDisks, .corruptReplies: 0
         // They are drawn with the features.
         case .stalledDisks, .damagedIndexes, .drains, .cleanStops: 0

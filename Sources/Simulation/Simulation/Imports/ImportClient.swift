@@ -34,7 +34,7 @@ final class ImportClient: Sendable {
     private let remote: SimulatedRemote
     /// Reads versions, and writes bodies that no other write has.
     private let objects: JobClient
-    /// Takes the place of all writers and checks if the move is live.
+    /// Takes the place of all writers and checks if the import is live.
     private let live: LiveClient?
     private let writes = Mutex<[ObjectKey: Write]>([:])
     /// The ETags of all bodies that the source has ever had.
@@ -55,13 +55,13 @@ final class ImportClient: Sendable {
         stride(from: 0, to: Self.keys.count, by: 5).map { Self.keys[$0] }
     }
 
-    /// - Returns: whether the move has begun.
+    /// - Returns: whether the import has begun.
     func begin() async -> Bool {
         var settings = BucketSettings(versioning: self.hasVersions ? .enabled : .never)
         settings[.upstream] =
             Upstream(remote: "old", bucket: "old", includesVersions: self.hasVersions, isLive: self.live != nil).encoded
         settings[.replication] = self.cluster.subscribing()[.replication]
-        return await self.execute("begin the move") { [settings] coordinator in
+        return await self.execute("begin the import") { [settings] coordinator in
             let remote = try await coordinator.protected(SimulatedRemote.record)
             try await coordinator.changeServers { $0.remotes["old"] = remote }
             try await self.cluster.features(of: coordinator).imports.begin(Self.bucket, settings: settings)
@@ -177,12 +177,12 @@ final class ImportClient: Sendable {
         }
     }
 
-    /// Finishes the move, judges its keys, and empties the bucket for the search for leaks.
+    /// Finishes the import, judges its keys, and empties the bucket for the search for leaks.
     ///
     /// - Precondition: the faults have ended.
     func check() async {
         guard await self.finish() else {
-            return self.history.report(Violation(.noProgress, "the move does not end"))
+            return self.history.report(Violation(.noProgress, "the import does not end"))
         }
         await self.live?.check()
         for key in Self.keys where self.live == nil {
@@ -202,9 +202,10 @@ final class ImportClient: Sendable {
             let bucket = await self.execute("read \(Self.bucket)") {
                 try await $0.bucket(Self.bucket)
             }
-            if bucket?.settings.moveState == .finished { return true }
-            // The last steps of a move need all nodes.
-            if [.closed, .clearing].contains(bucket?.settings.moveState), self.cluster.all.contains(where: \.isRetired)
+            if bucket?.settings.upstreamState == .finished { return true }
+            // The last steps of an import need all nodes.
+            if [.closed, .clearing].contains(bucket?.settings.upstreamState),
+                self.cluster.all.contains(where: \.isRetired)
             {
                 return true
             }
@@ -253,10 +254,10 @@ extension Scenario {
     /// Delays the commits of an import, while clients write to its keys.
     mutating func exposeImportBug(_ bug: InjectedBug) -> Bool {
         switch bug {
-        case .deletionNotRemembered, .importIgnoresOrigin, .importTrustsLength, .importTrustsList:
+        case .deletionNotRemembered, .importIgnoresState, .importTrustsLength, .importTrustsList:
             self.movesLive = false
         case .conditionIgnoresSource, .outageCountsAsAbsence, .listSurvivesOutage, .listPassesSourcePage,
-            .deletionsForgottenEarly, .renameDuringLiveMove:
+            .deletionsForgottenEarly, .renameDuringLiveImport:
             self.movesLive = true
         case .missTrustsOldBucket:
             self.movesLive = true

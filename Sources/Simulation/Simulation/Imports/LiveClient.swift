@@ -5,7 +5,7 @@ import SimulatedRuntime
 import StoreModel
 import Synchronization
 
-/// Uses the bucket of a live move; each key's history has to be linearizable across the finish.
+/// Uses the bucket of a live import; each key's history has to be linearizable across the finish.
 ///
 /// A history begins with the source's object. A key's state is the number of its body, and a list counts as a read of
 /// each key that its page covers.
@@ -75,10 +75,10 @@ final class LiveClient: Sendable {
         }
         for key in Self.keys {
             guard let details = fault(of: key) else { continue }
-            return self.history.report(Violation(.notLinearizable, "\(key) of the live move: \(details)"))
+            return self.history.report(Violation(.notLinearizable, "\(key) of the live import: \(details)"))
         }
         for (keys, operation) in state.folders where keys.allSatisfy({ fault(of: $0, with: [operation]) != nil }) {
-            self.history.report(Violation(.phantomKey, "the live move has listed the empty folder of \(keys)"))
+            self.history.report(Violation(.phantomKey, "the live import has listed the empty folder of \(keys)"))
         }
     }
 

@@ -26,7 +26,7 @@ extension Scenario {
         self.workload.hasStripes = false
         self.repairsOften = false
         self.relaysChunks = false
-        self.furtherDisks = 0
+        self.dataDisks = 0
         self.zones = nil
         self.hasLongTransfers = false
         self.drills = []

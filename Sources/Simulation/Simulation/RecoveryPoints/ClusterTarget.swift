@@ -11,7 +11,7 @@ import Synchronization
 /// The way to a second simulated cluster: it is slow, loses answers, and delivers requests late.
 ///
 /// It does what the gateway of that cluster would do with each request.
-final class ClusterTarget: ReplicaConnector {
+final class ClusterTarget: TargetConnector {
     typealias Request = @Sendable (Coordinator) async throws -> Void
 
     /// What the stories make of the writes of some keys.
@@ -35,9 +35,9 @@ final class ClusterTarget: ReplicaConnector {
     /// The client sees each request for a point.
     let observer = Mutex(Observer())
     /// The connector of all other remotes.
-    private let others: any ReplicaConnector
+    private let others: any TargetConnector
 
-    init(_ cluster: Cluster, others: any ReplicaConnector) {
+    init(_ cluster: Cluster, others: any TargetConnector) {
         self.cluster = cluster
         self.others = others
     }
@@ -46,7 +46,7 @@ final class ClusterTarget: ReplicaConnector {
         _ target: ReplicationTarget,
         at remote: RemoteRecord,
         throttle: UploadThrottle?
-    ) async throws(RemoteError) -> any ReplicaStore {
+    ) async throws(RemoteError) -> any TargetStore {
         guard target.remote == Self.remote else {
             return try await self.others.open(target, at: remote, throttle: throttle)
         }
@@ -104,17 +104,17 @@ final class ClusterTarget: ReplicaConnector {
 }
 
 /// The target after one probe.
-private struct Store: ReplicaStore {
+private struct Store: TargetStore {
     let profile: TargetProfile
     let target: ClusterTarget
 
-    private static func object(_ name: ReplicaName) -> ObjectName {
+    private static func object(_ name: RemoteCopyName) -> ObjectName {
         var bucket = BucketReference(PointClient.bucket, id: nil)
         bucket.ticket = name.ticket
         return ObjectName(bucket, name.key)
     }
 
-    func find(_ name: ReplicaName, version: String?) async throws -> TargetObject {
+    func find(_ name: RemoteCopyName, version: String?) async throws -> TargetObject {
         try await self.target.call { coordinator in
             guard let version = try await coordinator.newestVersion(of: Self.object(name)) else {
                 return TargetObject(name, state: .empty)
@@ -129,7 +129,7 @@ private struct Store: ReplicaStore {
     }
 
     /// No story edits an old version.
-    func versions(of name: ReplicaName) -> [RemoteVersion] { [] }
+    func versions(of name: RemoteCopyName) -> [RemoteVersion] { [] }
 
     func put(
         _ version: Version,
@@ -140,7 +140,7 @@ private struct Store: ReplicaStore {
         var body = ByteBuffer()
         let reader = content.read(0..<version.size)
         while let buffer = try await reader.next() { body.writeImmutableBuffer(buffer) }
-        let replica = ReplicaAttributes(of: version, source: old.name.source, replacing: old.mark)
+        let replica = RemoteCopyAttributes(of: version, source: old.name.source, replacing: old.mark)
         var request = PutRequest(
             name: Self.object(old.name),
             metadata: version.metadata,
@@ -180,8 +180,8 @@ private struct Store: ReplicaStore {
     }
 
     func delete(_ replica: TargetObject, at time: HybridTime) async throws {
-        let marker = Version(marker: .unstored, isNull: false, modified: time, access: AccessList())
-        let attributes = ReplicaAttributes(of: marker, source: replica.name.source, replacing: replica.mark)
+        let marker = Version(marker: .unstored, isNull: false, modified: time, access: ACL())
+        let attributes = RemoteCopyAttributes(of: marker, source: replica.name.source, replacing: replica.mark)
         var request = DeleteRequest(name: Self.object(replica.name), condition: attributes.condition)
         request.replica = attributes
         try await self.target.send { [request] in _ = try await $0.delete(request) }

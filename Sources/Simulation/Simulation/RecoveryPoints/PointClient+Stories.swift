@@ -135,19 +135,19 @@ extension PointClient {
                 content: .inline([]),
                 attributes: request.attributes
             )
-            request.replica = ReplicaAttributes(of: version, source: 0, replacing: nil)
+            request.replica = RemoteCopyAttributes(of: version, source: 0, replacing: nil)
             _ = try await coordinator.put(request, body: PiecewiseBody(.init(), simulator, pauseMicroseconds: 0))
         }
         try await self.retry("compare") { coordinator in
             let settings = try await coordinator.bucket(Self.bucket).settings
-            guard var progress = settings.replication.map(settings.comparison) else { return }
+            guard var progress = settings.replication.map(settings.resync) else { return }
             progress.restart()
-            try await coordinator.set(.document(.comparison, progress.encoded), of: Self.bucket)
+            try await coordinator.set(.document(.resync, progress.encoded), of: Self.bucket)
         }
         try await self.expect("a key of the target stays") {
             await self.targetHas(Self.name("extra")) == false
         }
-        try await self.expectEqualPoint(after: "a comparison")
+        try await self.expectEqualPoint(after: "a resync")
     }
 
     /// The source starts anew, or returns to an earlier state, and has lost an object.
@@ -207,7 +207,7 @@ extension PointClient {
         try await self.expect("the promotion does not end") {
             let state = await self.site2.attempt("points: promote") { coordinator in
                 let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
-                guard bucket.settings.isReplicaOnly else { return true }
+                guard bucket.settings.takesOnlyRemoteCopies else { return true }
                 guard bucket.freeze == nil else { return false }
                 try await self.site2.features(of: coordinator).snapshots.finishPromotion(of: Self.bucket)
                 _ = try await self.site2.features(of: coordinator).snapshots.promote(
@@ -354,7 +354,7 @@ extension Scenario {
     mutating func exposePointBug(_ bug: InjectedBug) -> Bool {
         let bugs: [InjectedBug] = [
             .clientWritesToTarget, .lateRequestAccepted, .pointsDisplaceOldOnes, .roundSendsNewerChange,
-            .arrivalNotConfirmed, .roundIgnoresFailedKey, .restingIgnoresNotes, .destructionNotMirrored,
+            .arrivalNotConfirmed, .roundIgnoresFailedKey, .restingIgnoresPending, .destructionNotMirrored,
             .stuckRoundKept, .extraKeysStay, .recoveredSourceAccepted, .promotionWithoutFence, .promotionNotSettled,
             .promotedMarksCount, .olderSourceGoesOn,
         ]

@@ -62,7 +62,7 @@ final class PointClient: Sendable {
         var plain = scenario
         plain.nodes = 3
         plain.zones = nil
-        plain.furtherDisks = 0
+        plain.dataDisks = 0
         plain.skewsFromStart = false
         plain.faults = .none
         plain.hasSnapshots = true

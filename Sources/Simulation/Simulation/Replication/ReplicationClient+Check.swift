@@ -9,7 +9,7 @@ import Synchronization
 
 /// Checks that the target has all that the rules send, and nothing that they do not.
 extension ReplicationClient {
-    /// Ends the faults of the target, and judges all buckets before and after a comparison.
+    /// Ends the faults of the target, and judges all buckets before and after a resync.
     func check() async {
         self.target.hasFaults.store(false, ordering: .relaxed)
         var fault = await self.settle(isCompared: false)
@@ -29,7 +29,7 @@ extension ReplicationClient {
                 let bucket = try await coordinator.metadata.bucketRecord(Self.bucket)
                 guard let rules = bucket.settings.replication else { return .some(nil) }
                 let replicator = self.cluster.features(of: coordinator).replicator
-                let progress = bucket.settings.comparison(of: rules)
+                let progress = bucket.settings.resync(of: rules)
                 guard progress.finished != nil else { return .some(nil) }
                 let (count, _) = try await replicator.count(in: Self.bucket, bucket: bucket, by: rules)
                 guard progress.position == nil, count.waiting + count.failed == 0,
@@ -43,7 +43,7 @@ extension ReplicationClient {
         return "a target that was built anew is not filled"
     }
 
-    /// Runs a comparison that misses one replica, and fails to read another one at first.
+    /// Runs a resync that misses one replica, and fails to read another one at first.
     ///
     /// - Returns: what is wrong afterwards.
     private func compare() async -> String? {
@@ -56,14 +56,14 @@ extension ReplicationClient {
         }
         if let fault = await self.settle(isCompared: true) { return fault }
         guard let edits, self.target.log(of: unchanged).last?.edits != edits else { return nil }
-        return "a comparison has replaced the tags and the legal hold of \(unchanged)"
+        return "a resync has replaced the tags and the legal hold of \(unchanged)"
     }
 
     private static func startComparisons(through coordinator: Coordinator) async throws {
         for bucket in try await coordinator.bucketsWithDocuments() {
-            guard var progress = bucket.settings.replication.map(bucket.settings.comparison) else { continue }
+            guard var progress = bucket.settings.replication.map(bucket.settings.resync) else { continue }
             progress.restart()
-            try await coordinator.set(.document(.comparison, progress.encoded), of: bucket.name)
+            try await coordinator.set(.document(.resync, progress.encoded), of: bucket.name)
         }
     }
 
@@ -75,7 +75,7 @@ extension ReplicationClient {
             fault =
                 await self.execute("check") { coordinator -> String? in
                     for (name, bucket) in try await coordinator.metadata.listing().buckets(keeping: [
-                        .replication, .comparison,
+                        .replication, .resync,
                     ]) {
                         if let text = try await self.difference(
                             of: name,
@@ -99,21 +99,21 @@ extension ReplicationClient {
         through coordinator: Coordinator
     ) async throws -> String? {
         guard var rules = bucket.settings.replication else { return nil }
-        let progress = bucket.settings.comparison(of: rules)
+        let progress = bucket.settings.resync(of: rules)
         self.target.ids.withLock { $0[name] = bucket.id }
         for failed in [false, true] {
-            let page = try await self.cluster.features(of: coordinator).replicator.notes(
+            let page = try await self.cluster.features(of: coordinator).replicator.entries(
                 in: name,
                 bucket: bucket,
                 failed: failed,
                 after: nil
             )
-            if let (key, note) = page.notes.first(where: {
-                $0.note.problem != .customerKey
-                    && (ObjectName(name, $0.key), $0.note.problem) != (Self.shared, .conflict)
+            if let (key, pending) = page.entries.first(where: {
+                $0.pending.problem != .customerKey
+                    && (ObjectName(name, $0.key), $0.pending.problem) != (Self.shared, .conflict)
             }) {
                 // Conflicts and SSE-C hold deletions until an operator releases those.
-                if name != Self.bucket, !note.hasVersions, note.barrier != nil,
+                if name != Self.bucket, !pending.hasVersions, pending.barrier != nil,
                     try await self.cluster.features(of: coordinator).replicator.count(
                         in: name,
                         bucket: bucket,
@@ -123,13 +123,13 @@ extension ReplicationClient {
                     rules.released = HybridTime(microseconds: 1 << 62)
                     try await coordinator.set(.document(.replication, rules.encoded), of: name)
                 }
-                return "\(name)/\(key) keeps \(note)"
+                return "\(name)/\(key) keeps \(pending)"
             }
         }
-        // The first copy cannot end without a node that is lost for good.
+        // The initial sync cannot end without a node that is lost for good.
         if progress.finished == nil, self.cluster.all.contains(where: \.isRetired) { return nil }
-        guard progress.position == nil else { return "the comparison of \(name) does not end" }
-        // Late senders to other stores need a comparison.
+        guard progress.position == nil else { return "the resync of \(name) does not end" }
+        // Late senders to other stores need a resync.
         guard isCompared || self.target.profile.isTriolet else { return nil }
         return try await self.staleObject(in: name, bucket: bucket, through: coordinator)
     }

@@ -239,7 +239,7 @@ final class ReplicationClient: Sendable {
                 content: .inline([]),
                 attributes: request.attributes
             )
-            request.replica = ReplicaAttributes(of: source, source: 0, replacing: nil)
+            request.replica = RemoteCopyAttributes(of: source, source: 0, replacing: nil)
         }
         return await self.execute("put \(name)") { [request] in
             try await $0.put(request, body: PiecewiseBody(body, self.simulator, pauseMicroseconds: 0))
@@ -266,14 +266,14 @@ final class ReplicationClient: Sendable {
 extension Scenario {
     mutating func exposeReplicationBug(_ bug: InjectedBug) -> Bool {
         switch bug {
-        case .replicaSentOn, .unmarkedObjectReplaced, .destructionPassedOn, .comparisonRestoresOldVersion,
+        case .replicaSentOn, .unmarkedObjectReplaced, .destructionPassedOn, .resyncRestoresOldVersion,
             .deletionOvertakesWrites, .copyTrustsName, .unsentWriteLeavesNoGap, .deletionOvertakesFailure,
             .deletionOvertakesCopy, .refusedVersionDropped, .newTargetNotCompared:
             break
         case .unsentVersionExpires: self.expiresObjects = true
         case .acknowledgementIgnoresChange, .replicaSentUnconditionally:
             self.delay(at: .job, 800, 200_000...1_500_000)
-        case .firstCopyWithoutBarrier: self.delay(at: .accept, 300, 1_000_000...2_500_000)
+        case .initialSyncWithoutBarrier: self.delay(at: .accept, 300, 1_000_000...2_500_000)
         default: return false
         }
         self.faults.kinds = [.lateness]

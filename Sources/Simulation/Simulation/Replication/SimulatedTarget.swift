@@ -9,7 +9,7 @@ import Synchronization
 /// The second site of a run: it is down for seconds, is slow, and loses answers.
 ///
 /// As a Triolet it checks all conditions, and as another store none.
-package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
+package final class SimulatedTarget: TargetConnector, TargetStore {
     /// One write; the log of a key keeps all of them, also if the target has no versions.
     struct Entry: Sendable {
         let state: TargetState
@@ -29,14 +29,14 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
     /// The keys that have got a copy of other content.
     let wrongCopies = Mutex<[ObjectKey]>([])
     /// The next read of this key fails.
-    let failsOnce = Mutex<ReplicaName?>(nil)
+    let failsOnce = Mutex<RemoteCopyName?>(nil)
     /// The target refuses to store these keys, and versions with these ETags.
-    let refused = Mutex<(names: Set<ReplicaName>, etags: Set<String>)>(([], []))
+    let refused = Mutex<(names: Set<RemoteCopyName>, etags: Set<String>)>(([], []))
     /// The ids of the buckets whose keys the checks name.
     let ids = Mutex<[BucketName: BucketID]>([:])
     private let present: Mutex<TargetProfile>
     private let simulator: Simulator
-    private let logs = Mutex<[ReplicaName: [Entry]]>([:])
+    private let logs = Mutex<[RemoteCopyName: [Entry]]>([:])
 
     init(_ simulator: Simulator, isTriolet: Bool, keepsVersions: Bool) {
         var profile = TargetProfile()
@@ -61,9 +61,9 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         return rules
     }
 
-    func name(of object: ObjectName) -> ReplicaName {
+    func name(of object: ObjectName) -> RemoteCopyName {
         let id = self.ids.withLock { $0[object.bucket.name] } ?? .unstored
-        guard let name = ReplicaName(of: object.key, in: id, at: Self.rules.target) else {
+        guard let name = RemoteCopyName(of: object.key, in: id, at: Self.rules.target) else {
             preconditionFailure("The target has no prefix.")
         }
         return name
@@ -89,12 +89,12 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         _ target: ReplicationTarget,
         at remote: RemoteRecord,
         throttle: UploadThrottle?
-    ) async throws(RemoteError) -> any ReplicaStore {
+    ) async throws(RemoteError) -> any TargetStore {
         try await self.travel()
         return self
     }
 
-    package func find(_ name: ReplicaName, version: String?) async throws -> TargetObject {
+    package func find(_ name: RemoteCopyName, version: String?) async throws -> TargetObject {
         try await self.travel()
         if self.failsOnce.withLock({ $0 == name ? $0.take() : nil }) != nil {
             throw RemoteError(.sourceUnavailable, "503")
@@ -112,7 +112,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         return TargetObject(name, state: log[index].state, object: object)
     }
 
-    package func versions(of name: ReplicaName) async throws -> [RemoteVersion] {
+    package func versions(of name: RemoteCopyName) async throws -> [RemoteVersion] {
         try await self.travel()
         return self.logs.withLock { $0[name] ?? [] }.enumerated().compactMap { index, entry in
             entry.version.map {
@@ -139,7 +139,7 @@ package final class SimulatedTarget: ReplicaConnector, ReplicaStore {
         if let twin, self.logs.withLock({ $0[twin.name]?[Self.index(of: twin)].md5 }) != md5 {
             self.wrongCopies.withLock { $0.append(old.name.key) }
         }
-        let mark = ReplicaMark(source: old.name.source, version: version.id, time: version.modified)
+        let mark = RemoteCopyMark(source: old.name.source, version: version.id, time: version.modified)
         try await self.append(Entry(state: .replica(mark), version: version, md5: md5), after: old)
     }
 

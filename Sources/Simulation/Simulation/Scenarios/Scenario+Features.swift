@@ -20,7 +20,7 @@ extension Scenario {
         Feature.allCases.filter { feature in
             switch feature {
             case .codes: self.codesContent
-            case .disks: self.furtherDisks > 0
+            case .disks: self.dataDisks > 0
             case .zones: self.zones != nil
             case .encryption: self.encrypts
             case .snapshots: self.hasSnapshots
@@ -59,14 +59,14 @@ extension Scenario {
         }
         // A second cluster doubles the cost of a run.
         if random.chance(permille: Self.featurePermille / 2) { self.add(.points) }
-        if random.chance(permille: self.furtherDisks > 0 ? 400 : 100) {
+        if random.chance(permille: self.dataDisks > 0 ? 400 : 100) {
             self.addFault(.stalledDisks)
         }
         if random.chance(permille: 250), self.faults.has(.crashes) {
             self.addFault(.damagedIndexes)
         }
         if random.chance(permille: 300), self.faults.has(.crashes) { self.addFault(.cleanStops) }
-        if random.chance(permille: 600), self.furtherDisks > 0 { self.addFault(.drains) }
+        if random.chance(permille: 600), self.dataDisks > 0 { self.addFault(.drains) }
         if random.chance(permille: self.faults.has(.drains) ? 700 : 150) {
             self.injectedDelays[.batch] = InjectedDelay(200, 100...20_000, crashPermille: 300)
         }
@@ -96,11 +96,11 @@ extension Scenario {
     /// Freezes the runner of each kind of job.
     package mutating func freezeRunners() { self.frozenJobs = Self.jobOperations }
 
-    /// Draws the faults of two drills; with further disks most are faults of those.
+    /// Draws the faults of two drills; with data disks most are faults of those.
     package mutating func drawDrills() {
         var random = SplitMix64(seed: self.seed ^ 0x6472_696C_6C73_0000)
         self.drills = (0..<2).map { _ in
-            let needsDisks = self.furtherDisks > 0 && random.chance(permille: 750)
+            let needsDisks = self.dataDisks > 0 && random.chance(permille: 750)
             return random.pick(DrillFault.allCases.filter { $0.needsDisks == needsDisks })
         }
     }

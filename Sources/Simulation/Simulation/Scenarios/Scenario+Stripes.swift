@@ -1,12 +1,12 @@
 import Runtime
 import SimulatedRuntime
 
-/// Runs with further disks and with coded content.
+/// Runs with data disks and with coded content.
 extension Scenario {
-    /// Gives each machine two or three further disks; in most runs one of them fails.
+    /// Gives each machine two or three data disks; in most runs one of them fails.
     package mutating func addDisks() {
         var random = SplitMix64(seed: self.seed ^ 0x6469_736B_7300_0000)
-        self.furtherDisks = random.pick([2, 2, 3])
+        self.dataDisks = random.pick([2, 2, 3])
         if random.chance(permille: 700) { self.addFault(.failedDisks) }
     }
 
@@ -57,7 +57,7 @@ extension Scenario {
             self.expectEverySuccess()
         case .codedSourcePulled:
             self.writeStripes(under: [.failedDisks])
-            self.furtherDisks = 2
+            self.dataDisks = 2
             self.checksCleanup = false
             self.workload.keys = 12
             self.workload.reducedPermille = 500
@@ -65,20 +65,20 @@ extension Scenario {
             self.expectEverySuccess()
         case .stripeOnOneDisk:
             self.writeStripes(under: [])
-            self.furtherDisks = 2
+            self.dataDisks = 2
         case .lostDiskCounted:
             self.writeStripes(under: [.failedDisks])
-            self.furtherDisks = 2
+            self.dataDisks = 2
         case .movedBatchNotSynced, .holesBeforeMovedRows, .zeroesOverRecords:
             self.writeStripes(under: [.crashes, .drains])
-            self.furtherDisks = 2
+            self.dataDisks = 2
             self.faults.downMilliseconds = 20...60
             self.workload.clients = 1
             self.workload.weights = [(.put, 50), (.get, 50)]
             self.injectedDelays[.batch] = InjectedDelay(200, 1...100, crashPermille: 1_000)
         case .redoLogOnDataDisk:
             self.writeStripes(under: [.failedDisks, .crashes])
-            self.furtherDisks = 2
+            self.dataDisks = 2
             self.codesContent = false
             self.workload.hasStripes = false
             self.workload.clients = 1

@@ -71,7 +71,7 @@ package struct Scenario: Sendable {
     /// Whether buckets have the code 4+2, if there are three nodes or more: see ``CodeOperator``.
     package var codesContent = false
     /// Disks of each machine besides that of its data directory.
-    package var furtherDisks = 0
+    package var dataDisks = 0
     /// The zones over which the machines are spread in turn; nil gives each its own.
     package var zones: Int?
     /// Whether drills have uploads and downloads that outlast their faults.

@@ -205,7 +205,7 @@ extension Scenario {
             "scenario.encrypts = \(self.encrypts)",
             "scenario.hasSnapshots = \(self.hasSnapshots)",
             "scenario.codesContent = \(self.codesContent)",
-            "scenario.furtherDisks = \(self.furtherDisks)",
+            "scenario.dataDisks = \(self.dataDisks)",
             "scenario.zones = \(self.zones.map { "\($0)" } ?? "nil")",
             "scenario.hasLongTransfers = \(self.hasLongTransfers)",
             "scenario.frozenJobs = [\(self.frozenJobs.map { ".\($0)" }.joined(separator: ", "))]",

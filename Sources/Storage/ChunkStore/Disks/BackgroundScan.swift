@@ -13,7 +13,7 @@ import Synchronization
 struct BackgroundScan {
     /// The records of one step, which inserts them under the lock of drops.
     private static let recordsMax = 1_024
-    /// A further disk is broken if more reads of one step fail.
+    /// A data disk is broken if more reads of one step fail.
     private static let mediaErrorsMax = 64
 
     let store: ChunkStore

@@ -21,8 +21,8 @@ package struct DiskLocation: Sendable {
 }
 
 /// The directories that a node may use besides its data directory.
-package struct FurtherDisks: Sendable {
-    package static let none = FurtherDisks([], of: NodeID(high: 0, low: 0))
+package struct DataDisks: Sendable {
+    package static let none = DataDisks([], of: NodeID(high: 0, low: 0))
 
     let locations: [DiskLocation]
     /// The node that their marks must name.
@@ -71,7 +71,7 @@ package struct DiskStatus: Hashable, Sendable {
     package var longestLatency = Duration.zero
     /// The bytes of volumes that are not scanned yet; nil if all its chunks are known.
     package var unscannedBytes: UInt64?
-    /// The path of a further disk with a lower number that lies on the same file system.
+    /// The path of a data disk with a lower number that lies on the same file system.
     package var sharesFileSystemWith: String?
 
     package var isOutOfService: Bool { if case .outOfService = self.state { true } else { false } }

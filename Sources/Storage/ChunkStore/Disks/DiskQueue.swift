@@ -6,12 +6,12 @@ import Synchronization
 ///
 /// Problem: a request that waits for a disk holds memory and locks of the whole node. Idea: the disk's part of the
 /// request runs in a task that holds only the disk's memory, and the caller leaves it behind when the disk stalls.
-/// Invariant: at most ``waitersMax`` callers wait for the further disks that are stalled, and no request for one that
+/// Invariant: at most ``waitersMax`` callers wait for the data disks that are stalled, and no request for one that
 /// is overdue.
 ///
 /// Source: docs/protocol/disks.md.
 final class DiskQueue: Sendable {
-    /// How long a caller waits for a further disk that does not answer.
+    /// How long a caller waits for a data disk that does not answer.
     enum Patience: Sendable {
         /// Until it is stalled; the caller has an alternative.
         case short

@@ -7,16 +7,16 @@ import Wire
 /// The disks of a chunk store, and the choice of the disk for each new record.
 ///
 /// Problem: a node has several disks, and each can fail alone. Idea: the index and all metadata stay on disk 0, and
-/// further disks hold only chunks, which repair can replace. The chunks of one stripe go to different disks.
+/// data disks hold only chunks, which repair can replace. The chunks of one stripe go to different disks.
 ///
-/// Invariant: a store that has further disks writes no new chunks to disk 0.
+/// Invariant: a store that has data disks writes no new chunks to disk 0.
 ///
 /// Source: docs/protocol/erasure-coding.md, "Several disks".
 final class DiskSet: Sendable {
     struct State {
         /// Every disk that was ever added, and disk 0 once it is drained.
         var rows: [UInt8: DiskRow] = [:]
-        /// The further disks that were found or added since the start, in service or not.
+        /// The data disks that were found or added since the start, in service or not.
         var disks: [UInt8: VolumeDisk] = [:]
         /// Why a location holds no disk of this node, by path.
         var unused: [String: String] = [:]
@@ -36,7 +36,7 @@ final class DiskSet: Sendable {
     static let hangReason = "it did not answer for a minute at the start"
 
     let first: VolumeDisk
-    let further: FurtherDisks
+    let further: DataDisks
     let losses: LossLog
     let state = Mutex(State())
     /// Serializes the changes of operators.
@@ -50,7 +50,7 @@ final class DiskSet: Sendable {
 
     init(
         _ data: any Disk,
-        further: FurtherDisks,
+        further: DataDisks,
         index: ChunkIndex,
         losses: LossLog,
         environment: Environment,
@@ -185,15 +185,15 @@ final class DiskSet: Sendable {
         return reason == Self.hangReason || disks.contains { $0.path == path && !$0.isInService }
     }
 
-    /// Whether a further disk was added and not forgotten, in service or not.
+    /// Whether a data disk was added and not forgotten, in service or not.
     var hasFurther: Bool {
         self.state.withLock { $0.rows.contains { $0.key > 0 && $0.value.state != .forgotten } }
     }
 
-    /// The further disks that get new chunks.
+    /// The data disks that get new chunks.
     var accepting: [VolumeDisk] { self.inService.filter { $0.number > 0 && !$0.isDraining } }
 
-    /// Whether a further disk besides these has room, and is not slow.
+    /// Whether a data disk besides these has room, and is not slow.
     func hasFastDisk(besides others: [UInt8]) -> Bool {
         others != [0]
             && self.accepting.contains {
@@ -233,7 +233,7 @@ final class DiskSet: Sendable {
         excluding tried: [UInt8],
         ticket: UInt64? = nil
     ) async throws(ChunkStoreError) -> VolumeDisk? {
-        // The first further disk may have been added since the record has got its attachment.
+        // The first data disk may have been added since the record has got its attachment.
         guard self.hasFurther, record.attachment == nil || self.takesAttachments else {
             return tried.isEmpty ? self.first : nil
         }

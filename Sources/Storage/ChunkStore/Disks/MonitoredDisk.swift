@@ -18,7 +18,7 @@ struct MonitoredDisk: Disk {
         self.directory = directory
     }
 
-    /// Opens the directory of a further disk, which may hang from the first call on.
+    /// Opens the directory of a data disk, which may hang from the first call on.
     init(_ location: DiskLocation, isNew: Bool, environment: Environment, logger: Logger) async throws(DiskError) {
         let monitor = DiskMonitor(of: location.path, failsAlone: true, environment: environment, logger: logger)
         self.monitor = monitor

@@ -34,7 +34,7 @@ package struct NodeDisks: Sendable {
 
     private var all: DiskSet { self.store.diskSet }
 
-    /// Whether the settings name further disks, or the node has had some.
+    /// Whether the settings name data disks, or the node has had some.
     package var areConfigured: Bool { !self.all.further.locations.isEmpty || self.all.hasFurther }
 
     /// The disks that the settings name, with that of the data directory.
@@ -43,7 +43,7 @@ package struct NodeDisks: Sendable {
     /// Whether a volume may serve as a redo log (rule E33).
     package var takeAttachments: Bool { self.all.takesAttachments }
 
-    /// Disk 0, then the further disks by number, then the unused locations.
+    /// Disk 0, then the data disks by number, then the unused locations.
     package var status: [DiskStatus] {
         let (rows, unused) = self.all.state.withLock { ($0.rows, $0.unused) }
         let known = rows.filter { $0.key > 0 && $0.value.state != .forgotten }.sorted {
@@ -110,7 +110,7 @@ package struct NodeDisks: Sendable {
     /// Whether a disk in service has not answered for 2 s or more.
     package var isAnyStalled: Bool { self.all.inService.contains(where: \.isStalled) }
 
-    /// Whether the node has further disks, and none of them takes new chunks.
+    /// Whether the node has data disks, and none of them takes new chunks.
     package var takeNoChunks: Bool {
         self.all.hasFurther && !self.all.accepting.contains { $0.roomBytes > 0 }
     }
@@ -277,7 +277,7 @@ package struct NodeDisks: Sendable {
             }
             row.state = .forgotten
             try await self.all.store(row, as: number)
-            // Disk 0 gets new chunks again after the last further disk.
+            // Disk 0 gets new chunks again after the last data disk.
             if !self.all.hasFurther { self.all.first.state.withLock { $0.isDraining = false } }
             guard let disk else { return }
             self.all.state.withLock { $0.disks[number] = nil }
@@ -303,7 +303,7 @@ package struct NodeDisks: Sendable {
 
     // MARK: - Background work
 
-    /// Starts a check of each further disk.
+    /// Starts a check of each data disk.
     package func check() {
         for disk in self.all.inService.dropFirst() {
             disk.startCheck {

@@ -125,7 +125,7 @@ final class VolumeDisk: Sendable {
         }
     }
 
-    /// The largest volume file in bytes; it grows with a further disk, as each keeps a file open.
+    /// The largest volume file in bytes; it grows with a data disk, as each keeps a file open.
     var volumeBytes: UInt64 {
         guard self.number > 0 else { return self.settings.volumeBytes }
         let share = self.state.withLock { $0.space.sizeBytes / 1_024 }
@@ -140,7 +140,7 @@ final class VolumeDisk: Sendable {
         do throws(DiskError) { return try await body(directory) } catch { throw self.error(error) }
     }
 
-    /// Takes a further disk out of service unless it is full or the process lacks resources (E30).
+    /// Takes a data disk out of service unless it is full or the process lacks resources (E30).
     ///
     /// - Returns: ``ChunkStoreError/full`` in all cases, on which a write tries the next disk.
     func error(_ error: DiskError) -> ChunkStoreError {
@@ -184,7 +184,7 @@ final class VolumeDisk: Sendable {
         }
     }
 
-    /// Measures the free space of a further disk, and checks that it still delivers its mark.
+    /// Measures the free space of a data disk, and checks that it still delivers its mark.
     func check() async {
         // A failure takes the disk out of service.
         let hasMark = try? await self.run { disk throws(DiskError) in

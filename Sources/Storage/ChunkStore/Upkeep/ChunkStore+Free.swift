@@ -45,7 +45,7 @@ extension ChunkStore {
 
     /// Punches the queued records, and removes the files of empty volumes, on all disks at once.
     ///
-    /// It leaves a further disk that is slow, busy, stalls or has a backlog to ``freeBacklog()``.
+    /// It leaves a data disk that is slow, busy, stalls or has a backlog to ``freeBacklog()``.
     func freeSpace() async throws(ChunkStoreError) {
         try await self.onEach(of: self.diskSet.inService.filter(self.hasSpaceToFree(on:))) {
             disk throws(ChunkStoreError) in

@@ -17,7 +17,7 @@ struct OperationTableTests {
     func documents() {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
-                .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification, .replication, .comparison,
+                .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification, .replication, .resync,
                 .acceptedSource, .pointTarget, .rounds,
             ]).map(\.rawValue).sorted() == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )

@@ -151,7 +151,7 @@ struct RenameTests {
     }
 
     @Test("A rename requires read and delete access to the source, and write access to the target")
-    func rights() async throws {
+    func permissions() async throws {
         try await TestServer.run { server in
             for (denied, status) in [
                 (nil, 200), ("s3:GetObject", 403), ("s3:DeleteObject", 403), ("s3:PutObject", 403),

@@ -32,7 +32,7 @@ extension MemoryStore {
     }
 
     func delete(_ requests: [DeleteRequest]) async -> [Result<DeleteResult, ClusterError>] {
-        self.noteDeletions(requests.count)
+        self.recordDeletions(requests.count)
         var results: [Result<DeleteResult, ClusterError>] = []
         for request in requests {
             do throws(ClusterError) {
@@ -65,7 +65,7 @@ extension MemoryStore {
                 modified: self.time,
                 metadata: ObjectMetadata(),
                 checksums: [],
-                access: AccessList(owner: request.owner)
+                access: ACL(owner: request.owner)
             ),
             content: [],
             name: name,
@@ -145,7 +145,7 @@ extension ObjectSummary {
     func having(
         name: VersionName?? = nil,
         tags: [Tag]? = nil,
-        access: AccessList? = nil,
+        access: ACL? = nil,
         expiry: LifecycleExpiry?? = nil
     ) -> ObjectSummary {
         ObjectSummary(

@@ -49,7 +49,7 @@ actor MemoryStore: ObjectStore {
         let object: ObjectName
         let summary: UploadSummary
         let metadata: ObjectMetadata
-        let access: AccessList
+        let access: ACL
         var parts: [PartNumber: (summary: PartSummary, content: [UInt8])] = [:]
     }
 
@@ -122,7 +122,7 @@ actor MemoryStore: ObjectStore {
 
     func note(_ copy: CopyPartRequest) { self.partCopies.append(copy) }
 
-    func noteDeletions(_ count: Int) { self.deletions.append(count) }
+    func recordDeletions(_ count: Int) { self.deletions.append(count) }
 
     /// A unique number.
     func nextNumber() -> UInt64 {
@@ -255,7 +255,7 @@ actor MemoryStore: ObjectStore {
         try request.sourceCheck(source.summary)
         try self.check(request.condition, request.target)
         try await self.applyFaults()
-        try await request.target.bucket.confirmRights()
+        try await request.target.bucket.confirmPermissions()
         var checksums = source.summary.checksums
         if let algorithm = request.checksums.required, checksums[ofContent: algorithm] == nil {
             let body = request.checksums.observe(ArrayBody(source.content))
@@ -373,7 +373,7 @@ actor MemoryStore: ObjectStore {
         _ checksums: [Checksum],
         parts: [PartRun] = [],
         tags: [StoreModel.Tag] = [],
-        access: AccessList = AccessList()
+        access: ACL = ACL()
     ) -> ObjectSummary {
         let version = VersionID(high: 0, low: self.nextNumber())
         let versioning = self.settings[name.bucket.name]?.versioning ?? .never

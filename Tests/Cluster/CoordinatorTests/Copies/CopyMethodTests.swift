@@ -7,7 +7,7 @@ import Testing
 @testable import Coordinator
 
 struct CopyMethodTests {
-    enum Source: CaseIterable, Sendable { case plain, partlyPlain, clusterKey, customerKey }
+    enum Source: CaseIterable, Sendable { case plain, partlyUnencrypted, clusterKey, customerKey }
 
     private func version(_ source: Source, isInline: Bool) throws -> Version {
         let time = HybridTime(microseconds: 1)
@@ -33,7 +33,7 @@ struct CopyMethodTests {
         version.encryption = VersionEncryption(
             WrappedKey(source == .customerKey ? .customer : .managed, keyID: 1, bytes: bytes)
         )
-        version.encryption?.isPartial = source == .partlyPlain
+        version.encryption?.isPartial = source == .partlyUnencrypted
         return version
     }
 
@@ -64,7 +64,8 @@ struct CopyMethodTests {
     @Test(
         "Content is rewritten exactly if some of it changes between plain and encrypted",
         arguments: [
-            (.plain, false, false), (.plain, true, true), (.partlyPlain, false, false), (.partlyPlain, true, true),
+            (.plain, false, false), (.plain, true, true), (.partlyUnencrypted, false, false),
+            (.partlyUnencrypted, true, true),
             (.clusterKey, false, false), (.clusterKey, true, false), (.customerKey, false, true),
             (.customerKey, true, false),
         ] as [(Source, Bool, Bool)]

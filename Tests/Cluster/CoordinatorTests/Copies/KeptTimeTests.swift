@@ -83,7 +83,7 @@ struct KeptTimeTests {
             marker: VersionID(high: 0, low: 0),
             isNull: true,
             modified: HybridTime(microseconds: 100),
-            access: AccessList()
+            access: ACL()
         )
         version.keptTime = HybridTime(microseconds: 20)
         let rule = LifecycleRule(id: "rule", expiration: .days(1))

@@ -212,7 +212,7 @@ struct UndecodableRecordTests {
     func job(fault: Fault, includesVersions: Bool) throws {
         try Self.run { cluster in
             try await fault.inject(into: cluster)
-            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllRights())])
+            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllPermissions())])
             var definition = JobDefinition(.delete, try #require(KeyPrefix("", in: photos)), to: nil)
             definition.includesVersions = includesVersions
             let sender = try #require(JobSender(accessKey: "root", user: ""))

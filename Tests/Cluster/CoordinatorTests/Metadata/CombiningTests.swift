@@ -97,6 +97,9 @@ struct CombiningTests {
     func cancelled() throws {
         try TestCluster.run(countsRoundTrips: true) { cluster in
             let node = cluster[0]
+            try await node.set(.versioning(.enabled), of: photos)
+            await cluster.warmUp()
+            cluster.clearLedgers()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 // The first put takes the key, so the five others wait and are then proposed together.
                 group.addTask { try await node.put(object("a"), content(100, seed: 0)) }
@@ -117,7 +120,8 @@ struct CombiningTests {
             await cluster.wait()
             let key = try await cluster.register(object("a")).key
             #expect(cluster.nodes[0].ledger.counts["accept object"] == 6, "The five have had one proposal.")
-            #expect(try await node.metadata.read(key).value?.changeNumber == 6, "The cancelled put was in it.")
+            let body = try #require(try await node.metadata.read(key).value?.body)
+            #expect(try ObjectRecord(decoding: body).versions.count == 6, "The cancelled put was in that proposal.")
         }
     }
 }

@@ -20,7 +20,7 @@ struct BucketReferenceTests {
         static let changes = Array(Self.allCases.drop { $0 != .startJob })
     }
 
-    private final class EndedRights: RevocableRights {
+    private final class EndedPermissions: RevocablePermissions {
         func confirm() throws(ClusterError) { throw ClusterError(.notAuthorized) }
     }
 
@@ -127,18 +127,18 @@ struct BucketReferenceTests {
         }
     }
 
-    @Test("No change is made after the rights of its request have ended")
-    func endedRights() throws {
+    @Test("No change is made after the permissions of its request have ended")
+    func endedPermissions() throws {
         try TestCluster.run { cluster in
             let scene = try await Scene(on: cluster)
             let before = try await cluster[0].bucket(photos)
             let version = try await cluster[0].open(object("a")).summary
-            let bucket = BucketReference(photos, id: before.id, rights: EndedRights())
+            let bucket = BucketReference(photos, id: before.id, permissions: EndedPermissions())
             for operation in Operation.changes {
                 let found = await code { try await scene.perform(operation, in: bucket) }
                 #expect(found == .notAuthorized, "\(operation)")
             }
-            let new = BucketReference(try #require(BucketName("new")), id: nil, rights: EndedRights())
+            let new = BucketReference(try #require(BucketName("new")), id: nil, permissions: EndedPermissions())
             #expect(await code { try await cluster[0].createBucket(new, settings: BucketSettings()) } == .notAuthorized)
             #expect(try await cluster[0].bucket(photos) == before)
             #expect(try await cluster[0].open(object("a")).summary == version)

@@ -38,14 +38,14 @@ struct RebuildTests {
     }
 
     private static func fail(_ disk: Int, of index: Int, _ cluster: TestCluster) async {
-        cluster.nodes[index].machine.furtherDisks[disk].failNextSync()
+        cluster.nodes[index].machine.dataDisks[disk].failNextSync()
         cluster.nodes[index].storage.disks.store.check()
         await cluster.wait(.seconds(1))
     }
 
-    /// Makes each sync of the further disks of a node take this long.
+    /// Makes each sync of the data disks of a node take this long.
     private static func slowDown(_ index: Int, by milliseconds: Int, _ cluster: TestCluster) {
-        for disk in cluster.nodes[index].machine.furtherDisks {
+        for disk in cluster.nodes[index].machine.dataDisks {
             disk.adjust { $0.syncMicroseconds = (milliseconds * 1_000)...(milliseconds * 1_000) }
         }
     }

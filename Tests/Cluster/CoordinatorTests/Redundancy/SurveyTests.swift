@@ -40,7 +40,7 @@ struct SurveyTests {
     }
 
     private static func fail(_ disks: [Int], of index: Int, _ cluster: TestCluster) async {
-        for disk in disks { cluster.nodes[index].machine.furtherDisks[disk].failNextSync() }
+        for disk in disks { cluster.nodes[index].machine.dataDisks[disk].failNextSync() }
         cluster.nodes[index].storage.disks.store.check()
         await cluster.wait(.seconds(1))
     }
@@ -48,7 +48,7 @@ struct SurveyTests {
     /// Fills disks of a node, and their preallocated space.
     private static func fill(_ disks: [Int], of index: Int, _ cluster: TestCluster) async {
         for disk in disks {
-            cluster.nodes[index].machine.furtherDisks[disk].adjust { $0.sizeBytes = 0 }
+            cluster.nodes[index].machine.dataDisks[disk].adjust { $0.sizeBytes = 0 }
         }
         cluster.nodes[index].storage.disks.store.check()
         await cluster.wait(.seconds(1))

@@ -52,7 +52,7 @@ struct ReplicationStatusTests {
         #expect(Self.isDegraded(by: []))
     }
 
-    @Test("An empty backlog is no lag only with a count, a contact, a comparison and no doubt")
+    @Test("An empty backlog is no lag only with a count, a contact, a resync and no doubt")
     func evidence() {
         #expect(Self.complete.lag == "none")
         let gaps: [(inout ReplicationReport) -> Void] = [

@@ -56,7 +56,7 @@ struct ImportTests {
                 connector.remote.withLock { $0 = remote }
                 for node in cluster.nodes {
                     await node.coordinator.membership.raiseFormat()
-                    node.start([node.composed.features.jobWorker(authority: AllRights())])
+                    node.start([node.composed.features.jobWorker(authority: AllPermissions())])
                 }
                 try await cluster[0].changeServers { $0.remotes["old"] = SimulatedRemote.record }
                 var settings = BucketSettings(versioning: hasVersions ? .enabled : .never)
@@ -73,10 +73,10 @@ struct ImportTests {
         try await cluster.end(of: cluster.features(0).imports.start(ImportRun(mode), into: photos))
     }
 
-    static func origin(of key: String, in cluster: TestCluster) async throws -> KeyOrigin? {
+    static func importState(of key: String, in cluster: TestCluster) async throws -> ImportState? {
         let metadata = cluster[1].metadata
         return try await metadata.record(ObjectLocation(name: object(key), bucket: metadata.bucketRecord(photos)))
-            .origin
+            .importState
     }
 
     @Test("A deletion during a download wins, outlasts tombstones, and leaves no chunk and no row")
@@ -97,11 +97,11 @@ struct ImportTests {
             #expect(try await Self.complete(.finish, in: cluster).run?.counts[.writtenHere] == 6)
             #expect(try await cluster.sizes() == [:])
             #expect(cluster.chunks == 0)
-            for key in keys { #expect(try await Self.origin(of: key, in: cluster) == nil) }
+            for key in keys { #expect(try await Self.importState(of: key, in: cluster) == nil) }
         }
     }
 
-    @Test("A download that outlasts its move commits nothing")
+    @Test("A download that outlasts its import commits nothing")
     func closed() throws {
         try Self.run { cluster, remote in
             remote.write(content(1), to: object("a").key)
@@ -130,13 +130,13 @@ struct ImportTests {
         }
     }
 
-    @Test("After the move a deletion leaves a tombstone again")
+    @Test("After the import a deletion leaves a tombstone again")
     func afterwards() throws {
         try Self.run { cluster, remote in
             remote.write(content(1), to: object("a").key)
             try await Self.complete(.finish, in: cluster)
             try await cluster[0].delete(object("a"))
-            #expect(try await Self.origin(of: "a", in: cluster) == nil)
+            #expect(try await Self.importState(of: "a", in: cluster) == nil)
             try await cluster[0].deleteBucket(photos)
         }
     }
@@ -150,7 +150,7 @@ struct ImportTests {
             #expect(try await cluster.features(1).jobs.jobs().last?.run?.waitingSince != nil)
             await cluster.wait(.seconds(20))
             #expect(try await cluster.features(1).jobs.jobs().last?.failure == .sourceUnavailable)
-            #expect(try await cluster[1].bucket(photos).settings.moveState == .open)
+            #expect(try await cluster[1].bucket(photos).settings.upstreamState == .open)
         }
     }
 

@@ -18,14 +18,14 @@ import Testing
 @testable import ClusterSupport
 @testable import Coordinator
 
-/// Rule UP-10 of docs/protocol/imports.md: the cluster loses content during a move.
+/// Rule UP-10 of docs/protocol/imports.md: the cluster loses content during an import.
 struct LostImportTests {
     private static let bytes = 30_000
 
     /// Fails the first of the two disks of each node.
     private static func loseDisks(of cluster: TestCluster) async {
         for node in cluster.nodes {
-            node.machine.furtherDisks[0].failNextSync()
+            node.machine.dataDisks[0].failNextSync()
             node.storage.disks.store.check()
         }
         await cluster.wait(.seconds(1))
@@ -58,7 +58,7 @@ struct LostImportTests {
         )
     }
 
-    /// Runs a move on nodes that have each lost an empty disk, so that runs search for losses.
+    /// Runs an import on nodes that have each lost an empty disk, so that runs search for losses.
     private static func run(
         hasVersions: Bool = false,
         _ body: @escaping @Sendable (TestCluster, SimulatedRemote) async throws -> Void
@@ -164,7 +164,7 @@ struct LostImportTests {
                 await cluster.wait(.milliseconds(100))
             }
             if isDisk {
-                cluster.nodes[2].machine.furtherDisks[1].failNextSync()
+                cluster.nodes[2].machine.dataDisks[1].failNextSync()
                 cluster.nodes[2].storage.disks.store.check()
             } else {
                 cluster.isolate(2)

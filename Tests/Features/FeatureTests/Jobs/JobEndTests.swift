@@ -111,7 +111,7 @@ extension TestCluster {
     }
 
     fileprivate func startRunner() {
-        self.nodes[0].start([self.features(0).jobWorker(authority: AllRights())])
+        self.nodes[0].start([self.features(0).jobWorker(authority: AllPermissions())])
     }
 
     fileprivate func state(of id: JobID) async throws -> JobRecord.State? {

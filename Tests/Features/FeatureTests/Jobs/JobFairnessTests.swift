@@ -18,19 +18,19 @@ struct JobFairnessTests {
     /// Why each key of a job takes long.
     enum Burden: CaseIterable, Sendable { case content, policy }
 
-    /// Rights whose policy earns a pause of a second for each question.
-    private struct SlowRights: JobAuthority, JobRights {
+    /// Permissions whose policy earns a pause of a second for each question.
+    private struct SlowPermissions: JobAuthority, JobPermissions {
         let hasPolicy: Bool
-        let access = AccessList()
+        let access = ACL()
 
         func accepts(_ sender: JobSender) -> Bool { true }
 
-        func rights(
+        func permissions(
             of job: JobRecord,
             source: BucketSummary,
             target: BucketSummary
-        ) -> Result<any JobRights, JobProblem> { .success(self) }
-        func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList { list }
+        ) -> Result<any JobPermissions, JobProblem> { .success(self) }
+        func restored(_ list: ACL, under settings: BucketSettings) -> ACL { list }
         func takePause() -> Duration { .seconds(1) }
         func mayCopy(_: ObjectSummary?, of: ObjectKey, to: ObjectKey) -> Bool { true }
         func mayCompare(with: ObjectSummary, at: ObjectKey) -> Bool { true }
@@ -40,7 +40,7 @@ struct JobFairnessTests {
     private static let bobs = bucket("bobs")
 
     private static func create(_ name: BucketName, of owner: String, in cluster: TestCluster) async throws {
-        let settings = BucketSettings(access: AccessList(owner: owner))
+        let settings = BucketSettings(access: ACL(owner: owner))
         try await cluster[0].createBucket(name, settings: settings)
     }
 
@@ -63,7 +63,7 @@ struct JobFairnessTests {
             cluster.nodes[0].machine.setFailpointHandler {
                 if $0 == .creationBallot { await cluster.wait(.seconds(60)) }
             }
-            let authority = SlowRights(hasPolicy: burden == .policy)
+            let authority = SlowPermissions(hasPolicy: burden == .policy)
             cluster.nodes[0].start([cluster.features(0).jobWorker(authority: authority)])
             let source = try #require(KeyPrefix("a/", in: Self.bobs))
             var definition = JobDefinition(.copy, source, to: KeyPrefix("b/", in: Self.bobs))

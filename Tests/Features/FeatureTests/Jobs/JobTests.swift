@@ -21,7 +21,7 @@ struct JobTests {
             { cluster in
                 for node in cluster.nodes {
                     await node.coordinator.membership.raiseFormat()
-                    node.start([node.composed.features.jobWorker(authority: AllRights())])
+                    node.start([node.composed.features.jobWorker(authority: AllPermissions())])
                 }
                 try await body(cluster)
             }
@@ -186,7 +186,7 @@ struct JobTests {
             try await cluster[0].deleteBucket(bucket("target"))
             try await cluster[0].createBucket(bucket("target"))
             await cluster[1].membership.raiseFormat()
-            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllRights())])
+            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllPermissions())])
             #expect(try await cluster.finish(id).failure == .noSuchBucket)
             #expect(try await cluster.keys("") == ["a/k"])
         }
@@ -212,7 +212,7 @@ struct JobTests {
             }
             await cluster.wait()
             let before = cluster.syncs.rows
-            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllRights())])
+            cluster.nodes[0].start([cluster.features(0).jobWorker(authority: AllPermissions())])
             try await cluster.finish(Self.definition(.copy))
             #expect(cluster.syncs.rows - before < 256, "Single copies need six each.")
         }

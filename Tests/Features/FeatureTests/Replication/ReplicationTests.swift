@@ -14,23 +14,23 @@ import Testing
 @testable import ClusterSupport
 @testable import Simulation
 
-/// The notes of replication (docs/protocol/replication.md); the simulation tests the senders.
+/// The pending replications of replication (docs/protocol/replication.md); the simulation tests the senders.
 struct ReplicationTests {
-    private struct DeadTarget: ReplicaConnector {
+    private struct DeadTarget: TargetConnector {
         func open(
             _ target: ReplicationTarget,
             at remote: RemoteRecord,
             throttle: UploadThrottle?
-        ) throws(RemoteError) -> any ReplicaStore {
+        ) throws(RemoteError) -> any TargetStore {
             throw RemoteError(.sourceUnavailable, "down")
         }
     }
 
-    private final class Connector: ReplicaConnector {
+    private final class Connector: TargetConnector {
         let target = Mutex<SimulatedTarget?>(nil)
 
         func open(_ place: ReplicationTarget, at remote: RemoteRecord, throttle: UploadThrottle?)
-            async throws(RemoteError) -> any ReplicaStore
+            async throws(RemoteError) -> any TargetStore
         {
             guard let target = self.target.withLock({ $0 }) else { throw RemoteError(.sourceUnavailable, "down") }
             return try await target.open(place, at: remote, throttle: throttle)
@@ -39,8 +39,8 @@ struct ReplicationTests {
 
     private static let start = BucketSetting.document(.replication, SimulatedTarget.rules.encoded)
 
-    private static func notes(_ cluster: TestCluster, in bucket: BucketRecord) async throws -> Int {
-        try await cluster.features(0).replicator.notes(in: photos, bucket: bucket, failed: false, after: nil).notes
+    private static func entries(_ cluster: TestCluster, in bucket: BucketRecord) async throws -> Int {
+        try await cluster.features(0).replicator.entries(in: photos, bucket: bucket, failed: false, after: nil).entries
             .count
     }
 
@@ -59,7 +59,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("Notes end with their replication, and with their bucket", arguments: [false, true])
+    @Test("Pending replications end with their replication, and with their bucket", arguments: [false, true])
     func cleanup(deletesBucket: Bool) throws {
         let configure: @Sendable (inout FeatureConfiguration) -> Void = { $0.replicationTargets = DeadTarget() }
         try TestCluster.run(features: configure) { cluster in
@@ -71,14 +71,14 @@ struct ReplicationTests {
             }
             for node in cluster.nodes { node.start(node.composed.features.replicator.workers) }
             await cluster.wait(.seconds(11))
-            #expect(try await Self.notes(cluster, in: bucket) == 3)
+            #expect(try await Self.entries(cluster, in: bucket) == 3)
             if deletesBucket {
                 try await cluster[0].deleteBucket(photos)
             } else {
                 try await cluster[0].set(.document(.replication, nil), of: photos)
             }
             await cluster.wait(.seconds(11))
-            #expect(try await Self.notes(cluster, in: bucket) == 0)
+            #expect(try await Self.entries(cluster, in: bucket) == 0)
         }
     }
 
@@ -100,12 +100,12 @@ struct ReplicationTests {
             content: .inline([]),
             attributes: ObjectAttributes(metadata: ObjectMetadata())
         )
-        let mark = ReplicaMark(source: 0, version: VersionID(at: later, random: 2), time: later)
-        var note = PendingReplication(created: .zero, generation: 1, at: now)
-        note.compares = true
+        let mark = RemoteCopyMark(source: 0, version: VersionID(at: later, random: 2), time: later)
+        var pending = PendingReplication(created: .zero, generation: 1, at: now)
+        pending.compares = true
         var pages = PageSet()
         let step = ReplicationStep(
-            for: note,
+            for: pending,
             of: ObjectRecord(versions: [version], garbage: [], modified: old),
             in: .init(
                 of: object("a").key,
@@ -134,6 +134,7 @@ struct ReplicationTests {
                 connector.target.withLock { $0 = target }
                 await cluster.warmUp()
                 try await cluster[0].changeServers { $0.remotes[SimulatedTarget.remote] = SimulatedRemote.record }
+                defer { for node in cluster.nodes { node.composed.features.replicator.stop() } }
                 try await body(cluster, target)
             }
         )
@@ -143,7 +144,7 @@ struct ReplicationTests {
         for node in cluster.nodes { node.start(node.composed.features.replicator.workers) }
     }
 
-    @Test("A replica's list of notes has a key whose row is damaged, so that a quorum decides it")
+    @Test("A replica's list of pending replications has a key whose row is damaged, so that a quorum decides it")
     func damagedRow() throws {
         try TestCluster.run { cluster in
             try await cluster[0].set(Self.start, of: photos)
@@ -160,7 +161,7 @@ struct ReplicationTests {
     }
 
     @Test("An unreadable record keeps the count incomplete, and holds deletions until an operator releases them")
-    func unreadableNote() throws {
+    func unreadableRecord() throws {
         try Self.runWithTarget { cluster, target in
             try await cluster[0].set(Self.start, of: photos)
             try await cluster[0].put(object("old"), content(100))
@@ -204,7 +205,7 @@ struct ReplicationTests {
             func isComplete() async throws -> Bool {
                 await cluster.wait(.seconds(30))
                 let settings = try await cluster[0].metadata.bucketRecord(photos).settings
-                return settings.comparison(of: try #require(settings.replication)).isComplete
+                return settings.resync(of: try #require(settings.replication)).isComplete
             }
             #expect(try await !isComplete())
             #expect(["a", "b", "c"].map { target.log(of: object($0)).count } == [1, 0, 1])

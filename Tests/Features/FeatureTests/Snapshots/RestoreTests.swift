@@ -140,14 +140,14 @@ struct RestoreTests {
     private struct MarkingAuthority: JobAuthority {
         func accepts(_ sender: JobSender) -> Bool { true }
 
-        func rights(
+        func permissions(
             of job: JobRecord,
             source: BucketSummary,
             target: BucketSummary
-        ) -> Result<any JobRights, JobProblem> { .success(AllRights()) }
+        ) -> Result<any JobPermissions, JobProblem> { .success(AllPermissions()) }
 
-        func restored(_ list: AccessList, under settings: BucketSettings) -> AccessList {
-            AccessList(owner: settings[.publicAccessBlock] == nil ? "open" : "blocked")
+        func restored(_ list: ACL, under settings: BucketSettings) -> ACL {
+            ACL(owner: settings[.publicAccessBlock] == nil ? "open" : "blocked")
         }
     }
 

@@ -73,8 +73,8 @@ enum RowTarget {
         Sort(DeadLetter.self),
         Sort(NotificationRules.self) { _ = $0.document },
         Sort(PendingReplication.self),
-        Sort(ReplicaAttributes.self),
-        Sort(ComparisonProgress.self),
+        Sort(RemoteCopyAttributes.self),
+        Sort(ResyncProgress.self),
         Sort(ReplicationSettings.self) { _ = $0.document },
     ]
 
@@ -112,7 +112,7 @@ enum RowTarget {
                 marker: VersionID(high: 7, low: 7),
                 isNull: isNull,
                 modified: now,
-                access: AccessList()
+                access: ACL()
             )
             for deletion in [Deletion.hide(marker), .null, .version(id)] {
                 let change = DeleteChange(deletion, condition: .none, now: now)

@@ -2,10 +2,10 @@ import AdminAPI
 import ArgumentParser
 import CommandSupport
 
-/// The verbs for the events that a webhook has not got.
+/// The verbs that show, resend and discard the events which were not delivered to a webhook.
 extension WebhookCommand {
 
-    /// One subscription.
+    /// The arguments that select one subscription: a bucket and a webhook.
     struct Selection: ParsableArguments {
         @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
 
@@ -17,7 +17,7 @@ extension WebhookCommand {
             try await self.port.call(endpoint, of: self.bucket, self.webhook, query: after.map { "?after=" + $0 } ?? "")
         }
 
-        /// Calls an endpoint for all pages, and prints how many dead letters are gone.
+        /// Calls an endpoint once for each page of dead letters, and prints how many dead letters were removed.
         func removeAll(by endpoint: EventsFeature.Endpoint<EmptyBody, DeadLetterProgress>, as verb: String) async throws
         {
             var total = DeadLetterProgress()

@@ -55,7 +55,7 @@ struct WebhookCommand: NounCommand {
         @Option(help: "File with the signing secret, whsec_ and Base64. Default: a generated one.") var secretFile:
             String?
 
-        @Option(help: "PEM file with the authorities to trust. Default: those of the system.") var caFile: String?
+        @Option(help: "PEM file with the CA certificates to trust. Default: those of the system.") var caFile: String?
 
         @Option(help: "How long an event is retried before it is a dead letter. Default: 1h.") var retryFor: String?
 
@@ -74,7 +74,7 @@ struct WebhookCommand: NounCommand {
                 webhook.token = ""
             }
             webhook.signingSecret = try self.secretFile.map(ArgumentFile.secret)
-            webhook.authorities = try self.caFile.map(ArgumentFile.text)
+            webhook.caCertificates = try self.caFile.map(ArgumentFile.text)
             webhook.deadLettersMax = self.deadLetters
             webhook.retrySeconds = try self.retryFor.map {
                 guard let time = DurationText.duration($0) else {

@@ -5,7 +5,7 @@ import CommandSupport
 import Glibc
 import Platform
 
-/// The command for one kind of identity.
+/// The command for one kind of identity: users, groups, policies, issuers or roles.
 protocol IdentityCommand: NounCommand {
     associatedtype Entry
 
@@ -94,6 +94,6 @@ extension AdminOptions {
 }
 
 extension [String] {
-    /// The names in one cell of a table.
+    /// The names joined by commas, for one cell of a table; "-" if there are none.
     package var cell: String { self.isEmpty ? "-" : self.joined(separator: ",") }
 }

@@ -71,7 +71,7 @@ struct PolicyCommand: IdentityCommand {
         }
     }
 
-    /// Policies, and the one user, group or role that gets or loses them.
+    /// The arguments of `attach` and `detach`: policies, and the one user, group or role that gets or loses them.
     struct Attachment: ParsableArguments {
         @Argument(help: "The names of policies.") var policies: [String]
         @Option(help: "The user.") var user: String?
@@ -147,7 +147,7 @@ struct PolicyCommand: IdentityCommand {
             }
             let report = try await self.port.call(IdentityFeature.explain, query: "?" + query.joined(separator: "&"))
             let verdict = report.allowed ? "allowed" : "denied"
-            // The owner of a bucket chooses the names of its statements.
+            // The reason is escaped, because it has the name of a statement, which the owner of a bucket can choose.
             try self.port.print(report, ["\(verdict) by \(Terminal.printable(report.reason))"])
         }
     }

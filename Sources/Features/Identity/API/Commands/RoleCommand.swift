@@ -27,7 +27,7 @@ struct IssuerCommand: IdentityCommand {
 
         @Argument(help: "Its name, with which the names of its identities begin.") var name: String
         @Argument(help: "Its URL, exactly as in the claim iss.") var url: String
-        @Option(help: "A PEM file on every node with the authorities of its certificate.") var caFile: String?
+        @Option(help: "A PEM file on every node with the CA certificates to trust for this issuer.") var caFile: String?
         @Option(help: "A file on every node with a token of this issuer, as Kubernetes demands.") var bearerFile:
             String?
         @Option(help: "A file here with the console's client secret. A public client has none.") var clientSecretFile:

@@ -13,9 +13,8 @@ import S3Protocol
 
 /// Answers the commands of `mc admin` that init scripts use, for the root key only.
 ///
-/// Each command is translated into a change of users, groups, policies or keys. None returns an existing secret, and
-/// none reaches issuers, roles or the cluster's layout.
-/// Source: docs/reference/mc-admin.md.
+/// Each command is translated into a change of users, groups, policies or keys. No command returns an existing secret,
+/// or reaches issuers, roles or the cluster's layout. Source: docs/reference/mc-admin.md.
 struct MinIOAdapter: Sendable {
     /// An error in the form that MinIO's clients read.
     struct Refusal: Error {
@@ -25,7 +24,7 @@ struct MinIOAdapter: Sendable {
     }
 
     private struct Command {
-        /// Whether the body of the request, and that of the response, is a ``MinIOEnvelope``.
+        /// Whether the body of the request, and the body of the response, is encrypted as a ``MinIOEnvelope``.
         var isSealed = (request: false, response: false)
         let run: @Sendable (inout MinIOCall) async throws -> JSONValue?
     }
@@ -55,7 +54,8 @@ struct MinIOAdapter: Sendable {
     ]
 
     private let feature: IdentityFeature
-    /// One key is derived at a time; the request slots of the gateway bound the queue.
+    /// A lock that allows one key derivation at a time; the gateway's limit of requests bounds the tasks that wait for
+    /// it.
     private let derivation = AsyncMutex()
 
     init(_ feature: IdentityFeature) { self.feature = feature }

@@ -5,18 +5,19 @@ import S3Protocol
 
 /// A request of `mc admin`, whose signature the gateway has checked.
 struct MinIOAdminRequest: Sendable {
-    /// The longest body, in bytes.
+    /// The longest body of a request, in bytes.
     static let bytesMax = 64 << 10
     static let prefix = "/minio/admin/v3/"
 
-    /// The method and the rest of the path: `PUT add-user`.
+    /// The HTTP method and the last part of the path, for example `PUT add-user`.
     let command: String
     let target: RequestTarget
     let body: [UInt8]
     let client: ClientAddress
-    /// The name of the user who has signed; nil without a valid signature.
+    /// The name of the user who has signed the request; nil without a valid signature.
     var user: String?
-    /// The secret of the root key, if that key itself has signed; otherwise why it is refused.
+    /// The secret of the root key if the root key has signed the request; otherwise the error with which the request is
+    /// refused.
     var rootSecret: Result<SecretKey, S3Error>
 
     static func command(_ method: HTTPMethod, target: RequestTarget) -> String {
@@ -27,7 +28,9 @@ struct MinIOAdminRequest: Sendable {
 
 // swift-format-ignore
 extension S3Operation {
-    /// The operation of all requests of `mc admin`; without an adapter it refuses them, and names our command.
+    /// The S3 operation that receives all requests of `mc admin`.
+    ///
+    /// Without an adapter it refuses them, and names the matching command of `triolet`.
     static func minIOAdmin(answeredBy adapter: MinIOAdapter?) -> S3Operation {
         S3Operation(
             "MinIOAdmin", route: .service(.PUT),
@@ -66,7 +69,7 @@ extension S3Service {
 }
 
 extension MinIOAdminRequest {
-    /// Words in the paths of `mc admin`, and the commands for the same purpose.
+    /// Maps words in the paths of `mc admin` to the commands of `triolet` that do the same.
     private static let commands: KeyValuePairs<String, String> = [
         "quota": "triolet quota", "polic": "triolet policy", "group": "triolet group",
         "idp": "triolet issuer", "add-user": "triolet key", "user": "triolet user",
@@ -77,13 +80,15 @@ extension MinIOAdminRequest {
         "heal": "triolet repair", "info": "triolet status",
     ]
 
-    /// Whether `mc admin` has sent a request; with a region it is one for the bucket `minio`.
+    /// Whether a request is one of `mc admin`.
+    ///
+    /// A request that is signed with a region is an S3 request for a bucket named `minio` instead.
     static func isMeant(by method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) -> Bool {
         target.path.starts(with: "/minio/admin/".utf8) && !method.isHead
             && headers.first("authorization")?.contains("//s3/aws4_request") == true
     }
 
-    /// The error for a ``command`` that is not answered.
+    /// The error for a ``command`` of `mc admin` that this node does not answer.
     static func refusal(of command: String, isTurnedOn: Bool) -> S3Error {
         let name = String(command.drop { $0 != " " }.dropFirst())
         let own = Self.commands.first { name.contains($0.key) }?.value ?? "triolet help"

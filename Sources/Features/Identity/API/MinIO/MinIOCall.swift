@@ -9,13 +9,13 @@ import S3Gateway
 package import S3Protocol
 import StoreModel
 
-/// One command of `mc admin`; each method returns the body of its response, or nil for none.
+/// Executes one command of `mc admin`; each method returns the body of the response, or nil for an empty body.
 package struct MinIOCall {
-    /// MinIO's built-in policy for administrators, of which only the rights of S3 exist here.
+    /// The name of MinIO's built-in policy for administrators; here it grants only permissions of S3.
     private static let adminPolicy = "consoleAdmin"
 
     let request: MinIOAdminRequest
-    /// The decrypted body.
+    /// The body of the request, decrypted.
     var body: [UInt8]
     var event: AuditEvent
     private let feature: IdentityFeature
@@ -40,7 +40,7 @@ package struct MinIOCall {
         return fields
     }
 
-    /// Describes only the answering node: scripts wait for this answer before they go on.
+    /// Answers `mc admin info` with this node only; init scripts wait for this answer before they continue.
     func info() async throws -> JSONValue? {
         _ = try await self.access.store.accessKeys()
         let server: [String: JSONValue] = [
@@ -51,7 +51,9 @@ package struct MinIOCall {
 
     // MARK: Users and groups
 
-    /// A user of MinIO has one key, whose id is its name; a repeat replaces secret and status.
+    /// Creates a user with one key, whose id is the user's name, as in MinIO.
+    ///
+    /// A repeated call replaces the secret and the status.
     func addUser() async throws -> JSONValue? {
         let name = self["accessKey"]
         let fields = try self.fields()
@@ -71,7 +73,7 @@ package struct MinIOCall {
             user.disabled = fields["status"]?.text == "disabled"
             user.createsBuckets = editor.roster.hasUser(named: name) ? nil : false
             try editor.set(user)
-            // A script that runs again ends no session.
+            // An unchanged key is left alone, so that running a script again ends none of the user's sessions.
             if editor.keys.contains(where: { $0.id == name && $0.created == unchanged }) { return }
             editor.keys.removeAll { $0.id == name && $0.user.name == name }
             editor.keys.append(stored)
@@ -92,7 +94,7 @@ package struct MinIOCall {
         ])
     }
 
-    /// `mc admin user info` asks this for each group of the user.
+    /// Describes a group; `mc admin user info` requests this for each group of the user.
     func groupInfo() async throws -> JSONValue? {
         let name = self["group"]
         guard let group = try await self.access.store.accessKeys().identities.groups[name] else {
@@ -176,6 +178,8 @@ package struct MinIOCall {
         return nil
     }
 
+    /// Changes the policies that are attached to a user or a group.
+    ///
     /// - Returns: the policies that were attached before.
     @discardableResult
     private mutating func apply(
@@ -252,7 +256,8 @@ package struct MinIOCall {
         ])
     }
 
-    /// Seconds since 1970; MinIO's clients send that instant, or an earlier one, for no expiry.
+    /// Parses an expiry as seconds since 1970; nil for no expiry, for which MinIO's clients send 1970 or an earlier
+    /// time.
     package static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
         guard value != .null else { return nil }
         guard let text = value.text, let date = try? Date(text.replacing(/\.\d+/, with: ""), strategy: .iso8601) else {

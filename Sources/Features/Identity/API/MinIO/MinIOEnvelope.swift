@@ -1,10 +1,10 @@
 import Cryptography
 
-/// The encryption of some bodies of MinIO's admin API, by a key from the caller's secret key.
+/// Encrypts and decrypts bodies of MinIO's admin API, with a key that is derived from the caller's secret key.
 ///
 ///     salt (32 bytes) | kind u8 | nonce (8 bytes) | pieces of 16 KiB, each followed by its tag
 ///
-/// Both directions block their thread, and take 64 MiB. Source: docs/reference/mc-admin.md.
+/// Each call blocks its thread, and takes 64 MiB of memory. Source: docs/reference/mc-admin.md.
 struct MinIOEnvelope {
     private enum Kind: UInt8 {
         case argon2AES, argon2ChaCha, pbkdf2AES
@@ -30,7 +30,7 @@ struct MinIOEnvelope {
         self.nonce = header.suffix(8)
     }
 
-    /// Nil if the bytes are not authentic, or are cut off.
+    /// Decrypts a body; nil if the bytes are not authentic, or are truncated.
     static func open(_ bytes: [UInt8], secret: [UInt8]) -> [UInt8]? {
         guard let envelope = Self(header: Array(bytes.prefix(Self.headerBytes)), secret: secret) else { return nil }
         return envelope.map(
@@ -40,7 +40,7 @@ struct MinIOEnvelope {
         )
     }
 
-    /// Nil if memory is exhausted.
+    /// Encrypts a body; nil if there is not enough memory to derive the key.
     static func seal(_ bytes: [UInt8], secret: [UInt8]) -> [UInt8]? {
         var header = (0..<Self.headerBytes).map { _ in UInt8.random(in: 0...255) }
         header[Self.saltBytes] = Kind.argon2AES.rawValue
@@ -50,7 +50,8 @@ struct MinIOEnvelope {
         }
     }
 
-    /// Passes each piece with its nonce and its associated data, which marks the last one.
+    /// Calls a cipher for each piece of a body, with the piece's nonce and with associated data that marks the last
+    /// piece.
     private func map(
         _ bytes: ArraySlice<UInt8>,
         step: Int,

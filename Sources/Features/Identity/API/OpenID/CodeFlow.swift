@@ -9,8 +9,8 @@ import StoreModel
 
 /// One sign-in by the authorization code flow with PKCE.
 ///
-/// The browser keeps the verifier, from which challenge and nonce follow. So no node stores anything, and another node
-/// may finish the sign-in. Source: OpenID Connect Core 1.0, section 3.1; RFC 7636.
+/// The browser keeps the verifier, from which the challenge and the nonce are derived. So no node stores anything, and
+/// another node may finish the sign-in. Source: OpenID Connect Core 1.0, section 3.1; RFC 7636.
 struct CodeFlow: Sendable, CustomReflectable {
     private let role: String
     private let redirectURI: String
@@ -24,10 +24,12 @@ struct CodeFlow: Sendable, CustomReflectable {
         self.service = service
     }
 
-    /// The value that the issuer returns to the browser, which refuses a code without it.
+    /// The OAuth parameter `state`.
+    ///
+    /// The issuer returns it to the browser, and the browser refuses a code that comes without it.
     var state: String { self.digest(for: "state ") }
 
-    /// The page of the issuer to which the browser goes.
+    /// The URL of the issuer's sign-in page, to which the console sends the browser.
     func authorizationURL() async throws(STSError) -> String {
         let (role, issuer, metadata) = try await self.parties()
         guard let page = metadata.authorization?.text else {
@@ -46,7 +48,7 @@ struct CodeFlow: Sendable, CustomReflectable {
             ])
     }
 
-    /// Exchanges the code for a token, and that for a key which lasts at most `seconds`.
+    /// Exchanges the authorization code for a token, and the token for a temporary key that lasts at most `seconds`.
     func finish(code: String, seconds: Int64, event: inout AuditEvent) async throws(STSError) -> TemporaryKey {
         let (role, issuer, metadata) = try await self.parties()
         guard let url = metadata.token else { throw .issuer("it has no token_endpoint with HTTPS") }

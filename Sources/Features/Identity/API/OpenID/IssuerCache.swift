@@ -7,35 +7,37 @@ import Synchronization
 /// What the discovery of an issuer has returned (OpenID Connect Discovery 1.0).
 struct IssuerMetadata: Sendable {
     let keys: WebKeySet
-    /// The two addresses of the code flow; an issuer for programs has none.
+    /// The issuer's addresses for the authorization code flow; an issuer that serves only programs has neither address.
     let authorization: ServerURL?
     let token: ServerURL?
-    /// Whether a client secret belongs into the form, and not into a header.
+    /// Whether the issuer expects the client secret in the form, and not in the header `Authorization`.
     let takesSecretInForm: Bool
 }
 
 /// Fetches and caches the keys of issuers.
 ///
 /// Any client can send a token, so no token may cause unbounded work. One fetch per issuer runs at a time, and
-/// ``pause`` lies between two. While an issuer fails, only one request waits for it. A token whose key was fetched
-/// within ``renewalAge`` never waits.
-/// Source: docs/protocol/identities.md, "Issuers".
+/// two fetches are at least ``pause`` apart. While an issuer fails, only one request waits for a fetch. A token whose
+/// key was fetched within ``renewalAge`` never waits. Source: docs/protocol/identities.md, "Issuers".
 final class IssuerCache: Sendable {
-    /// The age at which keys are fetched again, so that a withdrawn one stops counting.
+    /// The age at which an issuer's keys are fetched again, so that a key which the issuer has withdrawn is no longer
+    /// accepted.
     static let renewalAge = Duration.seconds(300)
-    /// The age at which ``renew(among:)`` fetches keys, so that no request has to.
+    /// The age at which ``renew(among:)`` fetches an issuer's keys in the background, so that no request has to wait
+    /// for them.
     static let backgroundAge = Duration.seconds(240)
-    /// The age up to which keys count while their issuer fails.
+    /// The age up to which cached keys are still accepted while their issuer does not answer.
     static let ageMax = Duration.seconds(3_600)
     static let pause = Duration.seconds(5)
-    /// The requests that may wait for one issuer although its keys are recent: any forged token does that, and takes a
-    /// request slot meanwhile.
+    /// The most requests that may wait for a fetch from one issuer whose cached keys are recent.
+    ///
+    /// Any forged token causes such a wait, and occupies a request slot meanwhile.
     static let waitersMax = 16
 
     private final class Entry: Sendable {
         struct State {
             var known: (metadata: IssuerMetadata, since: MonotonicInstant)?
-            /// When the last fetch has ended, and its error.
+            /// When the last fetch has ended, and its error if it has failed.
             var last: (end: MonotonicInstant, error: STSError?)?
             var fetch: AsyncPromise<Void>?
         }
@@ -46,7 +48,7 @@ final class IssuerCache: Sendable {
 
     private let transport: any IssuerTransport
     private let environment: Environment
-    /// Only administrators name issuers, and ``renew(among:)`` removes those that they delete.
+    /// The cache is bounded, because only administrators add issuers, and ``renew(among:)`` removes deleted issuers.
     private let entries = Mutex<[IssuerRecord: Entry]>([:])
 
     init(transport: any IssuerTransport, environment: Environment) {
@@ -54,7 +56,7 @@ final class IssuerCache: Sendable {
         self.environment = environment
     }
 
-    /// Verifies the signature of a token; fetches the keys again if none of them has signed it.
+    /// Verifies the signature of a token; if no cached key has signed the token, the issuer's keys are fetched again.
     func verify(_ token: WebToken, by issuer: IssuerRecord) async throws(STSError) {
         for isRetry in [false, true] {
             let keys = try await self.metadata(of: issuer, needsNew: isRetry).keys
@@ -63,7 +65,9 @@ final class IssuerCache: Sendable {
         throw .token("is altered, or no present key of its issuer has signed it")
     }
 
-    /// With `needsNew` the result is that of the last fetch, which is at most ``pause`` old.
+    /// Returns the addresses and keys of an issuer.
+    ///
+    /// With `needsNew` they come from a fetch that is at most ``pause`` old.
     func metadata(of issuer: IssuerRecord, needsNew: Bool = false) async throws(STSError) -> IssuerMetadata {
         let entry = self.entries.withLock { entries in
             let entry = entries[issuer] ?? Entry()
@@ -106,13 +110,13 @@ final class IssuerCache: Sendable {
             if present?.contains(issuer) == false {
                 self.entries.withLock { $0[issuer] = nil }
             } else if let since, now.elapsed(since: since) < Self.ageMax {
-                // Older keys do not count any more, so the next token fetches new ones.
+                // Keys that are too old to be accepted are not renewed here; the next token causes a fetch.
                 _ = self.refresh(entry, of: issuer)
             }
         }
     }
 
-    /// Begins a fetch unless one runs or has just ended.
+    /// Begins to fetch an issuer's keys, unless a fetch is running or has just ended.
     ///
     /// - Returns: the fetch for which a request should wait.
     private func refresh(_ entry: Entry, of issuer: IssuerRecord) -> AsyncPromise<Void>? {
@@ -153,7 +157,8 @@ final class IssuerCache: Sendable {
         guard document["issuer"]?.text == issuer.url else {
             throw .issuer("its discovery names the issuer \(document["issuer"]?.text?.prefix(200) ?? "-")")
         }
-        // A remote issuer must not direct requests to the plain ports of this machine.
+        // An issuer on another machine may name only HTTPS addresses, so that it cannot direct requests to this
+        // machine's own ports.
         func address(_ name: String) -> ServerURL? {
             document[name]?.text.flatMap({ ServerURL($0) }).flatMap {
                 $0.isSecure || url.isLoopback ? $0 : nil
@@ -191,9 +196,10 @@ final class IssuerCache: Sendable {
         return document
     }
 
-    /// The header with the token of the issuer's file.
+    /// Returns the header `Authorization` with the bearer token from the issuer's token file.
     ///
-    /// An issuer gets only its own token. Otherwise the admin token could read any file of a node.
+    /// The file is sent only if it holds a token of this very issuer. Otherwise an administrator could read any file of
+    /// a node this way.
     private func authorization(for issuer: IssuerRecord) async throws(STSError) -> String? {
         guard !issuer.tokenFile.isEmpty else { return nil }
         let line = (try? await self.transport.read(file: issuer.tokenFile))?.prefix { $0 > 0x20 }

@@ -8,9 +8,9 @@ import S3Gateway
 
 /// Sends the requests to issuers of OpenID Connect.
 package struct IssuerClient: IssuerTransport {
-    /// The longest time for one request, also if its answer keeps arriving.
+    /// The longest time for one request, even if bytes of the response keep arriving.
     private static let timeout = Duration.seconds(5)
-    /// The longest answer and the longest file, in bytes.
+    /// The most bytes that are read from a response, or from a file.
     private static let bytesMax = 512 << 10
 
     package init() {}
@@ -23,7 +23,8 @@ package struct IssuerClient: IssuerTransport {
                 try endpoint.useTLS(trusting: request.caFile.isEmpty ? nil : try await self.read(file: request.caFile))
             }
         } catch { throw Failure("its CA file is unreadable, or has no certificate") }
-        // Kubernetes refuses `application/json` for its keys.
+        // The request accepts any media type, because Kubernetes refuses `Accept: application/json` when its keys are
+        // requested.
         var headers: HTTPHeaders = ["Accept": "*/*", "User-Agent": "triolet/\(ProductVersion.text)"]
         if let proof = request.authorization { headers.add(name: "Authorization", value: proof) }
         if request.form != nil {

@@ -3,7 +3,7 @@ package import OutgoingHTTP
 /// A request to an issuer: a GET, or a POST if it has a form.
 package struct IssuerRequest: Sendable, CustomReflectable {
     package let url: ServerURL
-    /// See `IssuerRecord.caFile`.
+    /// The path of a PEM file with the CA certificates to trust; empty to trust those of the system.
     package let caFile: String
     package var authorization: String?
     package var form: String?
@@ -11,7 +11,7 @@ package struct IssuerRequest: Sendable, CustomReflectable {
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// Reaches issuers and the files for them; time and bytes of each call are bounded.
+/// Sends requests to issuers, and reads their CA and token files; each call has a limit of time and of bytes.
 ///
 /// The descriptions of errors are shown to clients.
 package protocol IssuerTransport: Sendable {

@@ -14,11 +14,11 @@ struct AcceptedIdentity: Sendable {
 }
 
 extension SecurityTokenService {
-    /// Verifies a token, and finds the one role that accepts it.
+    /// Verifies a token, and finds the one role that accepts the token.
     ///
-    /// Without a name every role is considered. So is, for an unknown name, every role that takes policies from a
-    /// claim: clients of MinIO send any name then, because boto3 insists on one. All that needs no key is checked
-    /// first, so that most wrong tokens never reach an issuer.
+    /// If the request names no role, every role is considered. If it names an unknown role, every role that takes its
+    /// policies from a claim is considered, because boto3 makes MinIO's users send an arbitrary name. The checks that
+    /// need no key of the issuer come first, so that most invalid tokens cause no request to an issuer.
     func accept(_ token: WebToken, as name: String?, event: inout AuditEvent) async throws(STSError) -> AcceptedIdentity
     {
         try token.checkValidity(at: self.keys.environment.time.calendarTime)
@@ -98,7 +98,7 @@ extension SecurityTokenService {
         }
     }
 
-    /// Fetches the keys of an issuer now, and returns their number.
+    /// Fetches the keys of an issuer now, and returns how many there are.
     package func check(_ issuer: IssuerRecord) async throws(STSError) -> Int {
         let count = try await self.issuers.discover(issuer).keys.count
         guard count > 0 else { throw .issuer("it has no key for signatures") }
@@ -107,7 +107,7 @@ extension SecurityTokenService {
 }
 
 extension RoleRecord {
-    /// The duration of a session for which a client has requested `seconds`.
+    /// The duration of a session, in seconds: the requested `seconds`, shortened to what the role allows.
     func shortened(_ seconds: Int64) -> Int64 {
         min(seconds, max(1, Int64(self.sessionSecondsMax)))
     }

@@ -3,14 +3,15 @@ import S3Protocol
 
 /// The public keys of an issuer: a JSON Web Key Set (JWKS, RFC 7517).
 struct WebKeySet: Sendable {
-    /// The keys that are tried for one token, which may name none.
+    /// The most keys that are tried for one token; a token need not say which key has signed it.
     private static let attemptsMax = 4
 
     private let keys: [(id: String?, algorithm: String?, key: PublicKey)]
 
-    /// Skips keys of unknown kinds, and those for encryption; nil if the document is no key set.
+    /// Parses a key set, and skips keys of unknown kinds and keys for encryption; nil if the document is no key set.
     ///
-    /// The set is empty once the issuer has withdrawn its last key. Go writes `null` for that list.
+    /// The set is empty if the issuer has withdrawn its last key. Issuers written in Go send `null` for that empty
+    /// list.
     init?(_ document: JSONValue) {
         guard case .list(let entries)? = document["keys"].map({ $0 == .null ? .list([]) : $0 }) else { return nil }
         self.keys = entries.compactMap { entry in

@@ -26,7 +26,7 @@ struct WebToken: Sendable, CustomReflectable {
         guard text.utf8.count <= Self.bytesMax else {
             throw .token("has more than \(Self.bytesMax) bytes")
         }
-        // Clients send the line break at the end of a token's file.
+        // A line break at the end is ignored, because clients send the whole content of a token file.
         var bytes = Array(text.utf8)
         while let last = bytes.last, last <= 0x20 { bytes.removeLast() }
         let texts = bytes.split(separator: UInt8(ascii: "."), maxSplits: 2, omittingEmptySubsequences: false)
@@ -41,7 +41,7 @@ struct WebToken: Sendable, CustomReflectable {
         }
         guard let issuer = claims["iss"]?.text, let subject = claims["sub"]?.text,
             (1...WebIdentity.subjectBytesMax).contains(subject.utf8.count),
-            // STS has to show the subject as it is, so that policies can name it.
+            // A subject has only characters that STS can return unchanged, so that policies can name the subject.
             subject.unicodeScalars.allSatisfy({
                 $0.value >= 0x20 && $0.value != 0xFFFE && $0.value != 0xFFFF
             })
@@ -64,7 +64,7 @@ struct WebToken: Sendable, CustomReflectable {
         else { throw .token("is not valid yet") }
     }
 
-    /// The values of a claim, which is one scalar or a list; `a/b` names the member `b` of `a`.
+    /// The values of a claim, which is a scalar or a list; the name `a/b` selects the member `b` of the object `a`.
     func values(of claim: String) -> [String] {
         let value = self.claims[claim] ?? claim.split(separator: "/").reduce(self.claims) { $0?[String($1)] }
         return value?.scalars ?? []

@@ -23,7 +23,7 @@ package struct STSError: Error, Hashable, Sendable {
         Self(code: "InvalidIdentityToken", message: "The token \(problem).")
     }
 
-    /// The issuer does not answer, or not as it should; the SDKs of AWS retry this.
+    /// The error for an issuer that does not answer, or answers wrongly; the SDKs of AWS retry after this error.
     static func issuer(_ problem: String) -> Self {
         Self(code: "IDPCommunicationError", message: "The issuer cannot be used: \(problem).", status: 503)
     }

@@ -14,7 +14,7 @@ struct STSRequest: Sendable {
         case getCallerIdentity = "GetCallerIdentity"
     }
 
-    /// The longest form, in bytes.
+    /// The longest form in the body of a request, in bytes.
     static let bytesMax = 32 << 10
 
     let action: Action
@@ -40,7 +40,8 @@ struct STSRequest: Sendable {
             guard self.values.updateValue(item.value, forKey: ExactText(item.name)) == nil else {
                 throw .invalid("A parameter occurs twice.")
             }
-            // A session would get more rights than its client expects if these were ignored.
+            // Managed session policies are refused: ignoring them would give the session more permissions than its
+            // client expects.
             guard !item.name.utf8.starts(with: "PolicyArns.".utf8) else {
                 throw .invalid("PolicyArns is not implemented: pass the document as Policy.")
             }
@@ -54,19 +55,19 @@ struct STSRequest: Sendable {
 
     subscript(name: String) -> String? { self.values[ExactText(name)] }
 
-    /// The last segment of `RoleArn`; partition, account and path may be any.
+    /// The name of the role, which is the last segment of `RoleArn`; partition, account and path are ignored.
     var role: String? {
         self["RoleArn"]?.utf8.split(separator: UInt8(ascii: "/")).last.map {
             String(decoding: $0.prefix(2 * Limit.userNameBytes), as: UTF8.self)
         }
     }
 
-    /// The name that the client gives its session; only the answer and the audit log have it.
+    /// The name that the client gives its session; it appears only in the response and in the audit log.
     var sessionName: String {
         XMLWriter.printable(String(decoding: (self["RoleSessionName"] ?? "session").utf8.prefix(64), as: UTF8.self))
     }
 
-    /// The duration that the client asks for; an hour by default.
+    /// The requested duration of the session, in seconds; one hour by default.
     func seconds() throws(STSError) -> Int64 {
         guard let seconds = Int64(self["DurationSeconds"] ?? "3600"), seconds > 0 else {
             throw .invalid("DurationSeconds must be a positive number.")
@@ -74,7 +75,7 @@ struct STSRequest: Sendable {
         return seconds
     }
 
-    /// The checked session policy, without whitespace.
+    /// The validated session policy, without whitespace; nil if the request has none.
     func policy() throws(STSError) -> String? {
         guard let text = self["Policy"] else { return nil }
         do throws(S3Error) { try StoredPolicy(text).check() } catch { throw STSError(error) }

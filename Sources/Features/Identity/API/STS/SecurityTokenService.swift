@@ -10,7 +10,9 @@ import StoreModel
 
 // swift-format-ignore
 extension SecurityTokenService {
-    /// The operation of every action of STS; its handler authenticates the request, whose signature covers the form.
+    /// The S3 operation that receives all requests to STS.
+    ///
+    /// Its handler authenticates the request itself, because the signature covers the form.
     var operation: S3Operation {
         S3Operation(
             "STS", route: .service(.POST), selector: .otherAPI { STSRequest.isMeant(by: $0, target: $1, headers: $2) },
@@ -36,7 +38,7 @@ package final class SecurityTokenService: Sendable {
         self.issuers = IssuerCache(transport: transport, environment: keys.environment)
     }
 
-    /// Fetches the keys of issuers again before they are too old, also while no token arrives.
+    /// A worker that fetches the keys of issuers again before they expire, even while no token arrives.
     package var worker: any Worker {
         PeriodicWorker("renew-issuer-keys", every: IssuerCache.pause) {
             await self.issuers.renew {
@@ -119,7 +121,8 @@ package final class SecurityTokenService: Sendable {
         return key.write
     }
 
-    /// Issues a key with the rights of its parent, narrowed by the role if that exists.
+    /// Issues a temporary key with the permissions of the key that has signed; if the named role exists, its policies
+    /// narrow them.
     private func assumeRole(
         _ call: STSRequest,
         as signer: (accessKey: String, credential: Credential)
@@ -127,7 +130,8 @@ package final class SecurityTokenService: Sendable {
         var parent = SessionClaims.Parent.key(signer.accessKey)
         var credential = signer.credential
         var seconds = try call.seconds()
-        // Clients that were written for MinIO send the name of a role that does not exist.
+        // An unknown role is ignored, because clients that were written for MinIO send the name of a role that does not
+        // exist.
         if let name = call.role, case let index = try await self.latestIndex(),
             let role = index.record.identities.roles[name]
         {
@@ -141,7 +145,8 @@ package final class SecurityTokenService: Sendable {
         return self.keys.issue(to: parent, as: credential, seconds: seconds, policy: try call.policy())
     }
 
-    /// The identities by a new read: a role that the cache lacks would not narrow the session.
+    /// Reads the identities from the cluster, bypassing the cache: a new role that the cache lacks would fail to narrow
+    /// the session.
     private func latestIndex() async throws(STSError) -> IdentityIndex {
         do throws(ClusterError) { return try await self.keys.latestIndex() } catch {
             throw STSError(error)

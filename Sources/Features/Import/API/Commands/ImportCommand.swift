@@ -16,7 +16,7 @@ struct ImportCommand: AsyncParsableCommand {
     struct Finish: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "finish",
-            abstract: "Copy the last changes, and end a move; no run follows.",
+            abstract: "Copy the last changes, and end an import; no run follows.",
             discussion: "Stop the writers of the other store first. It refuses while keys fail.",
             example: "import finish photos"
         )
@@ -24,9 +24,10 @@ struct ImportCommand: AsyncParsableCommand {
         @Argument(help: "The bucket here, or REMOTE/BUCKET; with --all the remote.", transform: BucketArgument.name)
         var bucket: String
 
-        @Flag(help: "All open moves from the remote, one after the other.") var all = false
+        @Flag(help: "All open imports from the remote, one after the other.") var all = false
 
-        @Flag(help: "Finish a move from MinIO without --keys: no key is also a folder's name.") var trustLists = false
+        @Flag(help: "Finish an import from MinIO without --keys: no key is also a folder's name.") var trustLists =
+            false
 
         @Flag(help: "Finish although keys fail; they stay missing or old.") var acceptLoss = false
 
@@ -58,8 +59,8 @@ struct ImportCommand: AsyncParsableCommand {
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "status",
-            abstract: "List all moves, or show the progress or the report of one.",
-            discussion: "Exit code 3 if the last run of an open move has failed, or keys of it have.",
+            abstract: "List all imports, or show the progress or the report of one.",
+            discussion: "Exit code 3 if the last run of an open import has failed, or keys of it have.",
             example: "import status photos --watch"
         )
 
@@ -76,7 +77,7 @@ struct ImportCommand: AsyncParsableCommand {
                 let rows = moves.map {
                     [$0.bucket, $0.source, $0.stateText, $0.run?.summary ?? "-"]
                 }
-                try self.port.print(moves, [["bucket", "source", "move", "last run"]] + rows, empty: "no moves")
+                try self.port.print(moves, [["bucket", "source", "move", "last run"]] + rows, empty: "no imports")
                 return try ExitCode.degraded(if: moves.contains { $0.failure != nil })
             }
             let move = try await self.port.call(ImportFeature.importStatus, of: self.port.bucket(movingAs: name))
@@ -92,7 +93,7 @@ struct ImportCommand: AsyncParsableCommand {
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "cancel",
-            abstract: "Stop the run of a move; what has arrived stays, and another run goes on.",
+            abstract: "Stop the run of an import; what has arrived stays, and another run goes on.",
             example: "import cancel photos"
         )
 
@@ -113,7 +114,7 @@ struct ImportCommand: AsyncParsableCommand {
     struct Abandon: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "abandon",
-            abstract: "End a move without asking its source; the bucket keeps what has arrived.",
+            abstract: "End an import without asking its source; the bucket keeps what has arrived.",
             example: "import abandon photos --yes"
         )
 

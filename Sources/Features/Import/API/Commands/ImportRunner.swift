@@ -6,7 +6,7 @@ import RemotesAPI
 import S3Protocol
 import StoreModel
 
-/// The options of all runs of a move; it starts the runs, and watches them.
+/// The options that all commands for imports share, and the code that starts their runs and shows the progress.
 struct ImportRunner: ParsableArguments {
     @Option(help: "File with keys that the source's lists may omit: one a line, or ended by NUL.") var keys: String?
 
@@ -16,7 +16,7 @@ struct ImportRunner: ParsableArguments {
 
     @OptionGroup var port: AdminOption
 
-    /// Checks the options, before anything is changed.
+    /// Validates the options and builds the request for a run, before anything is changed.
     func request(_ mode: RunRequest.Mode, isForAll: Bool) throws(Failure) -> RunRequest {
         guard !isForAll || self.keys == nil && !self.noWait else {
             throw Failure("--keys and --no-wait need a single bucket", .usage)
@@ -32,7 +32,7 @@ struct ImportRunner: ParsableArguments {
         return request
     }
 
-    /// Runs one bucket after the other; one that fails does not hold up the others.
+    /// Imports one bucket after the other; if a bucket fails, the others are still imported.
     func run(_ runs: [(bucket: String, request: RunRequest)]) async throws {
         var failed: [String] = []
         for (bucket, request) in runs {
@@ -55,7 +55,7 @@ struct ImportRunner: ParsableArguments {
         }
     }
 
-    /// Sends the keys of a file of any length, in batches.
+    /// Sends the keys in a file to the node, in batches, so that the file may have any length.
     private func sendKeys(in path: String, of bucket: String) async throws {
         let line = ProgressLine()
         defer { line.clear() }
@@ -67,12 +67,15 @@ struct ImportRunner: ParsableArguments {
             }
             line.show("naming keys: \(file.count)")
         }
-        // A walk of the wrong folder finds nothing, and must not count as a complete list.
+        // An empty file is refused: it may come from listing the wrong folder, and must not count as a complete list of
+        // keys.
         guard file.count > 0 else { throw Failure("\(path) has no keys", .usage) }
     }
 }
 
-/// Reads keys that end with a line feed, or with NUL if the beginning of the file has one.
+/// Reads a file of keys.
+///
+/// Each key ends with a line feed, or with a NUL byte if the beginning of the file contains NUL.
 private struct KeyListFile {
     private let path: String
     private let file: PlainFile
@@ -87,7 +90,7 @@ private struct KeyListFile {
         }
     }
 
-    /// No keys stand for the end of the file.
+    /// Returns the next keys, at most `limit`; the list is empty at the end of the file.
     mutating func next(upTo limit: Int) throws -> [ObjectKey] {
         var keys: [ObjectKey] = []
         while keys.count < limit {
@@ -116,7 +119,7 @@ extension AdminOption {
         try await self.call(ImportFeature.imports).imports.filter { $0.source.hasPrefix(remote + "/") }
     }
 
-    /// The bucket here that `BUCKET` or `REMOTE/BUCKET` stands for.
+    /// Resolves an argument `BUCKET` or `REMOTE/BUCKET` to the name of the bucket in this cluster.
     func bucket(movingAs name: String) async throws -> String {
         guard name.contains("/") else { return name }
         let moves = try await self.call(ImportFeature.imports).imports.filter { $0.source == name }
@@ -126,7 +129,8 @@ extension AdminOption {
         return moves[0].bucket
     }
 
-    /// The same, or the buckets of all moves from a remote that are not finished.
+    /// Resolves an argument to one bucket or, with `isRemote`, to the buckets of all unfinished imports from that
+    /// remote.
     func buckets(movingAs name: String, isRemote: Bool) async throws -> [String] {
         guard isRemote else { return [try await self.bucket(movingAs: name)] }
         let moves = try await self.moves(from: name)
@@ -137,7 +141,7 @@ extension AdminOption {
         return moves.filter { $0.state != "finished" }.map(\.bucket)
     }
 
-    /// Shows the progress of the move's run until that ends.
+    /// Shows the progress of an import's run, and returns the report when the run has ended.
     func awaitEnd(of started: ImportReport) async throws -> ImportReport {
         let line = ProgressLine()
         defer { line.clear() }

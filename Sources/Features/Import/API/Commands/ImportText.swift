@@ -1,7 +1,7 @@
 import CommandSupport
 import IdentityAPI
 
-// The text of plans and reports.
+// Formats the plans and reports of imports for the terminal.
 
 extension ImportPlan {
     var lines: [String] {
@@ -58,7 +58,7 @@ extension ImportReport {
 }
 
 extension RunReport {
-    /// The progress or the result, in one line.
+    /// The progress or the result of a run, in one line.
     var summary: String {
         switch self.state {
         case "counting": return "counting: \(self.totalKeys) keys"
@@ -95,12 +95,12 @@ extension KeyProblem {
     fileprivate var line: String { "\(self.key): \(self.code): \(self.message)" }
 }
 
-/// `3 unchanged` for each count that is not 0.
+/// Formats each count that is not 0, for example as `3 unchanged`.
 private func counted(_ counts: KeyValuePairs<String, UInt64>) -> [String] {
     counts.filter { $0.value > 0 }.map { "\($0.value) \($0.key)" }
 }
 
-/// An indented line for each text, behind its label.
+/// Formats each text as an indented line that begins with its label.
 private func labelled(_ texts: KeyValuePairs<String, [String]>) -> [String] {
     texts.flatMap { label, lines in
         lines.map {

@@ -5,7 +5,7 @@ import RemotesAPI
 struct RunImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
-        abstract: "Show the plan of a move, and copy what differs. The word run may be left out.",
+        abstract: "Show the plan of an import, and copy what differs. The word run may be left out.",
         discussion: "The job of a bucket goes on if this command ends.",
         example: "import run old/photos --dry-run\nimport run old --all --users --yes"
     )
@@ -27,7 +27,7 @@ struct RunImport: AsyncParsableCommand {
 
     @Flag(help: "Inspect all objects for the plan, instead of the first 1,000.") var inspect = false
 
-    @Flag(help: "Only compare a move that has begun with its source.") var check = false
+    @Flag(help: "Only compare an import that has begun with its source.") var check = false
 
     @Flag(help: "Only show the plan.") var dryRun = false
 
@@ -76,7 +76,8 @@ struct RunImport: AsyncParsableCommand {
             if self.dryRun { return }
             throw Failure("nothing was changed (add --yes to confirm)", .usage)
         }
-        // All buckets begin at once, so that `import status` shows those that have yet to move.
+        // All imports are begun before the first run starts, so that `import status` also lists the buckets that still
+        // wait.
         for (target, move) in requests.sorted(by: { $0.key < $1.key }) {
             try await self.port.send(move, to: ImportFeature.beginImport, of: target)
             if self.live, !self.port.json {
@@ -86,7 +87,8 @@ struct RunImport: AsyncParsableCommand {
         try await self.runner.run(runs)
     }
 
-    /// The buckets of the command; each goes to the bucket into which it moves already, if any.
+    /// Pairs each source bucket of the command with its target; a source that is already being imported keeps its
+    /// target.
     private func moves(of bucket: String) async throws -> [(source: String, target: String)] {
         if let target = self.target { return [(bucket, target)] }
         let begun = try await self.port.call(ImportFeature.imports).imports
@@ -102,7 +104,7 @@ struct RunImport: AsyncParsableCommand {
         }
     }
 
-    /// Requests all pages of a plan, and shows their sum.
+    /// Requests all pages of an import's plan, and prints their totals.
     private func plan(_ request: ImportRequest, into bucket: String) async throws -> ImportPlan {
         let line = ProgressLine()
         defer { line.clear() }
@@ -119,7 +121,7 @@ struct RunImport: AsyncParsableCommand {
             )
         }
         line.clear()
-        // The JSON of a command has one object for each bucket.
+        // With `--json` the plan is printed only if no run follows, so that the output has one object for each bucket.
         if !self.starts || !self.port.json { try self.port.print(plan, plan.lines) }
         return plan
     }

@@ -5,9 +5,9 @@ import NIOCore
 import S3Client
 import S3Protocol
 
-/// Sends the requests on jobs to the S3 port.
+/// Sends the requests that start, watch and cancel jobs to the S3 port.
 package struct JobClient {
-    /// How long a watched job may be out of reach.
+    /// How long the command that watches a job keeps retrying while the endpoint is unreachable.
     private static let outageMax = Duration.seconds(60)
     private static let subresource = "triolet-job"
 
@@ -17,9 +17,9 @@ package struct JobClient {
 
     private var s3: S3Client { self.session.client }
 
-    /// Starts a job on a bucket; `elements` are those of the document `Job`.
+    /// Starts a job on a bucket; `elements` are the children of the XML element `Job`.
     ///
-    /// An error names the `subject`.
+    /// The message of an error names the `subject`.
     package func start(
         in bucket: String,
         elements: [(name: String, text: String)],
@@ -36,12 +36,12 @@ package struct JobClient {
         return try Self.job(try await self.s3.document(for: request, about: subject, doubt: doubt))
     }
 
-    /// Waits a few seconds at most until a job has counted its first keys, or knows it has none.
+    /// Waits a few seconds at most until a job has counted its first keys, or has found that it has no key.
     package func counted(_ started: JobStatus) async throws -> JobStatus {
         var job = started
         for _ in 0..<100 where job.total.keys == 0 && !job.hasEnded {
             try await Task.sleep(for: .milliseconds(20))
-            // The job runs, so its id must be printed whatever happens to this request.
+            // An error of this request is ignored: the job is running, so the command must still print its id.
             guard let node = try? await self.send(S3Request("GET", ""), job: job.id) else { break }
             job = try Self.job(node)
         }
@@ -54,7 +54,7 @@ package struct JobClient {
         return try list.children.map(Self.job)
     }
 
-    /// The id of the one job that begins with `prefix`.
+    /// Finds the one job whose id begins with `prefix`, and returns its full id.
     func id(beginningWith prefix: String) async throws -> String {
         let ids = try await self.jobs().map(\.id).filter { !prefix.isEmpty && $0.hasPrefix(prefix) }
         guard ids.count == 1 else {

@@ -12,7 +12,7 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
         )
     }
 
-    /// Where `list` and `watch` get their subject.
+    /// The options by which `list` and `watch` choose between jobs and single copies.
     struct Subject: ParsableArguments {
         @OptionGroup var s3: S3Options
 
@@ -89,9 +89,10 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
     }
 }
 
-/// The options with which `triolet job --copies` reaches single copies, which belong to the store and are no jobs.
+/// The options with which `triolet job --copies` shows single copies in progress; those copies belong to the store, and
+/// are no jobs.
 package protocol SingleCopyOptions: ParsableArguments, AdminOptions {
     func listCopies() async throws
-    /// `id` is a prefix of the copy's id.
+    /// Shows the progress of a single copy until it ends; `id` is a prefix of the copy's id.
     func watchCopy(_ id: String) async throws
 }

@@ -12,7 +12,7 @@ package struct JobStatus: Encodable {
             self.bytes = bytes
         }
 
-        /// "1000 keys (4 MiB)".
+        /// The count as text, for example "1000 keys (4 MiB)".
         package var description: String {
             "\(self.keys) \(self.keys == 1 ? "key" : "keys") (\(ByteSize.text(bytes: self.bytes)))"
         }
@@ -25,7 +25,7 @@ package struct JobStatus: Encodable {
     }
 
     struct Problem: Encodable {
-        /// Nil if the problem has ended the whole job.
+        /// The key at which the problem has occurred; nil if the problem has ended the whole job.
         let key: String?
         let code: String
         let message: String
@@ -38,9 +38,9 @@ package struct JobStatus: Encodable {
     }
 
     package let id: String
-    /// counting, running, cancelling, done, cancelled or failed.
+    /// The state of the job: counting, running, cancelling, done, cancelled or failed.
     let state: String
-    /// copy, move, delete, rollback, fork or import.
+    /// What the job does: copy, move, delete, rollback, fork or import.
     let operation: String
     let user: String
     package let source: String
@@ -57,7 +57,7 @@ package struct JobStatus: Encodable {
     let problems: [Problem]
     package let warnings: [String]
 
-    /// Reads the element `Job`; nil if it is another one.
+    /// Parses the XML element `Job`; nil for any other element.
     init?(_ node: XMLNode) {
         func number(_ name: String) -> UInt64 { node[name].flatMap { UInt64($0) } ?? 0 }
         func count(_ name: String) -> Count {
@@ -92,7 +92,7 @@ package struct JobStatus: Encodable {
 
     var hasEnded: Bool { ["done", "cancelled", "failed"].contains(self.state) }
 
-    /// Keys that are still at their source although the job should have removed or copied them.
+    /// The number of keys that the job should have copied or removed, but has left at their source.
     private var leftKeys: UInt64 {
         self.failed.keys &+ (self.operation == "move" ? self.skipped.keys : 0)
     }
@@ -100,7 +100,7 @@ package struct JobStatus: Encodable {
     /// Whether the job has done all that it was asked for.
     package var isSuccess: Bool { self.state == "done" && self.leftKeys == 0 }
 
-    /// "[#####---------------] 25 %, 250 of 1000 keys, 1 MiB of 4 MiB, 500 keys/s, 2 s left".
+    /// The progress line, for example "[#####-----] 50 %, 500 of 1000 keys, 2 MiB of 4 MiB, 500 keys/s, 1 s left".
     var progress: String {
         guard self.state != "counting" else { return "counting: \(self.total)" }
         let counts = [self.done, self.skipped, self.failed]
@@ -112,7 +112,7 @@ package struct JobStatus: Encodable {
             + (self.secondsLeft.map { ", \($0) s left" } ?? "")
     }
 
-    /// "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
+    /// The result line, for example "copied 1000 keys (4 MiB) in 1.2 s, 3 skipped".
     var result: String {
         guard !self.isDryRun else { return "would \(self.operation) \(self.total)" }
         let verbs = ["copy": "copied", "fork": "copied", "rollback": "restored", "import": "imported"]

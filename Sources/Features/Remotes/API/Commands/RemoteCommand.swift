@@ -41,7 +41,7 @@ struct RemoteCommand: NounCommand {
 
         @Option(help: "Default: us-east-1, or the one that the store demands.") var region: String?
 
-        @Option(help: "PEM file with the authorities to trust. Default: those of the system.") var caFile: String?
+        @Option(help: "PEM file with the CA certificates to trust. Default: those of the system.") var caFile: String?
 
         @OptionGroup var port: AdminOption
 
@@ -49,7 +49,7 @@ struct RemoteCommand: NounCommand {
             var remote = RemoteDocument(name: self.name, url: self.url, accessKey: self.accessKey)
             remote.secretKey = try ArgumentFile.secret(self.secretFile)
             remote.region = self.region
-            remote.authorities = try self.caFile.map(ArgumentFile.text)
+            remote.caCertificates = try self.caFile.map(ArgumentFile.text)
             let added = try await self.port.send(remote, to: RemotesFeature.addRemote).response
             try self.port.print(added, ["remote \(added.name): \(added.url) accepts the key"])
         }

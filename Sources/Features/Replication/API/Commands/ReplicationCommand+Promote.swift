@@ -33,7 +33,7 @@ extension ReplicationCommand {
             request.current = self.current
             request.undo = !self.noUndo
             let plan = try await port.send(request, to: ReplicationFeature.planPromotion, of: bucket).response
-            // The JSON of a command is one object.
+            // With `--json` the plan is printed only if no promotion follows, so that the output is one object.
             if !self.yes || !port.json {
                 try port.print(plan, plan.lines + (port.json ? [] : try await self.changes(to: plan.point)))
             }
@@ -59,7 +59,7 @@ extension ReplicationCommand {
             if !port.json { Terminal.print(done) }
         }
 
-        /// The table of the keys that have changed since a point.
+        /// Formats a table of the keys that have changed since a recovery point.
         private func changes(to point: String?) async throws -> [String] {
             guard let point else { return [] }
             do {

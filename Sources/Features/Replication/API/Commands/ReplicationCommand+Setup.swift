@@ -23,7 +23,7 @@ extension ReplicationCommand {
 
         @Flag(help: "Only allow the target: the bucket's owner starts with PutBucketReplication.") var delegate = false
 
-        @Option(help: "The pause between two comparisons with the target. Default: 1d.") var compareEvery: String?
+        @Option(help: "The pause between two resyncs of the target. Default: 1d.") var resyncEvery: String?
 
         @Option(help: "Send at most this much content a second, such as 50MB; 0 ends the limit.") var bandwidth: String?
 
@@ -35,7 +35,7 @@ extension ReplicationCommand {
 
         @Option(help: "The pause between two recovery points. Default: 1m.") var pointsEvery: String?
 
-        @Flag(help: "Confirm that locks, or replicas from another site, are not sent.") var yes = false
+        @Flag(help: "Confirm that locks, or remote copies from another site, are not sent.") var yes = false
 
         @OptionGroup var port: AdminOption
 
@@ -59,7 +59,7 @@ extension ReplicationCommand {
                 }
                 return Int(pause.components.seconds)
             }
-            request.comparisonSeconds = try self.compareEvery.map(seconds)
+            request.resyncSeconds = try self.resyncEvery.map(seconds)
             request.points = self.points
             request.pointSeconds = try self.pointsEvery.map(seconds)
             let started = try await self.port.send(
@@ -101,11 +101,11 @@ extension ReplicationCommand {
 
         @OptionGroup var selection: Selection
 
-        @Option(help: "The user that writes the replicas; buckets with one user share its key.") var user: String?
+        @Option(help: "The user that writes the remote copies; buckets with one user share its key.") var user: String?
 
         @Flag(help: "Enable versioning, so that the bucket survives overwrites and deletions.") var versions = false
 
-        @Flag(help: "Enable object lock and versioning, so that replicas keep their locks.") var objectLock = false
+        @Flag(help: "Enable object lock and versioning, so that remote copies keep their locks.") var objectLock = false
 
         @Option(help: "Keep this many of the newest recovery points. Default: 10.") var keepLast: Int?
 
@@ -153,7 +153,7 @@ extension ReplicationCommand {
     struct Revoke: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "revoke",
-            abstract: "At the target: take no more replicas. All stay; to fail over, use promote.",
+            abstract: "At the target: take no more remote copies. All stay; to fail over, use promote.",
             example: "replication revoke photos"
         )
 
@@ -164,7 +164,7 @@ extension ReplicationCommand {
             _ = try await self.selection.port.call(ReplicationFeature.revokeReplication, of: bucket)
             try self.selection.port.print(
                 ["revoked": bucket],
-                ["\(bucket) takes no replicas; all nodes refuse them within 5 s"]
+                ["\(bucket) takes no remote copies; all nodes refuse them within 5 s"]
             )
         }
     }
@@ -174,7 +174,7 @@ extension TargetReport {
     var line: String {
         let kept = self.objectLock ? "object lock" : self.versions ? "versions" : "no versions"
         let user = self.user.isEmpty ? "a user without keys" : self.user
-        let line = "\(self.bucket) takes replicas from \(user), and has \(kept)"
+        let line = "\(self.bucket) takes remote copies from \(user), and has \(kept)"
         guard let report = self.points else { return line }
         return self.user.isEmpty ? report.line : "\(line); \(report.points.summary)"
     }
@@ -183,7 +183,7 @@ extension TargetReport {
 extension PointTargetReport {
     var line: String {
         switch self.state {
-        case .following: "\(self.bucket) is a replica; \(self.points.summary)"
+        case .following: "\(self.bucket) is a remote copy; \(self.points.summary)"
         case .promoting:
             "\(self.bucket) is being promoted, and refuses writes until that is complete"
         case .settling: "\(self.bucket) was promoted, and keeps its point until all nodes are up"

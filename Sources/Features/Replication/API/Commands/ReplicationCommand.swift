@@ -6,7 +6,7 @@ import FoundationEssentials
 struct ReplicationCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replication",
-        abstract: "Send buckets to another S3 store, or take replicas; show the lag.",
+        abstract: "Send buckets to another S3 store, or take remote copies; show the lag.",
         verbs: [
             Status.self, Store.self, Failed.self, Skip.self, Release.self, Resync.self, Pause.self, Resume.self,
             Delete.self, Accept.self, Revoke.self, Promote.self,
@@ -67,14 +67,15 @@ struct ReplicationCommand: AsyncParsableCommand {
             }
         }
 
-        /// Nil unless the bucket is a target, and has no target of its own.
+        /// The report of a bucket that only receives remote copies; nil if the bucket is no target, or sends to a
+        /// target itself.
         private func onlyTarget(_ bucket: String) async throws -> TargetReport? {
             let list = try await self.port.call(ReplicationFeature.replications)
             guard !list.replications.contains(where: { $0.bucket == bucket }) else { return nil }
             return list.targets.first { $0.bucket == bucket }
         }
 
-        /// Polls until the target has everything, or until only an operator can change that.
+        /// Polls until the target has every change, or until the replication cannot go on without an operator.
         private func lastReport(of bucket: String) async throws -> ReplicationReport {
             let progress = ProgressLine()
             defer { progress.clear() }
@@ -176,14 +177,14 @@ struct ReplicationCommand: AsyncParsableCommand {
     struct Resync: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "resync",
-            abstract: "Start a comparison that sends what is missing or stale at the target.",
+            abstract: "Start a resync that sends what is missing or stale at the target.",
             example: "replication resync photos",
             aliases: ["compare"]
         )
 
         @OptionGroup var selection: Selection
 
-        func run() async throws { try await self.selection.call(ReplicationFeature.compareReplication) }
+        func run() async throws { try await self.selection.call(ReplicationFeature.resyncReplication) }
     }
 
     struct Pause: AsyncParsableCommand {
@@ -257,7 +258,7 @@ extension AdminOption {
 }
 
 extension ReplicationReport {
-    /// Such as "3 s ago"; `time` is in seconds since 1970.
+    /// Formats a time as its age, such as "3 s ago"; `time` is in seconds since 1970.
     static func age(_ time: UInt64?) -> String {
         guard let time else { return "not yet" }
         let seconds = max(0, Int(Date().timeIntervalSince1970) - Int(clamping: time))
@@ -271,7 +272,7 @@ extension ReplicationReport {
 
     fileprivate var hasFailed: Bool { self.failed + self.held > 0 || self.error != nil }
 
-    /// Whether waiting cannot change the result.
+    /// Whether the report is final, so that `--wait` has nothing more to wait for.
     fileprivate var isFinal: Bool {
         self.verified || [.paused, .unused, .promoted].contains(self.state)
             || self.state == .active && self.failed + self.held > 0 && (self.waiting == self.held || self.points != nil)
@@ -290,9 +291,9 @@ extension ReplicationReport {
                 $0 == self.error ? nil : "no new recovery point: " + $0
             },
             self.points?.differed.map { _ in "the target has differed, so older points may be wrong" },
-            self.omitsReplicas ? "replicas from another site are not sent on" : nil,
+            self.omitsReplicas ? "remote copies from another site are not sent on" : nil,
             self.obstacle.map { $0 + cure },
-            self.doubted.map { _ in "the target may have lost objects, so a comparison is due" },
+            self.doubted.map { _ in "the target may have lost objects, so a resync is due" },
             self.skipped > 0 ? "keys with versions that were given up: \(self.skipped)" : nil,
         ].compactMap(\.self)
     }

@@ -8,9 +8,9 @@ import Runtime
 import StoreModel
 
 extension BucketRegistry {
-    /// Applies a ``BucketEdit``; waits and repeats it if a snapshot has paused the bucket.
+    /// Applies a ``BucketEdit``; if a snapshot has paused the bucket, it waits and tries again.
     ///
-    /// - Returns: the record afterwards, and whether the function has accepted it.
+    /// - Returns: the record after the edit, and whether the edit has accepted the record.
     @discardableResult
     func edit(
         _ bucket: BucketReference,
@@ -18,7 +18,7 @@ extension BucketRegistry {
     ) async throws(ClusterError) -> (record: BucketRecord, isApplied: Bool) {
         for _ in 0..<Self.attemptsMax {
             let active = try await self.metadata.writableBucket(bucket)
-            try await bucket.confirmRights()
+            try await bucket.confirmPermissions()
             let began = self.metadata.environment.time.now
             let change = BucketEdit(of: active.id, edit)
             switch try await self.metadata.writer.change(.bucket(bucket.name), change).outcome {
@@ -32,7 +32,7 @@ extension BucketRegistry {
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
-    /// Throws `snapshotUnavailable` unless all nodes answer, as a snapshot or a seal needs it.
+    /// Throws `snapshotUnavailable` unless all nodes answer, which a snapshot and a seal require.
     func checkAllNodesAnswer(for bucket: BucketRecord, name: BucketName) async throws(ClusterError) {
         let barrier = try SnapshotBarrier(of: bucket, name: name, registry: self)
         _ = try await barrier.digests(of: nil, on: barrier.layout.members)

@@ -26,7 +26,8 @@ struct PromotionWorker: Worker {
         var failure: WorkFailure?
         var unsettled: [BucketName] = []
         for try await (name, bucket) in self.metadata.local.buckets() {
-            // Settling needs all nodes, so the first replica of the record can do it alone.
+            // The last step of a promotion needs all nodes anyway, so only the first replica of the bucket's record
+            // attempts it.
             if bucket.needsSettling, self.metadata.turn(of: .bucket(name)) == 0 { unsettled.append(name) }
             guard bucket.settings.pointTarget?.state == .promoting else { continue }
             do throws(ClusterError) {
@@ -41,7 +42,9 @@ struct PromotionWorker: Worker {
         return .after(self.interval)
     }
 
-    /// Settles one bucket in a step, since each may take seconds; a random choice lets no bucket block the others.
+    /// Finishes the promotion of one bucket in each step, since each may take seconds.
+    ///
+    /// The choice is random, so that no bucket blocks the others.
     private func settle(oneOf names: [BucketName]) async throws(ClusterError) {
         guard !names.isEmpty else { return }
         let name = names[Int(self.metadata.environment.random.next() % UInt64(names.count))]
@@ -57,7 +60,7 @@ struct PromotionWorker: Worker {
 extension Replicator {
     /// The worker that completes promotions; `interval` is the pause between two scans of the buckets.
     ///
-    /// A target needs it although it sends nothing, so it is not among ``workers``.
+    /// The worker is not among ``workers``, because a target needs it even on a node that sends nothing.
     package func promotionWorker(every interval: Duration) -> any Worker {
         PromotionWorker(snapshots: self.snapshots, interval: interval)
     }

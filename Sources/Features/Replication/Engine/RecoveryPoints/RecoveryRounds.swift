@@ -8,41 +8,43 @@ import Snapshots
 import StoreModel
 import Synchronization
 
-/// The source's side of recovery points: it leads a bucket's sender through the phases of a round.
+/// Creates recovery points at the source: it leads a bucket's sender through the phases of a round, which ends with one
+/// point.
 ///
 /// Problem: keys arrive in any order, so the target never shows a state that the source has had. Idea: the source takes
-/// a snapshot, and sends nothing newer until the target equals it. The target then takes a snapshot, too.
+/// a snapshot, and sends nothing newer until the target equals that snapshot. The target then takes a snapshot, too.
 ///
 ///     source   ─ flowing ─┤ snapshot ├─ draining ─┬─ confirming ─┬─ resting ─┬─ flowing ─
 ///     target   ─ even epoch ──────────────────────┴─ odd epoch ──┴─ point ───┴─ even epoch ─
 ///
-/// Invariant: the target begins each epoch before the source records it, and an odd epoch has at most one goal. All
-/// state is in the bucket's record, so any node can go on, and two may at once.
+/// Invariant: the target begins each epoch before the source records it, and an odd epoch has at most one snapshot as
+/// its goal. All state is in the bucket's record, so any node can go on, and two nodes may do so at once.
 ///
 /// Source: docs/protocol/recovery-points.md.
 final class RecoveryRounds: Sendable {
-    /// Failed steps in a row after which a round is given up.
+    /// A round is given up after this many consecutive failed steps.
     private static let failuresMax = 3
-    /// A round is given up after an outage of this many intervals, so that its snapshot goes.
+    /// A round is given up after an outage of this many sender intervals, so that its snapshot can be deleted.
     private static let outageIntervals = 120
-    /// The pause after a round that was given up is at most this many intervals.
+    /// After a round was given up, the next round begins within this many sender intervals.
     private static let retryIntervals = 20
     private static let parallelKeys = 32
 
     private struct State {
         var phase = RoundPhase.closed
         var rounds: RoundState?
-        /// Why there is no newer point.
+        /// Why there is no newer recovery point.
         var obstacle: String?
         /// Whether the target has refused the last step, so that only an operator can help.
         var isRefused = false
-        /// Whether this sender has begun an even epoch, or has tried to.
+        /// Whether this sender has begun a new epoch at the target since it started, or has tried to.
         var hasOwnEpoch = false
         var failures = 0
-        /// The first note that a round has waited for, and since when.
-        var firstNote: (note: PendingReplication, since: MonotonicInstant)?
+        /// The first pending replication that the current round waits for, and since when the round has waited for it.
+        var firstPending: (pending: PendingReplication, since: MonotonicInstant)?
         var notBefore = MonotonicInstant.zero
-        /// The snapshot that this node has begun a round with, and the requests that precede it.
+        /// The snapshot with which this node has begun a round, and the number of requests for a point that were made
+        /// before it.
         var begun: (generation: UInt64, requested: UInt64)?
     }
 
@@ -59,10 +61,11 @@ final class RecoveryRounds: Sendable {
     private var buckets: BucketRegistry { self.link.replicator.operations.buckets }
     private var reference: BucketReference { BucketReference(self.link.name, id: self.link.id) }
 
-    /// As of the last step; a key's sender checks it again.
+    /// The phase of the round at the last step; the sender of each key checks the phase again.
     var phase: RoundPhase { self.state.withLock { $0.phase } }
 
-    /// `error` is the obstacle if it keeps all keys from being sent.
+    /// The state of the rounds, and why there is no newer point; `error` repeats that reason if it keeps all keys from
+    /// being sent.
     var progress: (rounds: RoundState?, obstacle: String?, error: String?) {
         self.state.withLock {
             ($0.rounds, $0.obstacle, $0.isRefused && $0.phase == .closed ? $0.obstacle : nil)
@@ -72,7 +75,7 @@ final class RecoveryRounds: Sendable {
     /// Takes the next step, if there is one.
     ///
     /// - Parameters:
-    ///   - count: The last count of the notes; nil if there is none yet.
+    ///   - count: The last count of the pending replications; nil if there is none yet.
     ///   - isIdle: Whether this node has no key of the bucket in flight.
     /// - Returns: whether the phase may have changed.
     /// - Throws: if the bucket's record cannot be read or changed, or if the sender has stopped.
@@ -117,7 +120,8 @@ final class RecoveryRounds: Sendable {
         var profile = try await self.link.store().profile
         if profile.points?.target?.epoch != rounds.epoch {
             profile = try await self.link.store(after: self.link.time.now).profile
-            // Another sender may have advanced both since the read of the bucket.
+            // The bucket is read again, because another sender may have advanced both the target and the record
+            // meanwhile.
             let again = try await self.link.bucket(isFresh: true)
             guard again.settings.rounds(of: self.rules).epoch == rounds.epoch else { return true }
             guard profile.points?.target?.epoch == rounds.epoch else {
@@ -128,14 +132,15 @@ final class RecoveryRounds: Sendable {
         }
         let phase = bucket.phase(of: self.rules)
         guard phase != .flowing || self.state.withLock({ $0.hasOwnEpoch }) else {
-            // A copy of the disks from before this sender's start is then behind the target. That needs all nodes
-            // there, and changes have to flow without them, too.
+            // A new sender begins a new epoch, so that an older backup of this cluster is recognized as being behind
+            // the target. A failure is ignored, because the step needs all nodes of the target, and changes have to
+            // flow without them.
             try? await self.beginNextEpoch(of: bucket, identity: profile.identity)
             self.state.withLock { $0.hasOwnEpoch = true }
             return true
         }
         self.state.withLock { $0.phase = phase }
-        let progress = bucket.settings.comparison(of: self.rules)
+        let progress = bucket.settings.resync(of: self.rules)
         let isComplete = progress.isComplete && progress.target == profile.identity
         switch phase {
         case .flowing:
@@ -154,7 +159,8 @@ final class RecoveryRounds: Sendable {
             }
             try await self.takePoint(of: bucket, at: snapshot.created, answering: requested ?? 0)
         case .resting where isComplete:
-            // The count may be missing or from before the point, so only a new list ends the rest.
+            // The count may be missing, or older than the last point, so only a new list can show that the bucket has
+            // changed.
             let isDue = self.isDue(rounds)
             guard isDue || count?.unconfirmed != 0 else { return false }
             let now = self.link.wallTime
@@ -172,14 +178,14 @@ final class RecoveryRounds: Sendable {
 
     // MARK: - Epochs
 
-    /// Deals with a target that is in another epoch than the bucket's record says.
+    /// Reconciles the bucket's record with a target that is in another epoch than the record says.
     private func catchUp(with profile: TargetProfile, from bucket: BucketRecord) async throws {
         guard let points = profile.points else {
             throw RemoteError(.sourceInvalid, "the target has no recovery points")
         }
         let rounds = bucket.settings.rounds(of: self.rules)
-        // A sender may have stopped between the target's step and its own. It has then closed an odd epoch before, or
-        // has taken no point after an even one.
+        // The epochs also differ if a sender has stopped after the target began an epoch, and before it recorded that.
+        // Such a sender had closed its odd epoch, or had taken no point after its even one.
         let isInterrupted =
             points.target?.epoch == rounds.epoch.next
             && (rounds.epoch.isOdd ? self.isClosed(bucket) : points.newestTicket != rounds.epoch.next.ticket)
@@ -193,9 +199,9 @@ final class RecoveryRounds: Sendable {
         guard !isAhead else { return try await self.startOver(ifAcceptedBy: points) }
         let now = self.link.wallTime
         let closed = try await self.edit(in: rounds.epoch) { [rules] state, record in
-            var progress = record.settings.comparison(of: rules)
+            var progress = record.settings.resync(of: rules)
             progress.doubt(at: now)
-            record.settings[.comparison] = progress.encoded
+            record.settings[.resync] = progress.encoded
             record.removeRound()
             state.leaveEpoch()
             state.pointTime = nil
@@ -210,7 +216,8 @@ final class RecoveryRounds: Sendable {
         return bucket.phase(of: self.rules) == .closed
     }
 
-    /// This cluster has returned to an earlier state, and the target has not (rule POINT-9).
+    /// Restarts the replication after this cluster was restored to an earlier state than the target's, if the target's
+    /// operator has accepted that (rule POINT-9).
     private func startOver(ifAcceptedBy points: PointProfile) async throws {
         guard points.target?.mayRebind == true else {
             throw RemoteError(.sourceDenied, PointTarget.recoveredMessage(for: self.rules.target.bucket))
@@ -223,7 +230,9 @@ final class RecoveryRounds: Sendable {
         )
     }
 
-    /// The goal of an odd epoch is the bucket's round, if the target has sealed the even one.
+    /// Begins the next epoch at the target, and records it.
+    ///
+    /// An odd epoch gets the round's snapshot as its goal, once the target has sealed the even epoch.
     private func beginNextEpoch(of bucket: BucketRecord, identity: UInt64) async throws {
         let epoch = bucket.settings.rounds(of: self.rules).epoch
         let goal = epoch.isOdd || bucket.round?.isSealed != true ? nil : bucket.round?.generation
@@ -233,7 +242,7 @@ final class RecoveryRounds: Sendable {
         do {
             try await self.perform(self.request(.begin, in: epoch.next, identity: identity))
         } catch let error as RemoteError where error.problem == .sourceUnavailable && !epoch.isOdd && goal == nil {
-            // An epoch without a goal needs no seal, so a node that is down there holds nothing.
+            // An epoch without a goal needs no seal, so the step succeeds even if a node of the target is down.
             let profile = try await self.link.store(after: self.link.time.now).profile
             guard profile.points?.target?.epoch == epoch.next else { throw error }
         }
@@ -251,15 +260,15 @@ final class RecoveryRounds: Sendable {
     private func perform(_ request: RoundRequest) async throws {
         await self.link.metadata.environment.failpoint(.job)
         do { try await self.link.store().perform(request, in: self.rules.target.bucket) } catch {
-            // The next step has to see what the target has become.
+            // The target is probed again after an error, so that the next step sees its current epoch.
             _ = try? await self.link.store(after: self.link.time.now)
             throw error
         }
     }
 
-    /// Changes the bucket's record if it is still in an epoch.
+    /// Changes the bucket's record, but only if it is still in the given epoch.
     ///
-    /// - Returns: the record afterwards.
+    /// - Returns: the record after the change.
     @discardableResult
     private func edit(
         in epoch: Epoch,
@@ -309,13 +318,16 @@ final class RecoveryRounds: Sendable {
         return true
     }
 
-    /// Whether the ordinary steps have sent all that they may in this round.
+    /// Whether the sender has sent all changes from before the round's snapshot that it can send in the ordinary way.
     private func isDrained(_ bucket: BucketRecord, for snapshot: Snapshot, isIdle: Bool) async throws -> Bool {
-        let waiting = try await self.firstNote { note in
-            RoundPhase.draining(snapshot).admits(note) || note.problem != nil && note.first <= snapshot.generation
+        let waiting = try await self.firstPending { pending in
+            RoundPhase.draining(snapshot).admits(pending)
+                || pending.problem != nil && pending.first <= snapshot.generation
         }
         guard let waiting else { return true }
-        guard waiting.note.problem != nil || self.isStalled(at: waiting.note, isIdle: isIdle) else { return false }
+        guard waiting.pending.problem != nil || self.isStalled(at: waiting.pending, isIdle: isIdle) else {
+            return false
+        }
         #if INJECTED_BUGS
         if self.link.metadata.settings.injects(.roundIgnoresFailedKey) { return true }
         #endif
@@ -323,49 +335,53 @@ final class RecoveryRounds: Sendable {
         return false
     }
 
-    /// Whether a note has been the first one for as long as an outage, and no key is in flight.
+    /// Whether the same pending replication has blocked the round for as long as an outage, while no key is being sent.
     ///
-    /// Its key then fails in a way that leaves no problem in the note.
-    private func isStalled(at note: PendingReplication, isIdle: Bool) -> Bool {
+    /// Such a key fails in a way that is not recorded as its problem.
+    private func isStalled(at pending: PendingReplication, isIdle: Bool) -> Bool {
         let now = self.link.time.now
         return self.state.withLock { state in
-            guard isIdle, let (first, since) = state.firstNote, first == note else {
-                if state.firstNote?.note != note { state.firstNote = (note, now) }
+            guard isIdle, let (first, since) = state.firstPending, first == pending else {
+                if state.firstPending?.pending != pending { state.firstPending = (pending, now) }
                 return false
             }
             guard now.elapsed(since: since) >= self.link.interval * Self.outageIntervals else { return false }
-            state.firstNote = nil
+            state.firstPending = nil
             return true
         }
     }
 
-    /// Whether the newest point is still current, by a list of the notes and a probe.
+    /// Whether the bucket is unchanged since the newest recovery point, by a list of its pending replications and a
+    /// probe of the target.
     private func isUnchanged(_ bucket: BucketRecord) async throws -> Bool {
         let profile = try await self.link.store(after: self.link.time.now).profile
         guard profile.points?.newestTicket == bucket.settings.rounds(of: self.rules).epoch.ticket else { return false }
         #if INJECTED_BUGS
-        if self.link.metadata.settings.injects(.restingIgnoresNotes) { return true }
+        if self.link.metadata.settings.injects(.restingIgnoresPending) { return true }
         #endif
-        do { return try await self.firstNote(where: \.isUnconfirmed) == nil } catch {
+        do { return try await self.firstPending(where: \.isUnconfirmed) == nil } catch {
             guard (error as? ClusterError)?.undecodable != nil else { throw error }
-            // A damaged record may have a change, and must not hold those of other keys.
+            // A damaged record counts as a change, so that the round goes on, and the changes of other keys are sent.
             return false
         }
     }
 
-    private func firstNote(
+    private func firstPending(
         where isWanted: (PendingReplication) -> Bool
-    ) async throws -> (key: ObjectKey, note: PendingReplication)? {
-        var found: (key: ObjectKey, note: PendingReplication)?
-        try await self.forEachPage { notes in
-            found = notes.first { isWanted($0.note) }
+    ) async throws -> (key: ObjectKey, pending: PendingReplication)? {
+        var found: (key: ObjectKey, pending: PendingReplication)?
+        try await self.forEachPage { entries in
+            found = entries.first { isWanted($0.pending) }
             return found == nil
         }
         return found
     }
 
-    /// Lists both indexes in the order that misses no note, until `visit` returns false.
-    private func forEachPage(_ visit: ([(key: ObjectKey, note: PendingReplication)]) async throws -> Bool) async throws
+    /// Lists the pending replications that have never failed, and then the failed ones, until `visit` returns false.
+    ///
+    /// In this order a key that fails meanwhile is not missed.
+    private func forEachPage(_ visit: ([(key: ObjectKey, pending: PendingReplication)]) async throws -> Bool)
+        async throws
     {
         for failed in [false, true] {
             let goesOn = try await self.link.replicator.forEachPage(
@@ -373,36 +389,37 @@ final class RecoveryRounds: Sendable {
                 failed: failed,
                 skipsDamage: false,
                 bucket: { try await self.link.bucket() },
-                visit: { try await visit($0.notes) }
+                visit: { try await visit($0.entries) }
             )
             guard goesOn else { return }
         }
     }
 
-    /// Makes each key that may differ equal to the snapshot, in one pass (rule POINT-6).
+    /// Makes each key of the target that may differ equal to the snapshot, in one pass (rule POINT-6).
     private func confirm(_ snapshot: Snapshot, in epoch: Epoch) async throws {
-        try await self.forEachPage { notes in
-            let due = notes.filter {
-                $0.note.concernsRounds && $0.note.first <= snapshot.generation
+        try await self.forEachPage { entries in
+            let due = entries.filter {
+                $0.pending.concernsRounds && $0.pending.first <= snapshot.generation
             }
             let results = await RequestBatcher.batching {
                 await self.link.metadata.environment.background.map(due, width: Self.parallelKeys) {
                     key,
-                    note -> Result<Void, any Error> in
-                    let slots = self.slots.of(note)
+                    pending -> Result<Void, any Error> in
+                    let slots = self.slots.of(pending)
                     await slots.acquire()
                     defer { slots.release() }
                     do {
-                        try await KeyReplicator(key, link: self.link).confirm(snapshot, in: epoch, from: note)
+                        try await KeyReplicator(key, link: self.link).confirm(snapshot, in: epoch, from: pending)
                         return .success(())
                     } catch { return .failure(error) }
                 }
             }
             for result in results { try (result ?? .failure(ClusterError(.cancelled))).get() }
-            // These notes are gone now, and a round that makes progress is not given up.
+            // The count of failures is reset, because these keys are confirmed now, and a round that makes progress is
+            // not given up.
             if due.contains(where: {
-                $0.note.generation <= snapshot.generation && $0.note.confirms && $0.note.since == nil
-                    && $0.note.edited == nil
+                $0.pending.generation <= snapshot.generation && $0.pending.confirms && $0.pending.since == nil
+                    && $0.pending.edited == nil
             }) {
                 self.state.withLock { $0.failures = 0 }
             }
@@ -410,14 +427,16 @@ final class RecoveryRounds: Sendable {
         }
     }
 
-    /// Has the target take or renew the point, if the bucket is still in the phase of `bucket`.
+    /// Asks the target to take the recovery point, or to renew its time, if the round is still in the phase that
+    /// `bucket` shows.
     private func takePoint(of bucket: BucketRecord, at time: HybridTime, answering request: UInt64) async throws {
         let epoch = bucket.settings.rounds(of: self.rules).epoch
         assert(epoch.isOdd, "The target takes a point only in an epoch that has a goal.")
-        let before = bucket.settings.comparison(of: self.rules)
+        let before = bucket.settings.resync(of: self.rules)
         let present = try await self.link.bucket(isFresh: true)
-        let progress = present.settings.comparison(of: self.rules)
-        // The comparison after a doubt may have left notes behind the list's position.
+        let progress = present.settings.resync(of: self.rules)
+        // No point is taken if a resync has begun meanwhile, because it may have marked keys that the round's list had
+        // already passed.
         guard present.phase(of: self.rules) == bucket.phase(of: self.rules),
             present.settings.rounds(of: self.rules).epoch == epoch, progress.isComplete,
             progress.doubts == before.doubts, let identity = progress.target
@@ -426,7 +445,8 @@ final class RecoveryRounds: Sendable {
         point.age = self.link.wallTime.microseconds.elapsed(since: time.microseconds)
         try await self.perform(point)
         try await self.edit(in: epoch) { state, record in
-            // The target may be in the next epoch once another sender has closed this one.
+            // The round is left alone if another sender has closed this epoch, because the target may be in the next
+            // epoch by now.
             guard state.goal != nil || state.isResting else { return }
             record.removeRound()
             state.rest(at: time, answering: request)
@@ -434,7 +454,7 @@ final class RecoveryRounds: Sendable {
         self.state.withLock { $0.obstacle = nil }
     }
 
-    /// Ends the open round without a point, so that changes flow again (rule POINT-8).
+    /// Ends the open round without a recovery point, so that changes are sent again (rule POINT-8).
     private func giveUp(_ bucket: BucketRecord, because reason: String?) async throws {
         let pause = min(self.link.interval * Self.retryIntervals, .seconds(self.rules.pointSeconds))
         self.state.withLock { state in

@@ -7,13 +7,13 @@ import Runtime
 import Snapshots
 package import StoreModel
 
-/// The target's side of recovery points: it begins epochs, takes points, and lets them expire.
+/// Manages recovery points at the target: it begins epochs, takes points, and deletes expired points.
 ///
 /// Source: docs/protocol/recovery-points.md, rules POINT-1 to POINT-3.
 extension SnapshotRegistry {
-    /// Executes a step of a round at a target.
+    /// Executes a source's request for a step of a round.
     ///
-    /// - Throws: `snapshotConflict` with the reason if the target refuses it; as ``create(_:)``.
+    /// - Throws: `snapshotConflict` with the reason if the target refuses the step; the errors of ``create(_:)``.
     package func perform(_ request: RoundRequest, in bucket: BucketReference) async throws(ClusterError) {
         try await self.buckets.checkFormat()
         let record = try await self.metadata.writableBucket(bucket)
@@ -24,9 +24,10 @@ extension SnapshotRegistry {
         }
     }
 
-    /// Lets a recovered source go on, and keeps what this bucket has until then (rule POINT-9).
+    /// Lets a source that was restored from a backup replicate again, and first keeps the bucket's current state in a
+    /// snapshot (rule POINT-9).
     ///
-    /// - Returns: the snapshot of the present state.
+    /// - Returns: that snapshot.
     package func acceptAgain(_ name: BucketName) async throws(ClusterError) -> Snapshot {
         let bucket = try await self.metadata.writableBucket(name)
         let reference = BucketReference(name, id: bucket.id)
@@ -47,7 +48,9 @@ extension SnapshotRegistry {
         return present
     }
 
-    /// Ends the consent to replicas; a bucket with points stays closed, and keeps their retention.
+    /// Stops accepting remote copies.
+    ///
+    /// A bucket with recovery points stays closed to clients, and keeps its points as before.
     package func revokeSource(of name: BucketName) async throws(ClusterError) {
         try await self.buckets.edit(name.reference) { record in
             if let source = record.settings.acceptedSource {
@@ -81,7 +84,7 @@ extension SnapshotRegistry {
         )
     }
 
-    /// The target as it judges a request.
+    /// The target's stored state, as it is used to judge a source's request.
     private func target(_ stored: consuming PointTarget, for request: RoundRequest) -> PointTarget {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.recoveredSourceAccepted) { stored.mayRebind = true }
@@ -96,11 +99,13 @@ extension SnapshotRegistry {
         record: BucketRecord
     ) async throws(ClusterError) {
         let name = bucket.name
-        // An odd epoch that cannot be sealed would only refuse the transfers in flight.
+        // An odd epoch is begun only if all nodes answer; without its seal it would only make the target refuse the
+        // running transfers.
         if request.epoch.isOdd {
             try await self.buckets.checkAllNodesAnswer(for: record, name: name)
         }
-        // The binding refuses clients for a moment, so a bucket with objects must not get it.
+        // The bucket is checked for objects first, because attaching a source refuses clients for a moment, even if it
+        // then fails.
         if record.settings.pointTarget == nil,
             try await !self.jobs.operations.lister.list(ListRequest(bucket: bucket, limit: 1)).entries.isEmpty
         {
@@ -125,7 +130,8 @@ extension SnapshotRegistry {
                     "\(name) has an import, a rollback or its own target, and so gets no points"
                 )
         }
-        // A late request of an odd epoch does no harm in the next one, so that needs no fence.
+        // Only the start of an odd epoch needs a fence: a late write of an odd epoch does no harm in the epoch that
+        // follows.
         var isBound = true
         if target.state == .binding {
             isBound = try await self.buckets.hasNoObject(begun)
@@ -159,7 +165,7 @@ extension SnapshotRegistry {
     ) async throws(ClusterError) {
         let now = self.metadata.ballots.now()
         let ticket = request.epoch.ticket
-        // No source can make its point look older than the one before.
+        // A point never gets an earlier time than the previous point, whatever age the source claims.
         let earliest = record.snapshots.points.last?.point?.time ?? record.settings.pointTarget?.since
         let time = max(HybridTime(microseconds: now.microseconds.elapsed(since: request.age)), earliest ?? now)
         if let earlier = record.snapshots.last(where: { $0.point?.ticket == ticket }) {
@@ -178,7 +184,8 @@ extension SnapshotRegistry {
             }
             try await self.buckets.change(.delete(earlier), of: bucket.name, id: record.id)
         }
-        // A shorter retention may have to make room first.
+        // Expired points are deleted first, because after a shortened retention the bucket may have no room for another
+        // point.
         try await self.expirePoints(of: bucket)
         let name = SnapshotName(RecoveryPoint.prefix, at: now.seconds, suffix: "-\(request.epoch.number / 2 % 10_000)")
         var creation = SnapshotRequest(of: bucket, name: name, isProtected: true)
@@ -196,7 +203,7 @@ extension SnapshotRegistry {
         return bucket.settings.acceptedSource?.retention
     }
 
-    /// Deletes the points that the retention does not keep; a job that reads one postpones that.
+    /// Deletes the recovery points that the retention does not keep; a point that a job is reading is deleted later.
     private func expirePoints(of bucket: BucketReference) async throws(ClusterError) {
         let record = try await self.metadata.bucketRecord(bucket)
         let expired = self.retention(of: record)?.expired(among: record.snapshots) ?? []
@@ -204,7 +211,8 @@ extension SnapshotRegistry {
         let read = try await self.jobs.jobs().filter {
             $0.state.isActive && $0.sourceBucket == record.id
         }.compactMap(\.definition.snapshot?.generation)
-        // A job, a pin or a promotion that comes after these reads changes its point first.
+        // A deletion fails if a job, a pin or a promotion has claimed the point since these reads, because each of
+        // those changes the point first.
         for point in expired where !read.contains(point.generation) {
             try await self.buckets.change(.delete(point), of: bucket.name, id: record.id)
         }

@@ -13,7 +13,7 @@ package import StoreModel
 ///
 /// Each step may be repeated. Source: docs/protocol/recovery-points.md, "Promotion".
 extension SnapshotRegistry {
-    /// Whether all nodes answer, so that a promotion can keep the present state as a snapshot.
+    /// Whether all nodes answer, so that a promotion can keep the bucket's current state as a snapshot.
     package func canKeepUndo(of name: BucketName) async throws(ClusterError) -> Bool {
         let bucket = try await self.metadata.writableBucket(name)
         return (try? await self.buckets.checkAllNodesAnswer(for: bucket, name: name)) != nil
@@ -22,7 +22,7 @@ extension SnapshotRegistry {
     /// Ends the replication for good, and starts the rollback to a point.
     ///
     /// - Parameters:
-    ///   - name: A bucket that takes replicas.
+    ///   - name: A bucket that takes remote copies.
     ///   - label: The name or version of the point; nil opens the bucket as it is.
     ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
     /// - Returns: as ``rollBack(_:isSingleKey:to:keepsUndo:isPromotion:)``; nil without a point.
@@ -50,7 +50,7 @@ extension SnapshotRegistry {
         guard isApplied else {
             throw ClusterError(
                 .snapshotConflict,
-                ended.settings.isReplicaOnly
+                ended.settings.takesOnlyRemoteCopies
                     ? "the point has expired, or a rollback has begun: repeat the command"
                     : "\(name) is an ordinary bucket already"
             )
@@ -65,7 +65,7 @@ extension SnapshotRegistry {
         return try await self.rollBack(keys, to: point.version, keepsUndo: keepsUndo, isPromotion: true)
     }
 
-    /// Refuses a promotion that could not roll back, before it has ended the replication.
+    /// Refuses a promotion whose rollback would fail, before the promotion ends the replication.
     private func checkRollback(of bucket: BucketRecord, name: BucketName, keepsUndo: Bool) async throws(ClusterError) {
         do throws(ClusterError) { try self.checkRoomForRollback() } catch {
             guard error.code == .storageFull else { throw error }
@@ -88,7 +88,7 @@ extension SnapshotRegistry {
         }
     }
 
-    /// Opens a bucket whose promotion has restored every key; otherwise it does nothing.
+    /// Opens a bucket to clients once the rollback of its promotion has restored every key; until then it does nothing.
     package func finishPromotion(of name: BucketName) async throws(ClusterError) {
         let bucket = try await self.metadata.writableBucket(name)
         guard let target = bucket.settings.pointTarget, target.state == .promoting, bucket.freeze == nil,
@@ -101,22 +101,26 @@ extension SnapshotRegistry {
         try await self.open(BucketReference(name, id: bucket.id), from: bucket)
     }
 
-    /// A cached record refuses no write of a client, so the opening needs no fence.
+    /// Opens the bucket to clients.
+    ///
+    /// No fence is needed, because an outdated cached record never refuses a client's write.
     private func open(_ bucket: BucketReference, from closed: BucketRecord) async throws(ClusterError) {
         let opened = try await self.buckets.edit(bucket) { record in
-            // Another promotion or rollback has begun if these differ.
+            // If the stored settings differ from those that were read, another promotion or rollback has begun, and the
+            // bucket stays closed.
             guard record.settings[.pointTarget] == closed.settings[.pointTarget], record.freeze == nil else {
                 return false
             }
             record.settings.pointTarget?.state = .promoted
             return true
         }
-        guard !opened.record.settings.isReplicaOnly else {
+        guard !opened.record.settings.takesOnlyRemoteCopies else {
             throw ClusterError(.snapshotConflict, "another promotion has begun")
         }
     }
 
-    /// Restores the keys whose last write of the source only an absent node had (rule POINT-11).
+    /// Restores the keys at which a node that was down during the promotion holds a late write of the source (rule
+    /// POINT-11).
     ///
     /// - Throws: `snapshotUnavailable` while a node is down.
     func settlePromotion(of name: BucketName) async throws(ClusterError) {
@@ -146,7 +150,8 @@ extension SnapshotRegistry {
         }
     }
 
-    /// The condition spares whatever a client has written since the promotion.
+    /// Restores one key to the recovery point, on a condition that leaves alone whatever a client has written since the
+    /// promotion.
     private func restore(
         _ target: ObjectLocation,
         to point: UInt64,
@@ -185,12 +190,13 @@ extension SnapshotRegistry {
 }
 
 extension BucketRecord {
-    /// Whether the bucket was promoted, and a node that was absent may have a write of the source.
+    /// Whether the bucket was promoted while a node was down, which may still hold a late write of the source.
     var needsSettling: Bool {
         self.settings.pointTarget.map { $0.state == .promoted && $0.heldPoint != nil } ?? false
     }
 
-    /// Ends the replication, and holds the point with this generation; pure.
+    /// Ends the replication in the bucket's record, and protects the recovery point with this generation from deletion;
+    /// pure.
     fileprivate mutating func beginPromotion(to point: UInt64?, at now: HybridTime) -> Bool {
         let bound = self.settings.pointTarget
         guard bound?.state != .promoted, bound != nil || self.settings.acceptedSource != nil, self.freeze == nil else {
@@ -200,7 +206,7 @@ extension BucketRecord {
             bound ?? PointTarget(of: .unstored, epoch: Epoch(incarnation: 0, number: 0), seconds: 0, since: now)
         if let point {
             guard let index = self.snapshots.firstIndex(where: { $0.generation == point }) else { return false }
-            // This fails a deletion of the point that is in progress.
+            // Changing the counter makes a concurrent deletion of the recovery point fail.
             self.snapshots[index].jobStarts &+= 1
         }
         var promotion =
@@ -208,7 +214,7 @@ extension BucketRecord {
             ?? PointTarget.Promotion(user: self.settings.acceptedSource?.user ?? "", generation: self.generation + 1)
         promotion.point = point
         target.promotion = promotion
-        // The clients of a target without points may be writing already.
+        // A target without recovery points counts as promoted at once, because its clients may already be writing.
         target.state = bound == nil ? .promoted : .promoting
         self.settings.pointTarget = target
         self.settings[.acceptedSource] = nil

@@ -30,11 +30,12 @@ struct RollbackCommand: AsyncParsableCommand {
         let starts = self.yes && !self.dryRun
         do {
             let plan = try await self.port.plan(request, of: self.bucket)
-            // The JSON of a command is one object.
+            // With --json the command prints only one object, so the plan is left out if the job's report follows.
             if !starts || !self.port.json { try self.port.print(plan, Self.lines(plan)) }
             plan.warnings.forEach(Terminal.warn)
         } catch let failure as Failure where starts && failure.kind == .failed {
-            // A damaged record ends the plan, but the job reports that key and restores the others.
+            // A damaged record makes the plan fail. The rollback can still run: the job reports that key and restores
+            // the others.
             Terminal.warn("there is no plan: \(failure)")
         }
         guard starts else {
@@ -86,10 +87,10 @@ extension AdminOption {
 }
 
 extension RollbackPlan {
-    /// Folders that the text of a plan names; its JSON has all.
+    /// The most folders that a plan lists as text; the plan's JSON lists all folders.
     private static let shownFolders = 40
 
-    /// The numbers of keys in each folder.
+    /// The lines of a table that shows, for each folder, how many keys the rollback would change.
     package var table: [String] {
         guard !self.folders.isEmpty else { return ["no key differs from the snapshot"] }
         func row(_ title: String, of folders: some Sequence<RollbackPlan.Folder>) -> [String] {

@@ -198,13 +198,13 @@ extension AdminOption {
         return job
     }
 
-    /// Shows the progress of a job until it ends, and then its result.
+    /// Shows the progress of a job until the job ends, and then prints the result.
     ///
-    /// - Throws: ``Failure`` unless it has done all its keys.
+    /// - Throws: ``Failure`` unless the job has restored all keys.
     package func watch(_ started: RestoreReport, writingTo bucket: String) async throws {
         var job = try await self.follow(started, writingTo: bucket)
         job.undo = started.undo
-        // The plan of a rollback has shown its warnings.
+        // For a rollback these warnings were already printed with its plan.
         if job.operation == "fork" { job.warnings.forEach(Terminal.warn) }
         var result = "\(job.operation == "fork" ? "copied" : "restored or deleted") \(job.doneKeys) keys"
         result += " in \(DurationText.text(.seconds(job.seconds)))"

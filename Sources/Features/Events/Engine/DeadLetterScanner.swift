@@ -4,7 +4,7 @@ import Runtime
 import StoreModel
 
 /// Counts the dead letters of subscriptions, and removes those of subscriptions that have ended.
-struct DeadLetterSurvey: Worker {
+struct DeadLetterScanner: Worker {
     let name = "count-dead-letters"
     let dispatcher: FeedDispatcher
 
@@ -32,27 +32,27 @@ struct DeadLetterSurvey: Worker {
         }
         self.dispatcher.monitor.letters = letters
         for id in ended { try await self.removeLetters(of: id) }
-        // Each subscription has cost a read of its bucket.
+        // The pause grows with the number of subscriptions, because this step has read one bucket record for each.
         return NextStep(
-            after: self.dispatcher.settings.surveyInterval * (1 + subscriptions.count / 50),
+            after: self.dispatcher.settings.scanInterval * (1 + subscriptions.count / 50),
             failure: failure
         )
     }
 
-    /// The subscriptions of which this node has a row.
+    /// The subscriptions for which this node stores at least one dead letter.
     private func localSubscriptions() async throws -> [SubscriptionID] {
         var found: [SubscriptionID] = []
         var pages = self.metadata.local.pages(of: .deadLetters(nil), pageRows: 1)
         while let page = try await pages.next() {
             guard case .deadLetter(let event)? = page.rows.first?.key else { continue }
             found.append(event.subscription)
-            // No ballot begins with this byte.
+            // Skips the other dead letters of this subscription: 0xFF sorts after the first byte of every ballot.
             pages.skip(to: event.subscription.encoded + [0xFF])
         }
         return found
     }
 
-    /// Removes the dead letters of which this node is the first replica.
+    /// Removes the dead letters of a subscription for which this node is the first replica.
     private func removeLetters(of id: SubscriptionID) async throws {
         for try await page in self.metadata.local.pages(of: .deadLetters(id), pageRows: Limit.listEntries) {
             let own = page.rows.filter {

@@ -8,16 +8,16 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Counts the events in the local outboxes, and takes over those that no dispatcher works on.
+/// Counts the events in the local outboxes, and delivers the events that no dispatcher is working on.
 ///
-/// Each bucket is counted in a task of its own, and each subscription is swept in one. So neither a long backlog nor a
-/// dead receiver holds up the others.
-final class OutboxSurvey: Worker {
+/// Each bucket is counted in its own task, and each subscription is delivered in its own task. So neither a long
+/// backlog nor a dead receiver delays the others.
+final class OutboxScanner: Worker {
     private static let pageRows = RequestBatcher.requestsMax
-    /// The pause before a page, so that all backlogs together take a small share of a core.
+    /// The pause before each page of a scan, so that scanning all backlogs takes only a small share of a core.
     private static let pagePause = Duration.milliseconds(10)
 
-    /// What one task works on.
+    /// The work of one background task: the count of a bucket, or the delivery for a subscription.
     private enum Work: Hashable {
         case count(BucketID)
         case sweep(SubscriptionID)
@@ -25,10 +25,10 @@ final class OutboxSurvey: Worker {
 
     let name = "deliver-events"
     private let dispatcher: FeedDispatcher
-    /// All tasks read their pages in turn.
+    /// A lock that lets only one background task at a time read a page of rows.
     private let scanner = AsyncMutex()
     private let running = Mutex<Set<Work>>([])
-    /// The last error of a task since the previous step.
+    /// The last error of a background task; the next step of the worker reports it.
     private let failure = Mutex<WorkFailure?>(nil)
 
     init(_ dispatcher: FeedDispatcher) { self.dispatcher = dispatcher }
@@ -44,10 +44,10 @@ final class OutboxSurvey: Worker {
         for bucket in buckets {
             self.start(.count(bucket)) { try await self.count(bucket, up: up) }
         }
-        return NextStep(after: self.settings.surveyInterval, failure: self.failure.withLock { $0.take() })
+        return NextStep(after: self.settings.scanInterval, failure: self.failure.withLock { $0.take() })
     }
 
-    /// Runs `body` in the background, unless that work is still running.
+    /// Runs `body` in a background task, unless a task for the same work is still running.
     private func start(_ work: Work, body: @escaping @Sendable () async throws -> Void) {
         guard self.running.withLock({ $0.insert(work).inserted }) else { return }
         self.dispatcher.background.runLong {
@@ -90,12 +90,13 @@ final class OutboxSurvey: Worker {
         self.dispatcher.monitor.record(backlogs, of: bucket, overdue: overdue)
     }
 
-    /// Tries each abandoned key once, with exponential back-off while none makes progress.
+    /// Tries once to deliver the abandoned events of each key, with exponential back-off while no key makes progress.
     ///
-    /// The rows of other replicas are swept, too: those may lack a row, or the way to the receiver.
+    /// The scan also covers keys for which another replica is first, since that replica may lack the row or be unable
+    /// to reach the receiver.
     private func sweep(_ id: SubscriptionID, up: Set<NodeID>, ownRows: Bool) async throws {
         var width = WebhookChannel.requestsMax
-        var pause = self.settings.surveyInterval / 16
+        var pause = self.settings.scanInterval / 16
         try await self.forEachPage(of: id.bucket) { page in
             var due = page.filter { backlog in
                 let turn = self.turn(at: backlog, up: up)
@@ -109,24 +110,26 @@ final class OutboxSurvey: Worker {
                     await self.time.sleep(for: pause)
                     width = WebhookChannel.requestsMax
                     if !self.hasConfirmedLately(id) {
-                        pause = min(pause * 2, self.settings.surveyInterval)
+                        pause = min(pause * 2, self.settings.scanInterval)
                     }
                 } else {
                     width = Self.pageRows
-                    pause = self.settings.surveyInterval / 16
+                    pause = self.settings.scanInterval / 16
                 }
             }
             return true
         }
     }
 
-    /// Whether the receiver works, so that events which it refuses must not slow the sweep down.
+    /// Whether the receiver has recently confirmed an event.
+    ///
+    /// The scan then does not back off because of events that the receiver refuses.
     private func hasConfirmedLately(_ id: SubscriptionID) -> Bool {
         guard let last = self.dispatcher.monitor.failures(of: id)?.succeeded else { return false }
         return self.time.now.elapsed(since: last) < self.settings.takeoverDelay * 4
     }
 
-    /// Empties the outboxes of a deleted bucket, without a search for that bucket at each key.
+    /// Empties the outboxes of a deleted bucket; it does not look the bucket up again for each key.
     private func purge(_ bucket: BucketID, up: Set<NodeID>) async throws {
         self.dispatcher.monitor.record([], of: bucket, overdue: [])
         try await self.forEachPage(of: bucket) { page in
@@ -141,7 +144,7 @@ final class OutboxSurvey: Worker {
         }
     }
 
-    /// Nil if the work fails; the next step then reports that.
+    /// Runs `work`, and returns nil if it fails; the next step of the worker reports the error.
     private func attempt<Value>(at key: RegisterKey, work: () async throws -> Value) async -> Value? {
         do { return try await work() } catch {
             let failure = self.metadata.records.failure(at: key, error)
@@ -160,7 +163,7 @@ final class OutboxSurvey: Worker {
         }
     }
 
-    /// This node's place among the key's replicas that are up.
+    /// This node's position among the key's replicas that are up; the first replica has 0.
     private func turn(at backlog: KeyBacklog, up: Set<NodeID>) -> Int {
         let replicas = self.metadata.layouts.layout?.replicaSet(of: backlog.name.register.partition) ?? []
         return replicas.prefix { $0 != self.metadata.caller.own }.count(where: up.contains)

@@ -12,8 +12,8 @@ import Testing
 
 @testable import ClusterSupport
 
-/// What the requests of a live move cost, and how long they wait.
-struct LiveMoveTests {
+/// What the requests of a live import cost, and how long they wait.
+struct LiveImportTests {
     @Test("Only what depends on an untouched key asks the source, and only once for its content")
     func cost() throws {
         try ImportTests.run(isLive: true) { cluster, remote in
@@ -91,7 +91,7 @@ struct LiveMoveTests {
         }
     }
 
-    @Test("A condition that was checked before the move began hides no object of the source")
+    @Test("A condition that was checked before the import began hides no object of the source")
     func beginning() throws {
         try ImportTests.run(isLive: true) { cluster, remote in
             let name = object("a", in: bucket("later"))
@@ -141,8 +141,8 @@ struct LiveMoveTests {
             _ = try await cluster.features(0).imports.start(ImportRun(.finish), into: photos)
             await cluster.wait(.seconds(30))
             remote.withState { $0.isDown = true }
-            #expect(try await cluster[0].bucket(photos).settings.moveState == .closed)
-            #expect(try await ImportTests.origin(of: "a", in: cluster) == .local)
+            #expect(try await cluster[0].bucket(photos).settings.upstreamState == .closed)
+            #expect(try await ImportTests.importState(of: "a", in: cluster) == .local)
             #expect(await code { _ = try await cluster[1].get(object("b")) } == .objectNotFound)
         }
     }

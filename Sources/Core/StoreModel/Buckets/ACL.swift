@@ -1,10 +1,10 @@
-/// A permission of an access list on a bucket or an object.
+/// A permission of an ACL on a bucket or an object.
 package enum Permission: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
     case read = 1
     case write = 2
-    /// Read the access list.
+    /// Read the ACL.
     case readAccess = 3
-    /// Write the access list.
+    /// Write the ACL.
     case writeAccess = 4
     case fullControl = 5
 }
@@ -29,7 +29,7 @@ package enum Grantee: Hashable, Sendable, BinaryRecord {
     /// Longest stored id, in bytes.
     ///
     /// Release 0.2.0 stored the spelling of the request, with up to three bytes for a character.
-    private static let storedIDBytes = 3 * AccessList.ownerBytes
+    private static let storedIDBytes = 3 * ACL.ownerBytes
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         switch try reader.read(UInt8.self) {
@@ -86,7 +86,7 @@ package struct Grant: Hashable, Sendable, BinaryRecord {
 ///     owner text | the owner is limited u8 | grants: u32 count, each
 ///
 /// The owner has full control without a grant, unless ``isOwnerLimited``.
-package struct AccessList: Hashable, Sendable, BinaryRecord {
+package struct ACL: Hashable, Sendable, BinaryRecord {
     /// Longest canonical id, in bytes.
     package static let ownerBytes = 64
 

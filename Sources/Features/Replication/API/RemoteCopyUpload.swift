@@ -10,20 +10,22 @@ import S3Protocol
 import StoreModel
 import Synchronization
 
-/// Sends one version to a target: at once or in its own parts, by upload or by copy.
-final class ReplicaUpload: Sendable {
+/// Sends one version to a target, in one request or in its original parts.
+///
+/// It uses server-side copies if the target already has an object with the same content, the twin.
+final class RemoteCopyUpload: Sendable {
     private struct Part: Sendable {
         let number: Int
         let range: Range<UInt64>
         var checksum: Checksum?
-        /// Empty for a copy.
+        /// The MD5 of the part's content; empty if the part is copied at the target.
         var md5: [UInt8] = []
     }
 
     private static let parallelParts = 4
-    /// Tries of one part, so that a short outage does not begin a large object again.
+    /// How often one part is tried, so that a short outage does not restart the upload of a large object.
     private static let attemptsMax = 5
-    /// The size of the parts of a huge object whose own parts are not known.
+    /// The part size for an object that is too large for one request, and whose original parts are unknown.
     private static let partBytes: UInt64 = 64 << 20
 
     private let version: Version
@@ -46,7 +48,7 @@ final class ReplicaUpload: Sendable {
         self.target = target
     }
 
-    private var name: ReplicaName { self.old.name }
+    private var name: RemoteCopyName { self.old.name }
     private var isTriolet: Bool { self.target.profile.isTriolet }
 
     func run() async throws {
@@ -62,7 +64,8 @@ final class ReplicaUpload: Sendable {
                 + ["x-amz-metadata-directive", "x-amz-tagging-directive"].map {
                     HeaderField($0, "REPLACE")
                 }
-            // The twin may show another checksum than its copy has to.
+            // The copy requests the version's checksum algorithm, because the twin may have a checksum of another
+            // algorithm.
             if let shown = self.wholeChecksum, shown != twin.object?.checksum {
                 headers.append(Self.header(requesting: shown.algorithm))
             }
@@ -82,7 +85,8 @@ final class ReplicaUpload: Sendable {
         }
     }
 
-    /// The checksum that a Triolet has to compute in order to show it; nil if it is one of parts.
+    /// The checksum of the whole object that a Triolet target has to compute and show; nil for a composite checksum of
+    /// parts.
     private var wholeChecksum: Checksum? {
         self.version.checksums.first.flatMap { self.isTriolet && $0.parts == 0 ? $0 : nil }
     }
@@ -95,11 +99,12 @@ final class ReplicaUpload: Sendable {
         HeaderField("x-amz-checksum-algorithm", algorithm.headerSuffix.uppercased())
     }
 
-    /// Metadata, tags, lock and storage class.
+    /// The headers with the version's metadata, tags, lock and storage class.
     private var attributes: [HeaderField] {
         var headers: [HeaderField] = []
         MetadataHeaders.write(self.version.metadata) { headers.append(HeaderField($0, $1)) }
-        // With the second of these MinIO would unpack the object, to any keys.
+        // The second of these headers is removed because MinIO would unpack the object as an archive, to arbitrary
+        // keys.
         headers.removeAll {
             [MetadataMark.header, "x-amz-meta-snowball-auto-extract"].contains($0.name)
         }
@@ -118,7 +123,8 @@ final class ReplicaUpload: Sendable {
         return headers
     }
 
-    /// The mark for a store that will give the object this ETag; none for a Triolet.
+    /// The user metadata that marks the object as a remote copy with this ETag; a Triolet needs none, because it stores
+    /// the mark itself.
     private func mark(etag: String) -> [HeaderField] {
         self.isTriolet ? [] : [MetadataMark(of: self.version, at: self.name, etag: etag).field]
     }
@@ -150,9 +156,9 @@ final class ReplicaUpload: Sendable {
 
     // MARK: Encryption
 
-    /// The headers for the target's default encryption, or else for SSE-S3.
+    /// The headers that make the target encrypt the object: none for its default encryption, or else those of SSE-S3.
     ///
-    /// Some stores ignore these headers. So one byte is sent first, in an upload that is aborted.
+    /// Some stores ignore these headers. So they are first tried with one byte, in an upload that is then aborted.
     private func encryption() async throws -> [HeaderField] {
         if let known = self.target.encryption.withLock({ $0 }) { return known }
         var reason = "it ignores the request"
@@ -178,7 +184,8 @@ final class ReplicaUpload: Sendable {
 
     // MARK: Parts
 
-    /// The version's own parts, so that it keeps its ETag; none if it is sent at once.
+    /// The version's original parts, so that the remote copy gets the same ETag; empty if the version is sent in one
+    /// request.
     private func parts() async throws -> [Part] {
         let size = self.version.size
         var parts: [Part] = []
@@ -186,7 +193,8 @@ final class ReplicaUpload: Sendable {
             let shown = self.version.checksums.first
             for part in (0..<list.count).map({ list[$0] }) {
                 let start = parts.last?.range.upperBound ?? 0
-                // A Triolet computes a CRC64NVME unasked, and other stores know few algorithms.
+                // A part's checksum is sent only to a Triolet, since other stores know few algorithms; a CRC64NVME is
+                // computed there anyway.
                 let isSent =
                     self.isTriolet && part.checksum?.algorithm == shown?.algorithm && shown?.algorithm != .crc64nvme
                 parts.append(
@@ -198,7 +206,7 @@ final class ReplicaUpload: Sendable {
                 )
             }
         }
-        // An empty object has no manifest, and so no list of its one part.
+        // An empty multipart object has no manifest that lists its parts, so its one empty part is made up here.
         if size == 0, self.version.isMultipart { return [Part(number: 1, range: 0..<0)] }
         if parts.last?.range.upperBound == size, parts.dropLast().allSatisfy({ $0.range.count >= Limit.partBytesMin }) {
             return parts
@@ -228,7 +236,8 @@ final class ReplicaUpload: Sendable {
             let completion = upload.completionRequest(
                 of: parts.map { .init($0.number, etag: etags[$0.number] ?? "", checksum: $0.checksum) }
             )
-            // The parts may have taken hours, and some stores ignore the condition.
+            // The target's key is checked again, because the parts may have taken hours, and some stores ignore the
+            // condition of the completion.
             if !self.isTriolet { try await self.target.checkUnchanged(self.old) }
             try await self.target.replace(self.old, by: self.version) { conditions in
                 try await self.write(completion, headers: conditions)
@@ -236,6 +245,8 @@ final class ReplicaUpload: Sendable {
         }
     }
 
+    /// Sends the parts, several at a time.
+    ///
     /// - Returns: the ETag of each part, by its number.
     private func send(_ parts: [Part], of upload: MultipartUpload) async throws -> [Int: String] {
         try await withThrowingTaskGroup(of: (Int, String).self) { group in
@@ -274,7 +285,7 @@ final class ReplicaUpload: Sendable {
         }
     }
 
-    /// Runs an upload to the replica's key. A lifecycle rule of the target removes an upload whose abort fails.
+    /// Runs an upload to the remote copy's key. A lifecycle rule of the target removes an upload whose abort fails.
     private func withUpload<Value>(headers: [HeaderField], body: (MultipartUpload) async throws -> Value) async throws
         -> Value
     {
@@ -309,19 +320,20 @@ final class ReplicaUpload: Sendable {
 
 }
 
-/// The mark at another store: user metadata, which clients may pass on to other content.
+/// The user metadata that marks an object at another store as a remote copy. It includes the size and the ETag, because
+/// a client may copy metadata onto other content.
 ///
 ///     mark | size u64 | hash of the ETag u64
 struct MetadataMark: BinaryRecord {
-    static let header = MetadataHeaders.prefix + "triolet-replica"
+    static let header = MetadataHeaders.prefix + "triolet-remote copy"
 
-    private let mark: ReplicaMark
+    private let mark: RemoteCopyMark
     private let size: UInt64
     private let etagHash: UInt64
 
-    /// `etag` is the one that S3 gives to the replica.
-    init(of version: Version, at name: ReplicaName, etag: String) {
-        self.mark = ReplicaMark(source: name.source, version: version.id, time: version.modified)
+    /// `etag` is the ETag that an S3 store will compute for the remote copy.
+    init(of version: Version, at name: RemoteCopyName, etag: String) {
+        self.mark = RemoteCopyMark(source: name.source, version: version.id, time: version.modified)
         self.size = version.size
         self.etagHash = StableHash.value(ofWords: Array(etag.utf8))
     }
@@ -333,10 +345,10 @@ struct MetadataMark: BinaryRecord {
 
     var field: HeaderField { HeaderField(Self.header, Base64.text(self.encoded)) }
 
-    /// Nil if the object has other content than the replica had.
-    func mark(confirmedBy object: RemoteObject) -> ReplicaMark? {
+    /// Returns the mark if the object still has the content of the remote copy; nil otherwise.
+    func mark(confirmedBy object: RemoteObject) -> RemoteCopyMark? {
         guard object.size == self.size else { return nil }
-        // The ETags of other encrypted objects do not follow from their content.
+        // Only the size is compared for most encrypted objects, because their ETags do not follow from their content.
         guard let etag = object.etag,
             object.encryption == nil || object.encryption == .managed && object.partCount == nil
         else { return self.mark }
@@ -344,7 +356,7 @@ struct MetadataMark: BinaryRecord {
     }
 
     init(from reader: inout ByteReader) throws(RecordError) {
-        self.mark = try ReplicaMark(from: &reader)
+        self.mark = try RemoteCopyMark(from: &reader)
         self.size = try reader.read()
         self.etagHash = try reader.read()
     }

@@ -13,7 +13,7 @@ import Synchronization
 /// request again if that has happened.
 ///
 /// Source: docs/protocol/authorization.md.
-final class RequestRights: RevocableRights {
+final class RequestPermissions: RevocablePermissions {
     /// Repeats the decisions of a handler on a request that has just been authorized again.
     ///
     /// `hasNewRules` says whether the sender's policies or the bucket's rules have changed.
@@ -29,7 +29,7 @@ final class RequestRights: RevocableRights {
     /// The answer to a request that is still allowed, but was prepared under other rules.
     static let outdated = S3Error(
         .slowDown,
-        "Nothing was written: the rights of this request have changed while it waited. " + "Please send it again."
+        "Nothing was written: the permissions of this request have changed while it waited. " + "Please send it again."
     )
 
     private struct State {
@@ -81,7 +81,7 @@ final class RequestRights: RevocableRights {
             assertionFailure("Only the root key is authorized without a read of its bucket.")
             id = .unstored
         }
-        return BucketReference(name, id: id, rights: self)
+        return BucketReference(name, id: id, permissions: self)
     }
 
     // MARK: - Authorizing again

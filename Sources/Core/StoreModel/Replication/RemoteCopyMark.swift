@@ -1,7 +1,7 @@
-/// Says that replication has written an object, and of which version it is the replica.
+/// Says that replication has written an object, and of which version it is the remote copy.
 ///
 ///     hash of the source's bucket id and key u64 | version id | time u64
-package struct ReplicaMark: Hashable, Sendable, BinaryRecord {
+package struct RemoteCopyMark: Hashable, Sendable, BinaryRecord {
     /// See ``source(_:in:)``.
     package let source: UInt64
     package let version: VersionID
@@ -34,23 +34,23 @@ package struct ReplicaMark: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// What a Triolet keeps of a replica's source, beyond what an S3 request can say.
+/// What a Triolet keeps of a remote copy's source, beyond what an S3 request can say.
 ///
 ///     version u8 = 1 | mark | Last-Modified u64 | lists milliseconds u8 | ETag text
 ///     | checksums: u32 count, each | replaced version id?
-package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
-    package let mark: ReplicaMark
+package struct RemoteCopyAttributes: Hashable, Sendable, BinaryRecord {
+    package let mark: RemoteCopyMark
     private let lastModified: HybridTime
     private let listsMilliseconds: Bool
     /// Empty for a deletion.
     package let etag: String
     package let checksums: [Checksum]
-    /// The ``ReplicaMark/version`` of the key's object; nil if the key must have no object.
+    /// The ``RemoteCopyMark/version`` of the key's object; nil if the key must have no object.
     private let replaced: VersionID?
 
-    /// `source` is the ``ReplicaMark/source``.
-    package init(of version: Version, source: UInt64, replacing replaced: ReplicaMark?) {
-        self.mark = ReplicaMark(source: source, version: version.id, time: version.modified)
+    /// `source` is the ``RemoteCopyMark/source``.
+    package init(of version: Version, source: UInt64, replacing replaced: RemoteCopyMark?) {
+        self.mark = RemoteCopyMark(source: source, version: version.id, time: version.modified)
         self.lastModified = version.lastModified
         self.listsMilliseconds = version.listsMilliseconds
         self.etag = version.etag
@@ -58,10 +58,10 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
         self.replaced = replaced?.version
     }
 
-    /// No replica replaces an object without a mark, whatever its request says (rule REPL-5).
+    /// No remote copy replaces an object without a mark, whatever its request says (rule REPL-5).
     package var condition: WriteCondition { self.replaced.map { .replica(of: $0) } ?? .absent }
 
-    /// Turns a new version into the replica.
+    /// Turns a new version into the remote copy.
     ///
     /// It shows only checksums that this cluster has computed. If its bucket `isLocked`, the same holds for an ETag
     /// that clients would take for an MD5 (rule REPL-9).
@@ -91,7 +91,7 @@ package struct ReplicaAttributes: Hashable, Sendable, BinaryRecord {
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unsupportedVersion(version) }
-        self.mark = try ReplicaMark(from: &reader)
+        self.mark = try RemoteCopyMark(from: &reader)
         self.lastModified = try HybridTime(from: &reader)
         self.listsMilliseconds = try reader.readBool()
         self.etag = try reader.readString(limit: Version.etagBytes)
@@ -115,7 +115,7 @@ package enum TargetState: Hashable, Sendable {
     case empty
     /// The newest version is a delete marker.
     case deleted
-    case replica(ReplicaMark)
+    case replica(RemoteCopyMark)
     /// An object that the replication of this key has not written.
     case unmarked
 }
@@ -123,7 +123,7 @@ package enum TargetState: Hashable, Sendable {
 /// The object of which a version is a copy, and what shows that a target has its content.
 ///
 ///     bucket name | key | ETag text | size u64 | checksum? | Last-Modified u64
-package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
+package struct CopiedObject: Hashable, Sendable, BinaryRecord {
     package let bucket: BucketName
     package let key: ObjectKey
     package let etag: String
@@ -143,14 +143,14 @@ package struct CopyOrigin: Hashable, Sendable, BinaryRecord {
 
     /// Nil unless the parts are, in this order, all ranges of one object.
     package init?(ofParts parts: [PartRecord]) {
-        guard let origin = parts.first?.origin else { return nil }
+        guard let copySource = parts.first?.copySource else { return nil }
         var offset: UInt64 = 0
         for part in parts {
-            guard part.origin == origin, part.originOffset == offset else { return nil }
+            guard part.copySource == copySource, part.copySourceOffset == offset else { return nil }
             offset += part.size
         }
-        guard offset == origin.size else { return nil }
-        self = origin
+        guard offset == copySource.size else { return nil }
+        self = copySource
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {

@@ -7,20 +7,22 @@ import Runtime
 import StoreModel
 import Synchronization
 
-/// Anti-entropy between a bucket and its target: gives a note to each key that may be behind.
+/// Compares a bucket with its target (anti-entropy), and marks each key that the target may lack as pending.
 ///
-/// The first copy is a comparison that takes all keys for behind. Only with recovery points does it also walk the
-/// target's keys, and delete. Each page may be repeated, and may run on two nodes at once.
-final class BucketComparison: Sendable {
+/// The initial sync is a resync that marks all keys. Only with recovery points does a resync also list the target's
+/// keys, and delete extra keys there. Each page may be repeated, and may run on two nodes at once.
+final class BucketResync: Sendable {
     private static let parallelKeys = 16
-    /// A sample is the oldest few among this many keys at the start of the bucket.
+    /// A sample consists of the oldest few objects (`read`) among the first keys of the bucket (`listed`).
     private static let sample = (listed: 100, read: 3)
-    /// An outage of this many intervals is a doubt; a sample follows a shorter one.
+    /// After an outage of this many sender intervals the target may have been rebuilt, so a resync starts; after a
+    /// shorter outage a sample is checked.
     private static let outageIntervals = 1_800
 
     private let link: TargetLink
     private let hasWalkedUnsealed = Atomic(false)
-    /// The progress that cannot pass an unreadable record, once all keys behind that record have been compared.
+    /// The position at which an unreadable record stops the resync; it is set once all keys after that record have been
+    /// compared.
     private let stalled = Mutex<(position: [UInt8]?, doubts: UInt32, key: ObjectKey)?>(nil)
 
     init(_ link: TargetLink) { self.link = link }
@@ -28,38 +30,40 @@ final class BucketComparison: Sendable {
     private var metadata: MetadataClient { self.link.metadata }
     private var operations: ClientOperations { self.link.replicator.operations }
 
-    /// Whether the first copy has been at all keys, although a node is down and it cannot end.
+    /// Whether the initial sync has marked all keys as pending, although it cannot end because a node is down.
     private var hasWalked: Bool { self.hasWalkedUnsealed.load(ordering: .relaxed) }
 
-    /// The key whose unreadable record holds a comparison at this progress, if all other keys have been compared.
-    func unreadableKey(holding progress: ComparisonProgress) -> ObjectKey? {
+    /// The key whose unreadable record stops the resync at this progress; nil unless all other keys have been compared.
+    func unreadableKey(holding progress: ResyncProgress) -> ObjectKey? {
         self.stalled.withLock { $0?.position == progress.position && $0?.doubts == progress.doubts ? $0?.key : nil }
     }
 
-    /// The order of deletions before any note is added to it.
-    func deletionOrder(at progress: ComparisonProgress) -> DeletionOrder {
+    /// The initial `DeletionOrder` for the resync's progress, to which the sender then adds each pending replication.
+    func deletionOrder(at progress: ResyncProgress) -> DeletionOrder {
         guard self.unreadableKey(holding: progress) != nil else {
             return DeletionOrder(by: self.link.rules, hasWalked: self.hasWalked, progress: progress)
         }
-        // All other keys have their notes, so an operator can release deletions although the comparison never ends.
+        // All other keys are already marked as pending, so an operator can release deletions although the resync never
+        // ends.
         var order = DeletionOrder(by: self.link.rules, hasWalked: true, progress: progress, ignoresDoubt: true)
         order.addUnreadableKey()
         return order
     }
 
-    /// Probes the target, and starts a comparison if that may have lost objects (rule REPL-10).
+    /// Probes the target, and starts a resync if the target may have lost objects (rule REPL-10).
     ///
-    /// If it `readsSample`, it also looks for some old and some new objects.
+    /// With `readsSample` it also checks that the target has some old and some recently sent objects.
     ///
-    /// - Returns: whether the stored progress is still true.
-    /// - Throws: the error of the probe, after its consequences have been stored.
+    /// - Returns: whether the stored progress is unchanged.
+    /// - Throws: the error of the probe, after any resync that it calls for has been stored.
     func verify(_ bucket: BucketRecord, readsSample: Bool) async throws -> Bool {
-        let old = bucket.settings.comparison(of: self.link.rules)
+        let old = bucket.settings.resync(of: self.link.rules)
         var progress = old
         let witnesses = self.link.witnesses
         let identity: UInt64
         do { identity = try await self.link.store().profile.identity } catch let error as RemoteError {
-            // A store that lacks the bucket or the key, or is long away, may be built anew.
+            // A store that no longer knows the bucket or the access key, or was down for long, may have been rebuilt
+            // without its objects.
             let isLong = self.link.outage >= self.link.interval * Self.outageIntervals
             if error.problem == .sourceDenied || isLong && old.finished != nil, old.doubted == nil || old.position != []
             {
@@ -82,7 +86,7 @@ final class BucketComparison: Sendable {
         return false
     }
 
-    private func doubt(_ progress: inout ComparisonProgress) {
+    private func doubt(_ progress: inout ResyncProgress) {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.newTargetNotCompared) { return }
         #endif
@@ -91,15 +95,16 @@ final class BucketComparison: Sendable {
 
     }
 
-    /// A compare-and-swap, which does nothing if the progress is not that of `bucket` any more.
-    private func store(_ progress: ComparisonProgress, in bucket: BucketRecord) async throws {
+    /// Stores the progress by compare-and-swap; nothing changes if the stored progress is no longer the one in
+    /// `bucket`.
+    private func store(_ progress: ResyncProgress, in bucket: BucketRecord) async throws {
         try await self.operations.buckets.set(
-            .replacement(.comparison, of: bucket.settings[.comparison], by: progress.encoded),
+            .replacement(.resync, of: bucket.settings[.resync], by: progress.encoded),
             of: BucketReference(self.link.name, id: bucket.id)
         )
     }
 
-    /// Whether the target lacks one of the witnesses, or of the oldest objects.
+    /// Whether the target lacks one of the recently sent keys (`witnesses`), or one of the bucket's oldest objects.
     private func hasLost(_ witnesses: [ObjectKey], in bucket: BucketRecord) async throws -> Bool {
         guard let rule = self.link.rules.rules.first(where: \.isEnabled) else { return false }
         let listing = self.operations.lister.listing(of: bucket, name: self.link.name) {
@@ -121,17 +126,18 @@ final class BucketComparison: Sendable {
                 if isLost { return true }
                 found += 1
             } catch let error as RemoteError where error.problem != .sourceUnavailable {
-                // The comparison gives the key a note with the reason.
+                // A key that the target refuses to show counts as lost, so that the resync marks it as pending and
+                // records the reason.
                 return true
             }
         }
         return false
     }
 
-    /// Compares one page if a comparison runs or is due, and stores the progress.
+    /// Compares one page of keys if a resync is running or due, and stores the progress.
     ///
-    /// - Returns: whether it has done anything.
-    func advance(_ old: ComparisonProgress, of bucket: BucketRecord) async throws -> Bool {
+    /// - Returns: whether it has done any work.
+    func advance(_ old: ResyncProgress, of bucket: BucketRecord) async throws -> Bool {
         var progress = old
         if let position = old.position {
             let isFirst = old.finished == nil
@@ -139,7 +145,8 @@ final class BucketComparison: Sendable {
             let isDoubted = old.doubted != nil
             let page = try await self.page(after: position, isFirst: isFirst, isDoubted: isDoubted)
             if let key = page.unreadable, isFirst || isDoubted {
-                // The end of this comparison would say that the target has every object (rule REPL-12).
+                // This resync must not pass the unreadable record, because its end would claim that the target has
+                // every object (rule REPL-12).
                 if self.unreadableKey(holding: old) == nil {
                     _ = try await self.walk(after: page.next, isFirst: isFirst, isDoubted: isDoubted)
                     self.stalled.withLock { $0 = (position, old.doubts, key) }
@@ -155,7 +162,7 @@ final class BucketComparison: Sendable {
         } else {
             let now = self.link.wallTime.seconds
             let last = old.finished?.seconds ?? 0
-            guard now.absoluteDifference(to: last) >= max(1, self.link.rules.comparisonSeconds) else { return false }
+            guard now.absoluteDifference(to: last) >= max(1, self.link.rules.resyncSeconds) else { return false }
             progress.restart()
         }
         assert(progress.doubts == old.doubts, "A page neither raises nor forgets a doubt.")
@@ -177,29 +184,33 @@ final class BucketComparison: Sendable {
         return unreadable
     }
 
-    /// Returns once no write without a note can still be chosen (rule REPL-3).
-    private func seal(_ bucket: BucketRecord, at progress: ComparisonProgress) async throws {
+    /// Waits until no write from before the replication rules, which leaves no pending replication, can still take
+    /// effect (rule REPL-3).
+    private func seal(_ bucket: BucketRecord, at progress: ResyncProgress) async throws {
         #if INJECTED_BUGS
-        if self.metadata.settings.injects(.firstCopyWithoutBarrier) { return }
+        if self.metadata.settings.injects(.initialSyncWithoutBarrier) { return }
         #endif
-        // A bucket that was created with its rules has had no such write.
+        // A bucket that was created with its rules has never had a write without them, so it needs no barrier.
         guard self.link.rules.generation > 1 else { return }
         do {
             try await SnapshotBarrier(of: bucket, name: self.link.name, registry: self.operations.buckets)
                 .sealEarlierGenerations()
         } catch {
-            // A cluster that has lost a node needs its second site most, so the keys go ahead.
+            // The keys are marked even without the barrier, because a cluster that has lost a node needs its second
+            // site most.
             if !self.hasWalked {
                 let key = try await self.walk(after: [], isFirst: true, isDoubted: false)
                 self.stalled.withLock { $0 = key.map { (progress.position, progress.doubts, $0) } }
             }
             self.hasWalkedUnsealed.store(true, ordering: .relaxed)
-            throw WorkFailure(at: "the first copy ends only when all nodes are up", reason: "\(error)")
+            throw WorkFailure(at: "the initial sync ends only when all nodes are up", reason: "\(error)")
         }
     }
 
-    /// - Returns: the position of the next page, which is nil after the last one; whether a target with recovery
-    ///   points has differed; and a key under the rules that was skipped because its record cannot be read.
+    /// Compares one page of keys.
+    ///
+    /// - Returns: the position of the next page, which is nil after the last page; whether a target with recovery
+    ///   points has differed; and a key that was skipped because its record cannot be read.
     private func page(
         after position: [UInt8],
         isFirst: Bool,
@@ -222,7 +233,7 @@ final class BucketComparison: Sendable {
                 after: ObjectKey(position),
                 limit: self.link.replicator.settings.pageEntries
             )
-            // The page ends where the first of the two lists does.
+            // The page covers only the keys up to where the shorter of the two lists ends.
             let ends = [next, other.isTruncated ? other.keys.last?.bytes : nil].compactMap(\.self)
             next = ends.min { $0.lexicographicallyPrecedes($1) }
             keys = Set(keys + other.keys).filter {
@@ -239,7 +250,7 @@ final class BucketComparison: Sendable {
                     guard isFirst else {
                         return .success(try await sender.compare(isDoubted: isDoubted))
                     }
-                    try await sender.requestComparison()
+                    try await sender.requestResync()
                     return .success(false)
                 } catch { return .failure(error) }
             }
