@@ -282,8 +282,9 @@ package enum NodeProcess {
         return workers.compactMap(\.self)
     }
 
-    /// The services in the order of their start. They stop in reverse, so client requests end while the node is
-    /// connected.
+    /// The services in the order of their start.
+    ///
+    /// They stop in reverse, so client requests end while the node is connected.
     private static func services(
         of ports: Ports,
         _ cluster: Cluster,

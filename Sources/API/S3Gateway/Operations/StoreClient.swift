@@ -60,8 +60,9 @@ extension StoreClient {
         }
     }
 
-    /// Runs a copy in the store. The log records a cancellation, and errors reveal no more of the source than the
-    /// sender may read.
+    /// Runs a copy in the store.
+    ///
+    /// The log records a cancellation, and errors reveal no more of the source than the sender may read.
     func copying<Value: Sendable>(
         for request: GatewayRequest,
         about subject: ErrorSubject,

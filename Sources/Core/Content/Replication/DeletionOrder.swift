@@ -84,8 +84,10 @@ package struct DeletionOrder: Sendable {
         if pending.problem != nil { self.firstFailure = min(self.firstFailure, time) }
     }
 
-    /// Adds a key whose record cannot be read. It may have a write of any age, so it counts as a failed write that
-    /// precedes all deletions which no operator has released.
+    /// Adds a key whose record cannot be read.
+    ///
+    /// It may have a write of any age, so it counts as a failed write that precedes all deletions which no operator has
+    /// released.
     package mutating func addUnreadableKey() {
         let time = self.released == 0 ? 0 : self.released &+ Self.skewMicroseconds &+ 1
         self.firstWrite = min(self.firstWrite, time)

@@ -1,12 +1,12 @@
 package import AdminAPI
 
 extension ImportReport {
-    /// Returns a warning for each import that has not finished, since its source must not be erased yet.
+    /// Warns of each import that has not finished, since its source must not be erased yet.
     ///
     /// Only a live import whose run has failed degrades the cluster's health: its clients notice nothing while the
     /// source answers, and no other run starts automatically.
     ///
-    /// - Parameter moves: The unfinished imports; nil if they cannot be read, which the warning then says.
+    /// `moves` is nil if the imports cannot be read, which the warning then says.
     package static func warnings(about moves: [ImportReport]?) -> [StatusWarning] {
         guard let moves else {
             var warning = StatusWarning(

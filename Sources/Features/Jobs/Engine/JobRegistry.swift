@@ -9,7 +9,9 @@ package import Runtime
 package import StoreModel
 import Synchronization
 
-/// Creates, lists and cancels the jobs of the cluster, which are stored in one register. ``JobWorker`` runs the jobs.
+/// Creates, lists and cancels the jobs of the cluster, which are stored in one register.
+///
+/// ``JobWorker`` runs the jobs.
 ///
 /// Source: docs/protocol/jobs.md.
 package final class JobRegistry: Sendable {

@@ -285,7 +285,9 @@ final class RemoteCopyUpload: Sendable {
         }
     }
 
-    /// Runs an upload to the remote copy's key. A lifecycle rule of the target removes an upload whose abort fails.
+    /// Runs an upload to the remote copy's key.
+    ///
+    /// A lifecycle rule of the target removes an upload whose abort fails.
     private func withUpload<Value>(headers: [HeaderField], body: (MultipartUpload) async throws -> Value) async throws
         -> Value
     {
@@ -320,8 +322,9 @@ final class RemoteCopyUpload: Sendable {
 
 }
 
-/// The user metadata that marks an object at another store as a remote copy. It includes the size and the ETag, because
-/// a client may copy metadata onto other content.
+/// The user metadata that marks an object at another store as a remote copy.
+///
+/// It includes the size and the ETag, because a client may copy metadata onto other content.
 ///
 ///     mark | size u64 | hash of the ETag u64
 struct MetadataMark: BinaryRecord {

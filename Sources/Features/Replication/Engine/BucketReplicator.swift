@@ -143,7 +143,9 @@ final class BucketReplicator: Sendable {
         for task in tasks { task?.cancel() }
     }
 
-    /// Runs one step of a worker. The first step that finds other rules in the bucket stops the whole sender.
+    /// Runs one step of a worker.
+    ///
+    /// The first step that finds other rules in the bucket stops the whole sender.
     private func step(of loop: Loop) async throws -> NextStep {
         let result: Result<Duration, any Error>
         do { result = .success(try await self.work(of: loop)) } catch { result = .failure(error) }

@@ -7,8 +7,10 @@ import ObjectStore
 import Runtime
 import StoreModel
 
-/// Replicates one key in steps. Each step reads the target's key, reads the local record, writes to the target, and
-/// acknowledges the write in the record.
+/// Replicates one key in steps.
+///
+/// Each step reads the target's key, reads the local record, writes to the target, and acknowledges the write in the
+/// record.
 ///
 /// Source: docs/protocol/replication.md, rule REPL-2.
 final class KeyReplicator {

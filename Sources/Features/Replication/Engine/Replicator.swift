@@ -49,6 +49,8 @@ package final class Replicator: Sendable {
     private let buckets = Mutex<[ReplicatedBucket]>([])
     private let targets = Mutex<[BucketSummary]>([])
 
+    /// Creates the replicator of a node.
+    ///
     /// `connector` reaches the targets; without a connector the node sends nothing. `runner` runs the workers of each
     /// bucket.
     package init(

@@ -1,9 +1,9 @@
-import S3Protocol
 import CommandSupport
 import FoundationEssentials
 import Glibc
 import NodeSettings
 import S3Client
+import S3Protocol
 
 extension LocalCluster {
     /// An S3 client of one node with the root key.
