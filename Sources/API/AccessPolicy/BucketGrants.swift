@@ -28,7 +28,7 @@ package struct BucketGrants: Equatable, Sendable {
         case tooLong
     }
 
-    /// A statement of a permission, without its users.
+    /// One of the bucket policy statements that grant a ``Permission``, without `Principal` (the users) and `Resource`.
     fileprivate struct Template {
         let sid: String
         let actions: [String]

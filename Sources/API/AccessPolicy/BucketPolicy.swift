@@ -6,9 +6,8 @@ import S3Protocol
 package struct BucketPolicy: Hashable, Sendable {
     package enum Decision: Hashable, Sendable {
         case allowed
-        /// A Deny statement matches.
-        ///
-        /// The request is refused regardless of ACLs and other statements.
+        /// A Deny statement matches, or the budget is exceeded. The request is refused regardless of ACLs and other
+        /// statements.
         case denied
         /// No statement matches.
         case silent

@@ -41,7 +41,7 @@ extension PolicyElements {
 
     /// Parses the resources of a statement.
     ///
-    /// Resources of other services are accepted, but never match.
+    /// If all its actions belong to other services, the resources are not evaluated.
     func identityResources(
         for actions: BucketPolicy.PatternSet,
         hasVariables: Bool

@@ -57,7 +57,7 @@ package enum Wildcard {
 
     /// Whether the pattern matches a text, without a budget.
     ///
-    /// The text must be short, and not chosen by the sender.
+    /// The text must be short, and not chosen by a client.
     package static func matches(_ pattern: [Element], _ text: [Element]) -> Bool {
         var budget = PolicyBudget(steps: .max)
         return Self.matches(pattern, text, &budget)

@@ -13,7 +13,7 @@ extension AdminError {
         case .invalidBucketName: self.init(.invalid, "the bucket\(name) has a dash beside a dot")
         case .lockNeedsVersioning: self.init(.conflict, "\(error)")
         case .bucketMovesLive, .needsUpstream:
-            self.init(.conflict, "the bucket still moves in live (see: triolet import status)")
+            self.init(.conflict, "the live import of the bucket is not finished (see: triolet import status)")
         case .noClusterKeys: self.init(.conflict, "set encryption.key_file on all nodes first")
         case .storageFull: self.init(.unavailable, "too few nodes have free disk space")
         case .snapshotNotFound:

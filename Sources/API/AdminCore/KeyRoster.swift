@@ -161,7 +161,7 @@ package struct KeyRoster {
         return KeyUser(id: made.id, name: name, account: made.account)
     }
 
-    /// Whether a name is valid for a new user.
+    /// Whether a name is valid for a new user, another identity, a remote or a webhook.
     ///
     /// Source: AWS Identity and Access Management, CreateUser.
     package static func isNewName(_ name: String) -> Bool {

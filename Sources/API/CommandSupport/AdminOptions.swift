@@ -37,7 +37,7 @@ extension AdminOptions {
 
     /// Returns the query string that `--yes` adds to a request.
     ///
-    /// With it the server carries out a deletion that it would otherwise refuse because data is lost.
+    /// With it the server carries out a change that it would otherwise refuse because something may be lost.
     package func query(confirming yes: Bool) -> String {
         yes ? "?\(OperationDescription.Parameter.confirmName)=true" : ""
     }

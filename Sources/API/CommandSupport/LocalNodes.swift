@@ -1,9 +1,9 @@
 /// Finds the nodes on this machine, which a command uses if its options name no server.
 package protocol LocalNodes: Sendable {
-    /// Whether a directory holds a trial cluster, whose nodes run on this machine.
+    /// Whether a directory holds a local cluster, whose nodes run on this machine.
     func hasCluster(in directory: String) -> Bool
 
-    /// Returns an admin address as host:port: that of the trial cluster in a directory, or else that of this machine's
+    /// Returns an admin address as host:port: that of the local cluster in a directory, or else that of this machine's
     /// node.
     ///
     /// A nil directory stands for the default directory.

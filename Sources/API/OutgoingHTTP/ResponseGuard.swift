@@ -10,7 +10,7 @@ import NIOHTTP1
 ///
 /// It also bounds the bytes between two parts, and the time without progress.
 ///
-/// Source: docs/internals/network.md, "Outgoing HTTP".
+/// Source: docs/protocol/network.md, "Outgoing HTTP".
 final class ResponseGuard: ChannelDuplexHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias InboundOut = HTTPClientResponsePart

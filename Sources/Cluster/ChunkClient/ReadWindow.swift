@@ -6,7 +6,7 @@ import StoreModel
 ///
 /// It is a fixed minimum plus what the client has taken within the last ``gain`` round trips. So it grows exponentially
 /// while latency limits the rate, as in TCP's slow start, and it stays small for a slow client or a slow link. Blocks
-/// beyond the minimum take memory that all reads share; a read never waits for that. Source: docs/internals/network.md.
+/// beyond the minimum take memory that all reads share; a read never waits for that. Source: docs/protocol/network.md.
 struct ReadWindow: ~Copyable {
     /// More than one round trip is needed, because local and remote chunks alternate in a stripe.
     private static let gain = 4

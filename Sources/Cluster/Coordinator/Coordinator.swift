@@ -32,7 +32,7 @@ package final class Coordinator: Sendable {
     /// Composes a coordinator for the local node of `network`.
     ///
     /// `local` is that node, whose rows are accessed directly. `inFlightOperations` is where it answers from when
-    /// another one requests what is in flight here. `makeUpstream` creates the source of the keys that an online import
+    /// another one requests what is in flight here. `makeUpstream` creates the source of the keys that a live import
     /// has not brought yet. `makeLogger` creates the logger of each part from its label; nothing is logged by default.
     package init(
         network: LoopbackNetwork,

@@ -69,7 +69,7 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
         if self.context.concernsImportState(value) {
             decision = try self.context.mark(decision, of: self.base, after: value)
         }
-        // 5. Add its events and its pending replication for replication, so that they are chosen with it.
+        // 5. Add its events and its pending replication, so that they are chosen with it.
         if let feed = self.context.feed {
             guard let announced = try feed.announce(decision, of: self.base, at: ballot) else {
                 return .keep(.outboxFull)

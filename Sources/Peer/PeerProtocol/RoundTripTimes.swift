@@ -4,7 +4,7 @@ import Synchronization
 /// Round-trip times (RTT) from the local node to the other members; they affect latency only.
 ///
 /// Each is the minimum of the last probes, as in BBR, so that it shows distance and not load. Source:
-/// docs/internals/network.md.
+/// docs/protocol/network.md.
 package final class RoundTripTimes: Sendable {
     /// The probes of each member that count: those of one minute.
     private static let samplesMax = 12

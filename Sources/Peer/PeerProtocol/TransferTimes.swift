@@ -5,7 +5,7 @@ import Synchronization
 /// How long one kind of transfer has lately taken with each other node.
 ///
 /// If even the best node is slow, the local link is full, and a hedged request would only add to its queue. Source:
-/// docs/internals/network.md, "Distances".
+/// docs/protocol/network.md, "Distances".
 package final class TransferTimes: Sendable {
     /// The longest of recent durations, which vary with the queues; it decays by 1/8 a sample.
     package struct Peak: Sendable {

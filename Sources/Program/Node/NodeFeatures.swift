@@ -62,7 +62,7 @@ package struct NodeFeatures: Sendable {
         self.scanInterval = store.settings.maintenance.collectionInterval
     }
 
-    /// Creates the source from which the store reads the keys that an online import has not brought yet.
+    /// Creates the source from which the store reads the keys that a live import has not brought yet.
     static func upstream(
         writingThrough versions: VersionWriter,
         configuration: FeatureConfiguration,

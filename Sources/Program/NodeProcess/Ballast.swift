@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// Deleting objects and starting both need to write. So the file is removed when the disk is nearly full, and created
 /// again once there is room. All functions block.
-/// Source: docs/internals/full-disk.md.
+/// Source: docs/protocol/full-disk.md.
 final class Ballast: Sendable {
     /// Twice the largest flush of the engine (128 MiB).
     private static let bytesMax: UInt64 = 128 << 20

@@ -9,7 +9,7 @@ import Synchronization
 ///     free < ¾ × reserve    exhausted: this replica refuses rows that add data
 ///
 /// The quarter in between takes the writes in flight, and the read repairs that they need. Source:
-/// docs/internals/full-disk.md.
+/// docs/protocol/full-disk.md.
 final class DiskReserve: Disk {
     /// Replaced rows that the engine's tables may hold after a start, in bytes.
     private static let obsoleteBytesAtStart = 64 << 20

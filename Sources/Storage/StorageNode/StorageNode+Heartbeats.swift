@@ -38,7 +38,7 @@ extension StorageNode {
 
 /// Heartbeats: members remember each other's progress, and know which disks are full.
 ///
-/// Source: docs/protocol/registers.md, "Rollback detection"; docs/internals/full-disk.md.
+/// Source: docs/protocol/registers.md, "Rollback detection"; docs/protocol/full-disk.md.
 package struct Heartbeats: Sendable {
     fileprivate let node: StorageNode
 

@@ -1,7 +1,7 @@
 import StoreModel
 import Testing
 
-/// The pure rules of docs/protocol/recovery-points.md; the simulation tests the rounds.
+/// The pure rules of docs/protocol/replication.md; the simulation tests the rounds.
 struct RecoveryPointTests {
     private static func target(in number: UInt64) -> PointTarget {
         var target = PointTarget(

@@ -155,7 +155,7 @@ extension ObjectKey {
             || ["\\", "\0", "__XLDIR__"].contains { self.bytes.firstRange(of: $0.utf8) != nil }
     }
 
-    /// Creates a valid key that is close to a marker of arbitrary bytes, and does not follow it.
+    /// Creates a valid key that is close to a marker of arbitrary bytes, and does not sort after it.
     ///
     /// The result is nil if the list has to begin at the start.
     fileprivate init?(notAfter marker: [UInt8]) {

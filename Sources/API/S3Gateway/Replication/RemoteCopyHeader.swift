@@ -8,14 +8,14 @@ package import StoreModel
 ///
 /// An edit has the mark of the remote copy for which it is meant. A step of a round has its `RoundRequest`.
 package enum RemoteCopyHeader {
-    package static let name = "x-triolet-remote copy"
+    package static let name = "x-triolet-replica"
     /// The `Epoch.ticket` of a write to a bucket with recovery points, as a decimal number.
-    package static let ticket = "x-triolet-remote copy-ticket"
+    package static let ticket = "x-triolet-replica-ticket"
     /// It lets the sender choose times and ETags, so only an `AcceptedSource` may perform it.
     package static let action = "s3:ReplicateObject"
 
     /// The subresource with which a source probes its target, and executes the steps of a round.
-    package static let subresource = "remote copy-target"
+    package static let subresource = "replica-target"
 
     package static func mark(in headers: [HeaderField]) -> RemoteCopyMark? {
         headers.first(Self.name).flatMap(Base64.bytes).flatMap { try? RemoteCopyMark(decoding: $0) }

@@ -61,8 +61,8 @@ package enum CopyMethod: Hashable, Sendable {
 /// What a copy does with the content key of its source; pure.
 ///
 ///     source                  target asks for nothing    target asks for encryption
-///     plain                   kept (there is none)       replaced
-///     partly unencrypted            kept                       replaced
+///     unencrypted             kept (there is none)       replaced
+///     partly unencrypted      kept                       replaced
 ///     under a cluster key     kept                       rewrapped
 ///     under a customer's key  replaced, by none          rewrapped
 ///

@@ -13,8 +13,8 @@ import StoreModel
 /// takes the first of these methods that applies:
 ///
 ///     method      when                                          what moves
-///     rewrite     unencrypted content is to be encrypted, or content  all bytes, through this node
-///                 under a customer's key is to be unencrypted
+///     rewrite     content is to be encrypted, or content        all bytes, through this node
+///                 under a customer's key is to be decrypted
 ///     inline      the source is so short that its version       those bytes, in the new version
 ///                 holds the bytes
 ///     reference   the storage class stays the same, and the     nothing

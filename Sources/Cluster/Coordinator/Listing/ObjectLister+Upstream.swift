@@ -2,7 +2,7 @@ import ObjectStore
 import StoreModel
 
 extension ObjectLister {
-    /// A page of the keys of both stores; nil unless the bucket has an online import that is still open.
+    /// A page of the keys of both stores; nil unless the bucket has a live import that is still open.
     func mergedPage(_ request: ListRequest, of bucket: BucketRecord) async throws(ClusterError) -> ListPage? {
         try await self.merge(request, of: bucket).map { entries, next in
             ListPage(

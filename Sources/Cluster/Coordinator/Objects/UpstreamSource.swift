@@ -3,7 +3,7 @@ package import MetadataClient
 package import ObjectStore
 package import StoreModel
 
-/// Another store that answers for the keys which an online import has not brought into its bucket yet.
+/// Another store that answers for the keys which a live import has not brought into its bucket yet.
 ///
 /// The store calls its upstream source only for a bucket whose settings have `readsThrough`. Each call throws
 /// `needsUpstream` if the other store fails. Source: docs/protocol/imports.md, "Live imports".
@@ -41,7 +41,7 @@ package protocol UpstreamSource: Sendable {
 }
 
 extension UpstreamSource {
-    /// Calls ``fetch(toDecide:at:)`` if the write has a condition, and its bucket has an online import.
+    /// Calls ``fetch(toDecide:at:)`` if the write has a condition, and its bucket has a live import.
     @discardableResult
     func prepare(for condition: WriteCondition, at target: ObjectLocation) async throws(ClusterError) -> Bool {
         guard condition != .none, target.bucket.settings.readsThrough else { return false }

@@ -88,7 +88,7 @@ extension VersionArchive {
     /// The result of ``lookUp(_:version:)``.
     enum Lookup {
         case found(ObjectLocation, Version)
-        /// The bucket has an online import, and its ``UpstreamSource`` answers for the key.
+        /// The bucket has a live import, and its ``UpstreamSource`` answers for the key.
         case notImportedYet
     }
 
@@ -103,7 +103,7 @@ extension VersionArchive {
         }
     }
 
-    /// Finds the source of a copy; `upstream` fetches an object that an online import has not brought yet.
+    /// Finds the source of a copy; `upstream` fetches an object that a live import has not brought yet.
     ///
     /// - Throws: the variants of "not found" that name a source, and the error of `check` for such an object.
     func findSource(

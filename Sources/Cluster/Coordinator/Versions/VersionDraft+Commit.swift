@@ -186,7 +186,7 @@ extension VersionDraft {
         }
     }
 
-    /// Adds a version of another store, if the key still has this copy source (rule UP-2).
+    /// Adds a version of another store, if the key still has this import state (rule UP-2).
     ///
     /// It gets no default retention. `isNull` is nil if the bucket's versioning decides that.
     ///

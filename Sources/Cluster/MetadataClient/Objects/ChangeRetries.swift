@@ -39,7 +39,7 @@ struct ChangeRetries {
 
     /// Whether each attempt confirms the permissions of the request (rule AUTH-3).
     ///
-    /// The import of a live import serves all clients. The register of an upload is also changed to clean up, so the
+    /// A write by a live import serves all clients. The register of an upload is also changed to clean up, so the
     /// creation and the abort of an upload confirm their permissions themselves.
     var needsPermissions: Bool {
         if case .upload = self.location.key { false } else { !self.terms.keepsImportState }

@@ -7,7 +7,7 @@ package import StoreModel
 
 /// Admission of writes that add data: the disks must have room, and the quotas must allow them.
 ///
-/// Source: docs/internals/full-disk.md; docs/operate/quotas.md.
+/// Source: docs/protocol/full-disk.md; docs/operate/quotas.md.
 extension MetadataClient {
     /// - Throws: `storageFull` if too many replicas of the partition are full; costs no message.
     package func checkRoom(in partition: PartitionID) throws(ClusterError) {

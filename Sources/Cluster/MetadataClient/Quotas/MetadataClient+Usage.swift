@@ -8,7 +8,7 @@ package import StoreModel
 ///
 /// So one replica that has missed writes does not count.
 ///
-/// Source: docs/internals/sizes.md.
+/// Source: docs/protocol/sizes.md.
 extension MetadataClient {
     /// How long a measurement waits for the last replicas once a majority of each set has replied.
     private static let usageGrace = Duration.milliseconds(200)

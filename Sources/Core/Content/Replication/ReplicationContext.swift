@@ -1,6 +1,6 @@
 package import StoreModel
 
-/// What a change needs in order to leave a pending replication for replication in the record of its key.
+/// What a change needs in order to leave a pending replication in the record of its key.
 ///
 ///     generation u64 | passes deletions u8 | orders deletions u8 | has versions u8 | scope u8
 ///     | copy source?

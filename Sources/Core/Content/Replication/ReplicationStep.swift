@@ -182,7 +182,7 @@ package struct ReplicationStep: Sendable {
     /// The next step that makes the target equal to the snapshot which closes a generation.
     ///
     /// Every such step of an epoch leads to the same state, so a late one does no harm. The result is void if `pages`
-    /// lacks some afterwards. Source: docs/protocol/recovery-points.md, POINT-6.
+    /// lacks some afterwards. Source: docs/protocol/replication.md, POINT-6.
     package init(
         confirming pending: PendingReplication,
         of record: ObjectRecord,

@@ -1,7 +1,7 @@
 /// The record of one bucket.
 ///
 ///     version u8 = 1 or 5 | state u8 | id u64 | generation u64 | created u64 | settings
-///     | in version 5: fork fork source? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
+///     | in version 5: fork source? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
 ///     | undecided below u64?
 ///
 /// The generation grows with each snapshot, each attempt to delete the bucket and each change of its versioning,

@@ -5,7 +5,7 @@
 /// Bytes are logical: a copy by reference counts in full, and neither replicas nor compression count. Arithmetic wraps,
 /// since counts come from other nodes.
 ///
-/// Source: docs/internals/sizes.md.
+/// Source: docs/protocol/sizes.md.
 package struct Usage: Hashable, Sendable, BinaryRecord, AdditiveArithmetic {
     package static let zero = Usage()
 

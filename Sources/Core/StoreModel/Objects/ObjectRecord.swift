@@ -74,7 +74,7 @@ package struct Garbage: Hashable, Sendable, BinaryRecord {
 ///
 /// Versions are newest first and include delete markers; at most one is the null version, and a bucket that was never
 /// versioned has no other. A record without versions exists only while it has garbage, revisions, an import state,
-/// events, a pending replication for replication or a pending rename.
+/// events, a pending replication or a pending rename.
 package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var versions: [Version]
     /// At most ``Limit/garbage``, oldest first.

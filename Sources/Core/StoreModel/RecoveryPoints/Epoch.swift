@@ -5,7 +5,7 @@
 /// Each write carries the ``ticket`` of its epoch, and the target refuses all others. Changes flow in an even epoch. In
 /// an odd one the source only makes the target equal to one snapshot.
 ///
-/// Source: docs/protocol/recovery-points.md, rule POINT-2.
+/// Source: docs/protocol/replication.md, rule POINT-2.
 package struct Epoch: Hashable, Sendable, BinaryRecord {
     /// Numbers stay below this, so that none overflows.
     private static let numberMax: UInt64 = 1 << 62

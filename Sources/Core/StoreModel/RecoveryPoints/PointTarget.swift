@@ -7,7 +7,7 @@
 ///                ├─► following ─► promoting ─► promoted
 ///     rebinding ─┘◄──────┘
 ///
-/// Source: docs/protocol/recovery-points.md.
+/// Source: docs/protocol/replication.md.
 package struct PointTarget: Hashable, Sendable, BinaryRecord {
     package enum State: UInt8, Hashable, Sendable, BinaryRecord {
         /// All writes are refused, until the bucket has turned out to be empty.

@@ -2,7 +2,7 @@
 ///
 ///     ticket u64 | time u64 | pinned u8
 ///
-/// Source: docs/protocol/recovery-points.md.
+/// Source: docs/protocol/replication.md.
 package struct RecoveryPoint: Hashable, Sendable, BinaryRecord {
     /// The names of points begin with this.
     package static let prefix = "point-"

@@ -7,7 +7,7 @@
 ///        ▲          │             └──────────────────────▲
 ///        └──────────┘
 ///
-/// Source: docs/protocol/recovery-points.md, "A round".
+/// Source: docs/protocol/replication.md, "A round".
 package struct RoundState: Hashable, Sendable, BinaryRecord {
     /// The epoch that the target is known to have begun.
     package private(set) var epoch: Epoch

@@ -52,7 +52,7 @@ struct DeadLetterScanner: Worker {
         return found
     }
 
-    /// Removes the dead letters of a subscription for which this node is the first replica.
+    /// Removes those dead letters of a subscription whose first replica is this node.
     private func removeLetters(of id: SubscriptionID) async throws {
         for try await page in self.metadata.local.pages(of: .deadLetters(id), pageRows: Limit.listEntries) {
             let own = page.rows.filter {

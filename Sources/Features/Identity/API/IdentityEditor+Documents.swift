@@ -24,8 +24,8 @@ extension IdentityEditor {
     mutating func set(_ policy: StoredPolicy, named name: String) throws(AdminError) {
         try Self.check(name, of: .policies)
         guard policy != self.identities.policies[name] ?? StoredPolicy.builtIn[name] else { return }
-        // A built-in policy cannot be changed. The request fails, because scripts for MinIO replace such policies and
-        // rely on the narrower version.
+        // Only a policy with MinIO's meaning may replace a built-in policy, because scripts for MinIO do that and rely
+        // on their narrower version.
         guard StoredPolicy.builtIn[name] == nil || policy.isWidened else {
             throw AdminError(.conflict, "the policy \(name) is built in: choose another name")
         }

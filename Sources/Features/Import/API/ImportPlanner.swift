@@ -250,9 +250,9 @@ struct ImportPlanner: Sendable {
             return page.entries.isEmpty && page.next == nil ? nil : "The bucket is not empty: choose a new one."
         }
         if upstream.state != .open {
-            return "Its move has ended, and no run follows that: choose a new bucket."
+            return "Its import has ended, and no run follows that: choose a new bucket."
         }
-        if "\(upstream)" != "\(wanted)" { return "The bucket moves in from \(upstream)." }
+        if "\(upstream)" != "\(wanted)" { return "The bucket is being imported from \(upstream)." }
         if self.request.live == true, !upstream.isLive {
             return "The import has not begun live (--live): that needs a new bucket."
         }

@@ -48,7 +48,7 @@ package struct ImportPlan: Sendable, Codable {
     package var refused: UInt64 = 0
     /// The latest end of a COMPLIANCE retention among the inspected objects, in seconds since 1970.
     package var lockedUntil: UInt64?
-    /// The first few keys that the source has refused to show.
+    /// The first few keys that cannot be imported.
     package var problems: [KeyProblem] = []
     /// The position of the next page of the plan; null on the last page.
     package var next: String?

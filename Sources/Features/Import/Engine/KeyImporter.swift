@@ -162,7 +162,7 @@ struct KeyImporter: KeyVisitor {
         return Dictionary(entries) { newer, _ in newer }
     }
 
-    /// Whether a version that keeps failing is skipped.
+    /// Whether a version that has failed is skipped.
     ///
     /// Newer versions are then imported, and the skipped version can never follow.
     private func skips(_ listed: RemoteVersion, after problem: JobProblem) -> Bool {

@@ -8,9 +8,9 @@ import StoreModel
 /// Builds one page of a list during a live import, from this cluster's keys and the source's keys that were not changed
 /// here.
 ///
-/// Each round merges one page of each store, up to where the shorter page ends. One scan reports both the objects and
-/// the deletions here, so each listed key has a state that was true during the request. A common prefix below which
-/// clients have deleted keys is searched for a remaining key.
+/// Each round merges one page of each store, up to the earlier of the two pages' ends. One scan reports both the
+/// objects and the deletions here, so each listed key has a state that was true during the request. A common prefix
+/// below which clients have deleted keys is searched for a remaining key.
 ///
 /// Source: docs/protocol/imports.md, rule UP-6.
 struct MergedListing {

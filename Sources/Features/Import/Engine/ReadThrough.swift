@@ -62,8 +62,8 @@ package final class ReadThrough: UpstreamSource {
         }
         guard !object.isLong else { return object }
         do throws(ClusterError) { try await object.bringHere(within: Self.readPatience) } catch {
-            // If the import fails here, for example on a full disk or quota, the client still reads the object from the
-            // source.
+            // If the import fails because of this cluster, for example on a full disk or quota, the client still reads
+            // the object from the source.
             guard error.code == .needsUpstream else { return object }
             throw error
         }
@@ -83,7 +83,7 @@ package final class ReadThrough: UpstreamSource {
 
     package func fetch(toDecide condition: WriteCondition, at target: ObjectLocation) async throws(ClusterError) -> Bool
     {
-        precondition(target.bucket.settings.readsThrough, "The store asks only during an online import.")
+        precondition(target.bucket.settings.readsThrough, "The store asks only during a live import.")
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.conditionIgnoresSource) { return false }
         #endif
@@ -156,7 +156,7 @@ package final class ReadThrough: UpstreamSource {
         named name: BucketName
     ) async throws(ClusterError) -> (any RemoteStore, UpstreamLink) {
         guard let upstream = bucket.settings.upstream else {
-            preconditionFailure("The bucket moves in.")
+            preconditionFailure("The bucket has an import.")
         }
         let link = self.links.withLock { links in
             let link =

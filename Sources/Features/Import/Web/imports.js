@@ -1,4 +1,4 @@
-// The page Import: other stores, and the buckets that import in from them.
+// The page Import: other stores, and the buckets that are imported from them.
 
 import { call } from "./api.js";
 import {

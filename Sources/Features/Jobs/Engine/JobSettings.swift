@@ -3,7 +3,7 @@ import StoreModel
 
 /// Settings of jobs, with defaults for production.
 package struct JobSettings: Sendable {
-    /// The number of listed keys that a job processes between two checkpoints.
+    /// The number of listed entries (keys or versions) that a job processes between two checkpoints.
     package var pageEntries = Limit.listEntries
     /// The pause between two reads of the jobs on an idle node, and between two heartbeats of a runner.
     package var interval = Duration.seconds(1)

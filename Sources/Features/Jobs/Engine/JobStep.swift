@@ -8,8 +8,8 @@ import StoreModel
 struct JobStep: Sendable {
     /// The number of pages whose keys one step counts.
     private static let countedPages = 10
-    /// The most bytes in a page whose content may have to be transferred (1 GiB), so that the job's progress is stored
-    /// often.
+    /// The size at which a page ends if its content may have to be transferred (1 GiB), so that the job's progress is
+    /// stored often.
     private static let movedBytesPerPage: UInt64 = 1 << 30
     /// The settings of the target that are read only once for each page; the page starts over if one of them changes.
     private static let documentsOfPage: [BucketDocument.Kind] = [.encryption, .ownershipControls, .publicAccessBlock]
@@ -54,8 +54,8 @@ struct JobStep: Sendable {
             }
         }
         let stored = try await room.covering { () throws(ClusterError) in
-            // From here on the reservation is in the job's record, where every later measurement of the quotas finds
-            // it.
+            // After this update the reservation is in the job's record, where every later measurement of the quotas
+            // finds it.
             room?.markStored()
             return try await self.registry.update(job)
         }

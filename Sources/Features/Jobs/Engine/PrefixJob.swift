@@ -160,7 +160,7 @@ package final class PrefixJob: JobKind {
 
     /// Throws unless the job may overwrite a target object that is not the job's own copy (rule JOB-2).
     private func checkReplacing(_ record: ObjectRecord, at target: ObjectLocation, by version: Version) async throws {
-        // For the option `keep`, a target whose newest version is a delete marker counts as existing, too.
+        // For `keep` in a job with versions, a target whose newest version is a delete marker counts as existing, too.
         if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil {
             throw JobProblem.targetExists
         }

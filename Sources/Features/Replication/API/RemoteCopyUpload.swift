@@ -328,7 +328,7 @@ final class RemoteCopyUpload: Sendable {
 ///
 ///     mark | size u64 | hash of the ETag u64
 struct MetadataMark: BinaryRecord {
-    static let header = MetadataHeaders.prefix + "triolet-remote copy"
+    static let header = MetadataHeaders.prefix + "triolet-replica"
 
     private let mark: RemoteCopyMark
     private let size: UInt64

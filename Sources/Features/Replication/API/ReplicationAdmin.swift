@@ -91,10 +91,12 @@ final class ReplicationAdmin {
         return report
     }
 
-    /// Like ``report()``, but also asks the target whether it still has what was sent, before an empty backlog is
-    /// reported as verified.
+    /// Like ``report()``, but sets `verified` if the backlog is empty and the target confirms that it still has what
+    /// was sent.
     ///
-    /// With recovery points it requests a point instead; `request` is the number that an earlier call has returned.
+    /// For a bucket with recovery points, the first call checks the target, requests a new point, and returns the
+    /// request's number in `points.request`. The caller polls with that number as `request`; `verified` is set once the
+    /// point exists and the target is not in doubt.
     func verify(request: UInt64? = nil) async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
         var report = try await self.report(on: bucket, by: rules)

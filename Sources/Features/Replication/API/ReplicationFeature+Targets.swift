@@ -34,7 +34,7 @@ extension ReplicationFeature {
         let user = try Self.sourceUser(request.user, of: name, present: present, roster)
         var wanted = BucketSettings(versioning: request.versions == true ? .enabled : .never)
         if request.objectLock == true { wanted.enableObjectLock() }
-        // The bucket gets a rule that aborts incomplete uploads, which a broken connection leaves behind.
+        // A new bucket gets a rule that aborts incomplete uploads, which a broken connection leaves behind.
         let cleanup = LifecycleRule(id: "abort-incomplete-uploads", abortDays: 7)
         wanted[.lifecycle] = LifecycleRules([cleanup]).encoded
         var source = present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())

@@ -47,7 +47,7 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     package var skipped = 0
     /// When the last resync has ended, in seconds since 1970.
     package var compared: UInt64?
-    /// When the target has last answered a probe, in seconds since 1970.
+    /// When the target last passed a probe, in seconds since 1970.
     package var contact: UInt64?
     /// Since when the target may have lost objects, in seconds since 1970; null once a later resync has ended.
     package var doubted: UInt64?

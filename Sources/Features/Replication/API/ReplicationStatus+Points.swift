@@ -108,7 +108,7 @@ extension ClusterReplication {
             } else if target.points.isLate {
                 warnings.append(
                     StatusWarning(
-                        "the remote copy \(target.bucket): \(target.points.summary)",
+                        "the target bucket \(target.bucket): \(target.points.summary)",
                         cure: "at the source: triolet replication status; or, if this one is full, "
                             + "delete old points: triolet snapshot list \(target.bucket)"
                     )

@@ -174,7 +174,8 @@ extension ClusterReplication {
         self.senderWarnings() + self.lagWarnings() + self.pointWarnings()
     }
 
-    /// Warns of each bucket that has rules according to most nodes which store bucket records, but that no node sends.
+    /// Warns of each bucket that has rules according to at least two nodes, or to the only node that responds, but that
+    /// no node sends.
     ///
     /// One node is not enough, because it may still have the old row of a replication that has ended.
     private func senderWarnings() -> [StatusWarning] {

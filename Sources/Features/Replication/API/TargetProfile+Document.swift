@@ -22,7 +22,7 @@ extension TargetProfile {
             writer.element("Versioning", "\(settings.versioning == .enabled)")
             writer.element("ObjectLock", "\(settings.hasObjectLock)")
             writer.element("Snapshots", "\(settings.snapshotSchedule != nil)")
-            // A bucket that replicates itself, or has an import, cannot receive recovery points.
+            // A bucket that has a target of its own, or has an import, cannot receive recovery points.
             guard settings[.replication] ?? settings[.upstream] == nil else { return }
             writer.element("Points", Base64.text(PointProfile(of: bucket).encoded))
         }

@@ -159,7 +159,7 @@ final class BucketReplicator: Sendable {
         return .after(try result.get())
     }
 
-    /// Does one piece of a worker's work.
+    /// Runs one step of the given worker: a count of waiting or failed keys, a step of a round, or a page of a resync.
     ///
     /// - Returns: the pause before the next step.
     private func work(of loop: Loop) async throws -> Duration {

@@ -184,8 +184,8 @@ final class BucketResync: Sendable {
         return unreadable
     }
 
-    /// Waits until no write from before the replication rules, which leaves no pending replication, can still take
-    /// effect (rule REPL-3).
+    /// Waits until no write from before the replication rules (such a write leaves no pending replication) can still
+    /// take effect (rule REPL-3).
     private func seal(_ bucket: BucketRecord, at progress: ResyncProgress) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.initialSyncWithoutBarrier) { return }
@@ -233,7 +233,7 @@ final class BucketResync: Sendable {
                 after: ObjectKey(position),
                 limit: self.link.replicator.settings.pageEntries
             )
-            // The page covers only the keys up to where the shorter of the two lists ends.
+            // The page covers only the keys up to the earlier of the two lists' ends.
             let ends = [next, other.isTruncated ? other.keys.last?.bytes : nil].compactMap(\.self)
             next = ends.min { $0.lexicographicallyPrecedes($1) }
             keys = Set(keys + other.keys).filter {

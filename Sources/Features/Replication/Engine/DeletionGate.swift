@@ -9,7 +9,8 @@ struct DeletionGate {
     /// What a deletion waits for, apart from the earlier writes in its own bucket.
     enum Obstacle { case copy, failedCopy, gaps }
 
-    /// The time of the newest deletion that a list has shown, and when that list has ended.
+    /// The time of the latest barrier (a deletion, the end of a gap, or a release) that a list has shown, and when that
+    /// list has ended.
     private typealias Sighting = (barrier: UInt64, at: MonotonicInstant)
 
     /// The sender counts as keeping up while no write has waited this many microseconds for its transfer to begin.
@@ -33,7 +34,10 @@ struct DeletionGate {
     /// All writes before this time, in microseconds, have arrived at the target.
     private var arrived: UInt64 = 0
     private var copies = UnsentCopies.Sources()
-    /// An operator has released the deletions up to this time, so they wait for no copy in another bucket.
+    /// An operator has lifted the wait for unsent copies for the deletions made up to this time.
+    ///
+    /// Normally the replication of a deletion waits until the object's copies (CopyObject) in other buckets are
+    /// replicated; see ``UnsentCopies``.
     private let released: HybridTime
 
     init(by rules: ReplicationSettings) { self.released = rules.released }

@@ -16,7 +16,7 @@ import StoreModel
 final class KeyReplicator {
     /// After this many steps a key with many versions gives its slot to other keys.
     private static let stepsMax = 64
-    /// How often a failed request is tried if the target otherwise answers its probes.
+    /// How often a failed request is tried if the target passes its probes.
     private static let attemptsMax = 4
     /// The most old versions at the target that are read in the search for one particular version.
     private static let candidatesMax = 100
@@ -186,7 +186,8 @@ final class KeyReplicator {
         try await self.requestResync()
     }
 
-    /// Whether the target lacks the key's object, or has an older one; nil if the object has not been sent yet.
+    /// Whether the target lacks the key's object, or has an older one; nil if that cannot be judged, for example while
+    /// the key is pending.
     ///
     /// At a target with recovery points any difference counts, also at a key without an object. With `judgesEdits` the
     /// result is nil for an object with tags or a lock, because those are not read.
@@ -217,7 +218,7 @@ final class KeyReplicator {
         return after.replication == nil && isSame ? true : nil
     }
 
-    /// Skips the version that has failed at the key, so that later versions can be sent.
+    /// Skips what has failed at the key: the refused version, all waiting versions, an edit or a deletion.
     ///
     /// - Returns: false, with nothing changed, if the key has no problem or has changed meanwhile.
     func skip() async throws -> Bool {

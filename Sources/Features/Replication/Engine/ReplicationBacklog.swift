@@ -100,7 +100,7 @@ package struct ReplicationBacklog: Sendable {
     package var rounds: RoundState?
     /// Why there is no newer recovery point.
     package var pointObstacle: String?
-    /// When the target has last answered a probe; nil if it has not answered since the sender started.
+    /// When the target has last passed a probe; nil if it has passed none since the sender started.
     package var contact: HybridTime?
     /// Why nothing is sent, or why the resync makes no progress.
     package var error: String?

@@ -69,7 +69,7 @@ extension Replicator {
         return edit.record.settings.rounds(of: rules).requested
     }
 
-    /// Skips the version that has failed at a key, so that later versions are sent (rule REPL-11).
+    /// Skips what has failed at a key: versions, an edit or a deletion (rule REPL-11).
     ///
     /// - Returns: false, with nothing changed, if the key has no problem.
     package func skip(

@@ -5,7 +5,7 @@ package import StoreModel
 ///
 ///     step u8 | source's bucket id u64 | epoch | identity u64 | seconds u32 | age u64
 ///
-/// Each request may be repeated. Source: docs/protocol/recovery-points.md.
+/// Each request may be repeated. Source: docs/protocol/replication.md.
 package struct RoundRequest: Hashable, Sendable, BinaryRecord {
     package enum Step: UInt8, Hashable, Sendable, BinaryRecord {
         /// Begins an epoch.

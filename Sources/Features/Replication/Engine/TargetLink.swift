@@ -55,7 +55,7 @@ final class TargetLink: Sendable {
 
     /// Two keys of the bucket: the last key that was new to the target, and the last key that the target had already.
     ///
-    /// A probe reads both, to notice a target that has lost objects.
+    /// The check of a sample reads both, to notice a target that has lost objects.
     var witnesses: [ObjectKey] {
         self.sent.withLock { [$0.created, $0.replaced].compactMap(\.self) }
     }

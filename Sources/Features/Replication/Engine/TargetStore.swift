@@ -26,7 +26,7 @@ package struct TargetProfile: Hashable, Sendable {
     package var takesSnapshots = false
     /// A number that changes when the target's bucket is replaced or restored; 0 if the store does not report one.
     package var identity: UInt64 = 0
-    /// The state of the target's recovery points; nil if the store has none.
+    /// The state of the target's recovery points; nil if the target cannot receive recovery points.
     package var points: PointProfile?
 
     package init() {}
@@ -36,7 +36,7 @@ package struct TargetProfile: Hashable, Sendable {
 package struct RemoteCopyName: Hashable, Sendable {
     package let bucket: String
     package let key: ObjectKey
-    /// Identifies the source bucket; each remote copy of the key has this value in `RemoteCopyMark.source`.
+    /// Identifies the source bucket and key; each remote copy of the key has this value in `RemoteCopyMark.source`.
     package let source: UInt64
     /// The `Epoch.ticket` that each write of the key carries; 0 if the target keeps no recovery points.
     package var ticket: UInt64 = 0
@@ -108,7 +108,7 @@ package protocol TargetStore: Sendable {
     ///
     /// An encrypted version is never stored unencrypted.
     ///
-    /// `twin` names an object at the target that may have the same content. If it has, the target copies that object,
+    /// `twin` names an object at the target with the same content. If it is given, the target copies that object,
     /// and no byte of `content` is read.
     func put(
         _ version: Version,

@@ -6,7 +6,8 @@ import Synchronization
 
 /// Finds the objects that were copied into other buckets, where those copies have not been replicated yet.
 ///
-/// The replication of such an object's deletion has to wait, since the target needs the object as the copy source.
+/// The replication of such an object's deletion has to wait, since the target would otherwise have neither the object
+/// nor its copy.
 ///
 /// Another node may send the other buckets, so this class lists their pending replications. All senders of a node share
 /// one list. Source: docs/protocol/replication.md, rule REPL-7.

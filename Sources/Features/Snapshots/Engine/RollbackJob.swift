@@ -49,7 +49,9 @@ package struct RollbackJob: SnapshotJob {
         guard record.difference(from: self.snapshot.generation) != nil else { return }
         let settings = target.bucket.settings
         let access = version.map { self.context.authority.restored($0.access, under: settings) }
-        // The comparison allows for grants that a restored version has lost, because the bucket no longer permits them.
+        // Skip the key if its current version is already a rollback's copy of the snapshot's version. Its ACL is
+        // compared with `access`, not with the snapshot's ACL, because a rollback drops grants that the bucket now
+        // forbids.
         if let version, let access, let current = record.current, current.id != version.id,
             current.isSame(as: version, access: access)
         {

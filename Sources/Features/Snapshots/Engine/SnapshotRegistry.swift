@@ -153,7 +153,8 @@ package final class SnapshotRegistry: Sendable {
     /// If `label` is nil, a new snapshot is taken for the job.
     ///
     /// - Returns: the new job. If the job of an earlier request is filling this bucket or has just filled it, that job
-    ///   is returned. - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
+    ///   is returned.
+    /// - Throws: `bucketAlreadyOwned`, `quotaExceeded`, `tooManyBuckets`, and as ``create(_:)``.
     package func fork(
         _ source: some BucketSelector,
         at label: String?,
@@ -264,8 +265,8 @@ package final class SnapshotRegistry: Sendable {
                 ? try await self.metadata.listing().readableBuckets().buckets.map(\.1).filter {
                     $0.settings.access.owner == owner
                 } : []
-            // Running forks count against the quota too. Otherwise forks started through different nodes would each
-            // reserve the same room.
+            // A user with a quota may run only one fork at a time. Otherwise forks started through different nodes
+            // would each reserve the same room.
             let jobs = try await self.jobs.jobs().filter { $0.definition.operation == .fork }
             guard
                 !jobs.contains(where: { job in

@@ -19,7 +19,7 @@ struct SnapshotScheduler: Worker {
     private static let unsealedSeconds: UInt64 = 60
     /// How many seconds each further replica of the bucket's record waits before it acts.
     ///
-    /// The first replica acts at once, and the others only step in if it is down.
+    /// The first replica acts at once, and the others step in only if the snapshot is still due after their wait.
     private static let turnSeconds: UInt64 = 10
     /// How far the clock of a node that follows a schedule may be from a majority's, in seconds.
     private static let skewSecondsMax: UInt64 = 60

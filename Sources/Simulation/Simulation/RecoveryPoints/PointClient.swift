@@ -13,7 +13,7 @@ import Synchronization
 /// Writes a bucket that sends recovery points to a second cluster, and checks each point.
 ///
 /// A point has to show what the snapshot of its round has shown, and a request for a point has to be answered by one
-/// with all earlier writes. Source: docs/protocol/recovery-points.md.
+/// with all earlier writes. Source: docs/protocol/replication.md.
 final class PointClient: Sendable {
     /// The ETag and the tags of each key.
     typealias Contents = [String]

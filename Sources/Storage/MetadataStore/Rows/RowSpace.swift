@@ -5,7 +5,7 @@ import Synchronization
 
 /// What the rows do to the free space of the disk, and whether they may still grow.
 ///
-/// Source: docs/internals/full-disk.md.
+/// Source: docs/protocol/full-disk.md.
 package final class RowSpace: Sendable {
     private let exhausted = Atomic(false)
     private let written = Atomic(0)

@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// They are kept in memory and in the checkpoint, so that they cost no write.
 ///
-/// Source: docs/internals/sizes.md.
+/// Source: docs/protocol/sizes.md.
 package struct RowSizes: Sendable {
     /// Rows of one page of a count.
     private static let countedRows = 1_000

@@ -9,7 +9,7 @@ struct MinIOAdminRequest: Sendable {
     static let bytesMax = 64 << 10
     static let prefix = "/minio/admin/v3/"
 
-    /// The HTTP method and the last part of the path, for example `PUT add-user`.
+    /// The HTTP method and the path after ``prefix``, for example `PUT add-user`.
     let command: String
     let target: RequestTarget
     let body: [UInt8]

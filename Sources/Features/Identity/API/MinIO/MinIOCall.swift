@@ -178,7 +178,7 @@ package struct MinIOCall {
         return nil
     }
 
-    /// Changes the policies that are attached to a user or a group.
+    /// Changes the policies, the members or the status of a user or a group.
     ///
     /// - Returns: the policies that were attached before.
     @discardableResult

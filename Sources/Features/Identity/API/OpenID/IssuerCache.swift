@@ -158,7 +158,7 @@ final class IssuerCache: Sendable {
             throw .issuer("its discovery names the issuer \(document["issuer"]?.text?.prefix(200) ?? "-")")
         }
         // An issuer on another machine may name only HTTPS addresses, so that it cannot direct requests to this
-        // machine's own ports.
+        // machine's plain HTTP ports.
         func address(_ name: String) -> ServerURL? {
             document[name]?.text.flatMap({ ServerURL($0) }).flatMap {
                 $0.isSecure || url.isLoopback ? $0 : nil

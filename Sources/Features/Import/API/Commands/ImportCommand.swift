@@ -77,7 +77,7 @@ struct ImportCommand: AsyncParsableCommand {
                 let rows = moves.map {
                     [$0.bucket, $0.source, $0.stateText, $0.run?.summary ?? "-"]
                 }
-                try self.port.print(moves, [["bucket", "source", "move", "last run"]] + rows, empty: "no imports")
+                try self.port.print(moves, [["bucket", "source", "import", "last run"]] + rows, empty: "no imports")
                 return try ExitCode.degraded(if: moves.contains { $0.failure != nil })
             }
             let move = try await self.port.call(ImportFeature.importStatus, of: self.port.bucket(movingAs: name))

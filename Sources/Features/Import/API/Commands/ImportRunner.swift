@@ -124,7 +124,7 @@ extension AdminOption {
         guard name.contains("/") else { return name }
         let moves = try await self.call(ImportFeature.imports).imports.filter { $0.source == name }
         guard moves.count == 1 else {
-            throw Failure("\(name) has \(moves.count) moves (see: triolet import status)", .notFound)
+            throw Failure("\(name) has \(moves.count) imports (see: triolet import status)", .notFound)
         }
         return moves[0].bucket
     }

@@ -40,7 +40,7 @@ extension ImportReport {
     var lines: [String] {
         let state = self.state == "open" ? "\(self.stateText), until: triolet import finish \(self.bucket)" : self.state
         guard let run = self.run else {
-            return ["\(self.bucket): no run"] + labelled(["move": [state]])
+            return ["\(self.bucket): no run"] + labelled(["import": [state]])
         }
         let proofs = counted([
             "by MD5": run.verifiedByMd5, "by checksum": run.verifiedByChecksum, "by length": run.verifiedByLength,
@@ -52,7 +52,7 @@ extension ImportReport {
                 "verified": proofs.isEmpty ? [] : [proofs.joined(separator: ", ")],
                 "key": run.problems.map(\.line) + more,
                 "error": run.isActive ? [] : [run.failure].compactMap(\.self),
-                "move": [state],
+                "import": [state],
             ])
     }
 }

@@ -183,7 +183,7 @@ extension TargetReport {
 extension PointTargetReport {
     var line: String {
         switch self.state {
-        case .following: "\(self.bucket) is a remote copy; \(self.points.summary)"
+        case .following: "\(self.bucket) is a replication target; \(self.points.summary)"
         case .promoting:
             "\(self.bucket) is being promoted, and refuses writes until that is complete"
         case .settling: "\(self.bucket) was promoted, and keeps its point until all nodes are up"

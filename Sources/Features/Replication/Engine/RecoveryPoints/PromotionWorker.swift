@@ -10,7 +10,7 @@ import StoreModel
 ///
 /// The worker opens a bucket whose rollback has ended, and settles a promoted bucket once all nodes answer (rule
 /// POINT-11). It reads the node's own rows, and sends messages only for a bucket that has such work. Every step may run
-/// on several nodes at once. Source: docs/protocol/recovery-points.md.
+/// on several nodes at once. Source: docs/protocol/replication.md.
 struct PromotionWorker: Worker {
     let name = "finish-promotions"
     let snapshots: SnapshotRegistry

@@ -20,13 +20,13 @@ import Synchronization
 /// Invariant: the target begins each epoch before the source records it, and an odd epoch has at most one snapshot as
 /// its goal. All state is in the bucket's record, so any node can go on, and two nodes may do so at once.
 ///
-/// Source: docs/protocol/recovery-points.md.
+/// Source: docs/protocol/replication.md.
 final class RecoveryRounds: Sendable {
     /// A round is given up after this many consecutive failed steps.
     private static let failuresMax = 3
     /// A round is given up after an outage of this many sender intervals, so that its snapshot can be deleted.
     private static let outageIntervals = 120
-    /// After a round was given up, the next round begins within this many sender intervals.
+    /// After a round was given up, the next round is delayed by at most this many sender intervals.
     private static let retryIntervals = 20
     private static let parallelKeys = 32
 
@@ -37,7 +37,7 @@ final class RecoveryRounds: Sendable {
         var obstacle: String?
         /// Whether the target has refused the last step, so that only an operator can help.
         var isRefused = false
-        /// Whether this sender has begun a new epoch at the target since it started, or has tried to.
+        /// Whether this sender has begun an even epoch at the target since it started, or has tried to.
         var hasOwnEpoch = false
         var failures = 0
         /// The first pending replication that the current round waits for, and since when the round has waited for it.
@@ -435,8 +435,8 @@ final class RecoveryRounds: Sendable {
         let before = bucket.settings.resync(of: self.rules)
         let present = try await self.link.bucket(isFresh: true)
         let progress = present.settings.resync(of: self.rules)
-        // No point is taken if a resync has begun meanwhile, because it may have marked keys that the round's list had
-        // already passed.
+        // No point is taken if a doubt about the target has caused a resync meanwhile, because it may have marked keys
+        // that the round's list had already passed.
         guard present.phase(of: self.rules) == bucket.phase(of: self.rules),
             present.settings.rounds(of: self.rules).epoch == epoch, progress.isComplete,
             progress.doubts == before.doubts, let identity = progress.target
@@ -445,8 +445,8 @@ final class RecoveryRounds: Sendable {
         point.age = self.link.wallTime.microseconds.elapsed(since: time.microseconds)
         try await self.perform(point)
         try await self.edit(in: epoch) { state, record in
-            // The round is left alone if another sender has closed this epoch, because the target may be in the next
-            // epoch by now.
+            // If the round has no goal and is not resting, another sender has closed this epoch meanwhile. The point is
+            // then not recorded, since the source would rest in an epoch that the target may already have left.
             guard state.goal != nil || state.isResting else { return }
             record.removeRound()
             state.rest(at: time, answering: request)

@@ -9,7 +9,7 @@ package import StoreModel
 
 /// Manages recovery points at the target: it begins epochs, takes points, and deletes expired points.
 ///
-/// Source: docs/protocol/recovery-points.md, rules POINT-1 to POINT-3.
+/// Source: docs/protocol/replication.md, rules POINT-1 to POINT-3.
 extension SnapshotRegistry {
     /// Executes a source's request for a step of a round.
     ///
@@ -130,8 +130,8 @@ extension SnapshotRegistry {
                     "\(name) has an import, a rollback or its own target, and so gets no points"
                 )
         }
-        // Only the start of an odd epoch needs a fence: a late write of an odd epoch does no harm in the epoch that
-        // follows.
+        // Apart from attaching a source, only the start of an odd epoch needs a fence: a late write of an odd epoch
+        // does no harm in the epoch that follows.
         var isBound = true
         if target.state == .binding {
             isBound = try await self.buckets.hasNoObject(begun)

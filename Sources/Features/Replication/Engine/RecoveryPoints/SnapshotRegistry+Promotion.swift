@@ -11,7 +11,7 @@ package import StoreModel
 ///
 ///     end the replication and fence ─► roll back to the point ─► open ─► settle
 ///
-/// Each step may be repeated. Source: docs/protocol/recovery-points.md, "Promotion".
+/// Each step may be repeated. Source: docs/protocol/replication.md, "Promotion".
 extension SnapshotRegistry {
     /// Whether all nodes answer, so that a promotion can keep the bucket's current state as a snapshot.
     package func canKeepUndo(of name: BucketName) async throws(ClusterError) -> Bool {
@@ -190,7 +190,8 @@ extension SnapshotRegistry {
 }
 
 extension BucketRecord {
-    /// Whether the bucket was promoted while a node was down, which may still hold a late write of the source.
+    /// Whether the bucket was promoted and is not settled yet, so a node that was down may still hold a late write of
+    /// the source.
     var needsSettling: Bool {
         self.settings.pointTarget.map { $0.state == .promoted && $0.heldPoint != nil } ?? false
     }
