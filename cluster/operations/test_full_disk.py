@@ -1,4 +1,4 @@
-"""Nodes on small file systems that fill (docs/internals/full-disk.md)."""
+"""Nodes on small file systems that fill (docs/protocol/full-disk.md)."""
 
 import contextlib
 import itertools

@@ -196,7 +196,7 @@ def test_live_lists(source, fresh_cluster, record_property):
     indirect=True,
 )
 def test_live_move(source, fresh_cluster, program, tmp_path, record_property):
-    """restic and a Delta writer work through a [live import](../reference/import.md#live-moves), its finish and a killed node"""
+    """restic and a Delta writer work through a [live import](../reference/import.md#live-imports), its finish and a killed node"""
     name, origin, key = source
     store = Store(fresh_cluster, "moves", record_property)
     store.note(f"{name} as a source", VERSIONS[name])

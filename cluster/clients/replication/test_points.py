@@ -1,4 +1,4 @@
-"""Recovery points and promotion (docs/protocol/recovery-points.md); the simulation tests the races."""
+"""Recovery points and promotion (docs/protocol/replication.md); the simulation tests the races."""
 
 import base64
 import contextlib
