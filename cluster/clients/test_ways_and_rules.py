@@ -52,7 +52,11 @@ class Rule:
 
     def expected(self):
         groups = [*self.cells.items(), *((outcome, ways) for ways, outcome, _ in self.exempt)]
-        return [(way, outcome) for outcome, ways in groups for way in ways.split()]
+        return [(way, outcome) for outcome, ways in groups for way in ways.split() if self.applies_to(way)]
+
+    def applies_to(self, way):
+        """A remote cannot have the key of a session."""
+        return (way, self.holder) != ("remote-copy", "session")
 
 
 # Imposing a rule
@@ -109,7 +113,9 @@ def subscribe_to_all(scene):
 
 
 def replicate(scene):
-    scene.node.command("replication", "add", scene.bucket, "--to", f"site2/replicas/{scene.bucket}", "--no-deletions")
+    scene.node.command(
+        "replication", "set", scene.bucket, "--to", f"site2/replicas/{scene.bucket}", "--no-deletions", "--yes"
+    )
     scene.node.command("replication", "status", scene.bucket, "--wait")
 
 
@@ -171,7 +177,7 @@ def event_of_the_write(scene):
 
 def state_of_the_replica(scene):
     scene.node.command("replication", "status", scene.bucket, "--wait")
-    scene.node.command("replication", "stop", scene.bucket)
+    scene.node.command("replication", "delete", scene.bucket, "--yes")
     return code(scene.root.head_object, Bucket="replicas", Key="{Bucket}/{Key}".format(**scene.result)) or "sent"
 
 
@@ -190,8 +196,8 @@ ABOVE_POLICIES = [
     ("fork", OK, "the owner writes a new bucket, which has no policy"),
 ]
 ROLLBACK_ABOVE_QUOTA = ("rollback", OK, "an administrator must be able to undo what has filled the quota")
-NO_CUSTOMER_KEY = ("import", "NeedsCustomerKey", "it cannot read the source")
-NO_GRANTS = ("job fork import", "private", "it copies no grants")
+NO_CUSTOMER_KEY = ("import remote-copy", "NeedsCustomerKey", "it cannot read the source")
+NO_GRANTS = ("job fork import remote-copy", "private", "it copies no grants")
 
 WRITE_RULES = [
     Rule(
@@ -205,7 +211,7 @@ WRITE_RULES = [
     Rule(
         "policy: denies writes",
         [deny("s3:PutObject")],
-        {DENIED: f"{REQUESTS} completion rename job"},
+        {DENIED: f"{REQUESTS} completion rename job remote-copy"},
         ABOVE_POLICIES,
         documents=("policy",),
     ),
@@ -220,33 +226,33 @@ WRITE_RULES = [
         "policy: demands the key that the object has",
         [deny("s3:PutObject", ONLY_BILLING)],
         {OK: f"{REQUESTS} completion rename job"},
-        ABOVE_POLICIES,
+        [*ABOVE_POLICIES, ("remote-copy", DENIED, "it gets the default key of its target, not that of its source")],
         properties=BILLING,
     ),
     Rule(
         "policy: demands another key",
         [deny("s3:PutObject", ONLY_BILLING)],
-        {DENIED: f"{REQUESTS} completion rename job"},
+        {DENIED: f"{REQUESTS} completion rename job remote-copy"},
         ABOVE_POLICIES,
         properties={"ServerSideEncryption": "aws:kms"},
     ),
     Rule(
         "policy: demands the default key, which a rename and an older upload do not get",
         [encrypt_by_default, deny("s3:PutObject", ONLY_BILLING)],
-        {OK: f"{REQUESTS} job", DENIED: "completion rename"},
+        {OK: f"{REQUESTS} job remote-copy", DENIED: "completion rename"},
         ABOVE_POLICIES,
     ),
     Rule(
         "policy: demands the tag that the object has",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})],
-        {OK: f"{REQUESTS} completion rename job"},
+        {OK: f"{REQUESTS} completion rename job remote-copy"},
         ABOVE_POLICIES,
         properties={"Tagging": "class=good"},
     ),
     Rule(
         "policy: demands another tag",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})],
-        {DENIED: f"{REQUESTS} completion rename job"},
+        {DENIED: f"{REQUESTS} completion rename job remote-copy"},
         ABOVE_POLICIES,
         properties={"Tagging": "class=evil"},
     ),
@@ -254,34 +260,34 @@ WRITE_RULES = [
         "policy: demands the ACL that the object has",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
         {OK: f"{REQUESTS} completion rename"},
-        [*ABOVE_POLICIES, ("job", DENIED, NO_GRANTS[2])],
+        [*ABOVE_POLICIES, ("job remote-copy", DENIED, NO_GRANTS[2])],
         properties=FOR_OWNER,
     ),
     Rule(
         "policy: denies a public ACL",
         [deny("s3:PutObject", {"StringEquals": {"s3:x-amz-acl": "public-read"}})],
         {DENIED: f"{REQUESTS} completion rename"},
-        [*ABOVE_POLICIES, ("job", OK, NO_GRANTS[2])],
+        [*ABOVE_POLICIES, ("job remote-copy", OK, NO_GRANTS[2])],
         properties=PUBLIC,
     ),
     Rule(
         "quota",
         [],
-        {"QuotaExceeded": f"{REQUESTS} completion job fork import"},
+        {"QuotaExceeded": f"{REQUESTS} completion job remote-copy fork import"},
         [ROLLBACK_ABOVE_QUOTA, ("rename", OK, "it frees as much as it takes")],
         settle=use_up_quota,
     ),
     Rule(
         "quota: a snapshot keeps the source",
         [take_snapshot],
-        {"QuotaExceeded": f"{REQUESTS} completion rename job fork import"},
+        {"QuotaExceeded": f"{REQUESTS} completion rename job remote-copy fork import"},
         [ROLLBACK_ABOVE_QUOTA],
         settle=use_up_quota,
     ),
     Rule(
         "default encryption",
         [encrypt_by_default],
-        {"aws:kms": f"{REQUESTS} job import"},
+        {"aws:kms": f"{REQUESTS} job import remote-copy"},
         [
             ("completion", "plain", "the creation of an upload decides its encryption, as in S3"),
             ("rename rollback fork", "plain", "it stores no content, but names bytes that are older than the default"),
@@ -299,7 +305,7 @@ WRITE_RULES = [
     Rule(
         "lock",
         [retain_by_default],
-        {"COMPLIANCE": f"{REQUESTS} completion job rollback"},
+        {"COMPLIANCE": f"{REQUESTS} completion job remote-copy rollback"},
         [
             ("rename", "NotImplemented", "a bucket with versions has no renames"),
             ("fork", "unlocked", "a new bucket has no lock, and the source keeps its versions"),
@@ -320,28 +326,33 @@ WRITE_RULES = [
     Rule(
         "ownership: the writer",
         [],
-        {"bob": f"{REQUESTS} completion rename job rollback", "alice": "fork import"},
+        {"bob": f"{REQUESTS} completion rename job rollback", "alice": "fork import remote-copy"},
         observe=owner,
     ),
     Rule(
         "ownership: enforced",
         [enforce_ownership],
-        {"alice": f"{REQUESTS} completion rename job rollback fork import"},
+        {"alice": f"{REQUESTS} completion rename job remote-copy rollback fork import"},
         observe=owner,
         documents=("ownershipControls",),
     ),
-    Rule("full disk", [], {"StorageFull": f"{REQUESTS} completion rename job rollback fork import"}, settle=fill_disk),
+    Rule(
+        "full disk",
+        [],
+        {"StorageFull": f"{REQUESTS} completion rename job remote-copy rollback fork import"},
+        settle=fill_disk,
+    ),
     Rule(
         "snapshots",
         [take_snapshot],
-        {"unchanged": f"{REQUESTS} completion rename job rollback fork import"},
+        {"unchanged": f"{REQUESTS} completion rename job remote-copy rollback fork import"},
         observe=snapshot_state,
     ),
     Rule(
         "events",
         [subscribe_to_all],
         {
-            "Put": "put",
+            "Put": "put remote-copy",
             "Post": "form",
             "Copy": "copy rename job rollback",
             "CompleteMultipartUpload": "upload part-copy completion",
@@ -354,14 +365,17 @@ WRITE_RULES = [
         "replication",
         [replicate],
         {"sent": f"{REQUESTS} completion rename job rollback import"},
-        [("fork", "404", "a new bucket has no target")],
+        [
+            ("fork", "404", "a new bucket has no target"),
+            ("remote-copy", "404", "a target sends none on, so that there is no loop"),
+        ],
         observe=state_of_the_replica,
         documents=("replication",),
     ),
     Rule(
         "open import: a run keeps what was written here",
         [],
-        {"kept": f"{REQUESTS} completion rename job fork", "ImportIsOpen": "rollback"},
+        {"kept": f"{REQUESTS} completion rename job remote-copy fork", "ImportIsOpen": "rollback"},
         [("import", "replaced", "a run follows the source for what an earlier run has brought")],
         begin=Scene.run_import,
         observe=state_after_a_run,
@@ -519,7 +533,11 @@ WRITE_RULES += [
         "user's policy: demands the ACL that the object has",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
         {OK: f"{REQUESTS} completion"},
-        [*ABOVE_POLICIES, ("rename job", DENIED, "the source belongs to the bucket's owner, and so has no such grant")],
+        [
+            *ABOVE_POLICIES,
+            ("rename job", DENIED, "the source belongs to the bucket's owner, and so has no such grant"),
+            ("remote-copy", DENIED, NO_GRANTS[2]),
+        ],
         properties=FOR_OWNER,
         holder="user",
     ),
@@ -541,7 +559,7 @@ WRITE_RULES += [
     Rule(
         "user's policy: quota",
         [],
-        {"QuotaExceeded": f"{REQUESTS} completion job fork import"},
+        {"QuotaExceeded": f"{REQUESTS} completion job remote-copy fork import"},
         [ROLLBACK_ABOVE_QUOTA, ("rename", OK, "it frees as much as it takes")],
         settle=use_up_quota,
         holder="user",
@@ -549,7 +567,7 @@ WRITE_RULES += [
     Rule(
         "key's policy: allows no write",
         [lambda scene: scene.set_policy(("Allow", ["s3:Get*", "s3:List*", "s3:Delete*"]))],
-        {DENIED: f"{REQUESTS} completion rename job"},
+        {DENIED: f"{REQUESTS} completion rename job remote-copy"},
         ABOVE_POLICIES,
         holder="key",
     ),
@@ -574,7 +592,7 @@ NO_RULES = {
     "lifecycle": "it acts on stored versions, whichever way has written them",
     "tagging": "the tags of a bucket decide nothing",
     "resync": "it only says how far a replication has come",
-    "acceptedSource": "it gives one user the right to write replicas: replication/test_target.py",
+    "acceptedSource": "it gives one user the permission for the way remote-copy: replication/test_target.py",
     "pointTarget": "it refuses every way alike, inside the change: replication/test_points.py",
     "rounds": "it only says how far a replication has come",
     "snapshotSchedule": "it only creates snapshots",
@@ -623,9 +641,9 @@ def impose(rule, scenes):
 
 @pytest.mark.parametrize("rule", WRITE_RULES, ids=lambda rule: rule.name)
 def test_every_way_to_write_obeys(node, rule):
-    scenes = {way: Scene(node, rule.holder) for way in WRITES}
+    scenes = {way: Scene(node, rule.holder) for way in WRITES if rule.applies_to(way)}
     in_each(rule.begin, scenes.values())
-    writes = {way: prepare(scenes[way], rule.properties) for way, prepare in WRITES.items()}
+    writes = {way: WRITES[way](scene, rule.properties) for way, scene in scenes.items()}
     impose(rule, list(scenes.values()))
     outcomes = {}
     for way, scene in scenes.items():
@@ -667,7 +685,7 @@ def test_a_new_way_or_rule_needs_its_cells():
     for rules, ways in (WRITE_RULES, WRITES), (READ_RULES, READS):
         assert cases_of("struct BucketDocument:") == {kind for rule in rules for kind in rule.documents} | set(NO_RULES)
         for rule in rules:
-            assert sorted(way for way, _ in rule.expected()) == sorted(ways), rule.name
+            assert sorted(way for way, _ in rule.expected()) == sorted(filter(rule.applies_to, ways)), rule.name
             assert all(reason for _, _, reason in rule.exempt), rule.name
 
 

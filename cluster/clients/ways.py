@@ -12,6 +12,7 @@ from botocore.exceptions import ClientError
 from lib.cluster import wait_until
 from lib.fast import Refused
 from lib.identities import Key, allow, new_policy, policy_file
+from lib.moves import add_remote
 
 # The content is too long to be inline.
 BODY = b"content " * 4_000
@@ -228,6 +229,42 @@ def fork(scene, properties):
     scene.result["Bucket"] += "-fork"
     headers = {"x-tigris-fork-source-bucket": scene.bucket}
     return lambda: scene.alice.request("PUT", f"/{scene.result['Bucket']}", headers=headers)
+
+
+@way(WRITES, "remote-copy")
+def remote_copy(scene, properties):
+    """The bucket is the target of a replication, and Bob is the user of its source."""
+    node, source = scene.node, f"{scene.bucket}-source"
+    customer = {name: properties[name] for name in CUSTOMER if name in properties}
+    scene.root.create_bucket(Bucket=source)
+    node.command("replication", "accept", scene.bucket, "--user", scene.bob.name)
+    remote = add_remote(node, node.endpoint(1), (scene.bob.access_key, scene.bob.secret_key))
+    node.command("replication", "set", source, "--to", f"{remote}/{scene.bucket}", "--no-deletions", "--yes")
+    node.command("replication", "pause", source)
+    scene.root.put_object(Bucket=source, Key="object", Body=BODY, **properties)
+
+    def outcome():
+        status = scene.root.head_object(Bucket=source, Key="object", **customer)["ReplicationStatus"]
+        if status != "PENDING":
+            return "sent" if status == "COMPLETED" else node.command("replication", "failed", source).stdout
+        # A key that may write nothing fails the probe of the target, before any object is tried.
+        report = node.command("replication", "status", source, check=False).stdout
+        return "takes no remote copies from this key" in report and " 403 AccessDenied"
+
+    def write():
+        # The rule may have given Bob another key.
+        if scene.holder == "key":
+            add_remote(node, node.endpoint(1), (scene.bob.access_key, scene.bob.secret_key), name=remote)
+        node.command("replication", "resume", source)
+        failed = wait_until(outcome, "the object is neither sent nor refused")
+
+        node.command("replication", "delete", source, "--yes")
+        node.command("remote", "delete", remote)
+        if failed != "sent":
+            code = "NeedsCustomerKey" if failed.startswith("CustomerKey") else re.search(r" \d{3} (\w+)", failed)[1]
+            raise Refused(503, f"<Code>{code}</Code>".encode())
+
+    return write
 
 
 # A way to read gets the name of the object. Those that copy it write to the bucket `bobs`.
