@@ -128,7 +128,7 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     wait_until(lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120)
 
 
-def test_a_directory_from_before_the_first_release_is_refused_and_left_untouched(fresh_cluster):
+def test_a_directory_of_a_development_build_is_refused_and_left_untouched(fresh_cluster):
     cluster, data = fresh_cluster, fresh_cluster.data(1)
     cluster.down()
 
@@ -138,6 +138,7 @@ def test_a_directory_from_before_the_first_release_is_refused_and_left_untouched
     for text, message in [
         (None, "before release 0.2.0"),
         ("5", "before release 0.2.0"),
+        ("7", "between 0.2.0 and 0.3.0"),
         ("200", "has format 200"),
         ("?", "damaged"),
     ]:

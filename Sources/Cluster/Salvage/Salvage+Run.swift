@@ -54,7 +54,7 @@ extension Salvage {
     ) async throws -> SalvageSummary {
         var rows = MergedRegisters(self.sources, from: RegisterKey.objectRows.start, to: RegisterKey.objectRows.end)
         var summary = SalvageSummary()
-        summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys > 0
+        summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys + self.encryptedServers > 0
         var isAtEnd = false
         while !isAtEnd {
             var keys: [SalvagedKey] = []

@@ -53,6 +53,8 @@ package struct Salvage: Sendable {
     package private(set) var missingKeys: [KeyVersion] = []
     /// Access keys whose secrets need such a key.
     package private(set) var encryptedAccessKeys = 0
+    /// The number of remotes and webhooks whose secrets need such a key.
+    package private(set) var encryptedServers = 0
     private var names: [BucketID: BucketName] = [:]
     /// The buckets that are taken from a snapshot, each with the generation that it closes.
     package private(set) var snapshots: [BucketID: UInt64] = [:]
@@ -84,6 +86,9 @@ package struct Salvage: Sendable {
         let servers: ServersRecord? = self.decode(await self.values(of: .servers), of: "the remotes and webhooks")
         self.servers.remotes = servers?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
         self.servers.webhooks = servers?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
+        self.encryptedServers =
+            (servers.map { $0.remotes.count + $0.webhooks.count } ?? 0) - self.servers.remotes.count
+            - self.servers.webhooks.count
         let used = await self.values(of: .clusterKeys).first?.record(ClusterKeysRecord.self)
         self.missingKeys = used?.active.filter { clusterKeys.version($0.id) == nil } ?? []
     }

@@ -1,6 +1,5 @@
-package import CommandSupport
-
 #if INJECTED_BUGS
+package import CommandSupport
 package import NodeSettings
 
 import Runtime

@@ -5,6 +5,8 @@ import StoreModel
 import Wire
 
 extension MetadataStore {
+    /// The text of the error for rows in ``ClusterFormat/unreleased``.
+    package static let unreleasedText = "a development build has written these rows"
     /// The damage of a directory that was marked by ``retire()``.
     package static let retiredText = "restored to an earlier state: start with an empty directory"
 
@@ -165,12 +167,7 @@ extension ClusterFormat {
         let value = try await engine.nodeRow(key)
         // After damage the members are requested again.
         self = value.flatMap { try? ClusterFormat(sealed: $0, under: key) } ?? .first
-        guard self != .unreleased else {
-            throw .damaged(
-                "a development build between 0.2.0 and 0.3.0 has written them, and only that build reads them:"
-                    + " start it again, and import its buckets into a new cluster"
-            )
-        }
+        guard self != .unreleased else { throw .damaged(MetadataStore.unreleasedText) }
         guard self <= newest else {
             throw .damaged(
                 "the cluster has format \(self.number), and this release reads up to "

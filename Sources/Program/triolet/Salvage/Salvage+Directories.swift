@@ -28,13 +28,12 @@ extension Salvage {
                 continue
             }
             try Self.check(path)
-            sources.append(
-                await SalvageSource(
-                    name: path,
-                    rows: await Self.rows(in: path),
-                    disk: ReadOnlyDirectory(path: path + "/chunks")
-                )
-            )
+            let rows = await Self.rows(in: path)
+            // A development build may have upgraded a directory that release 0.2.0 has created.
+            guard rows?.format != .unreleased else {
+                throw DirectoryFormat.refusal(of: path, because: DirectoryFormat.unreleasedReason)
+            }
+            sources.append(await SalvageSource(name: path, rows: rows, disk: ReadOnlyDirectory(path: path + "/chunks")))
         }
         guard sources.contains(where: { $0.rows != nil }) else {
             throw Failure("the metadata (rows/) of no directory can be opened: chunks alone have no names")
@@ -151,6 +150,9 @@ extension Salvage {
         }
         if self.encryptedAccessKeys > 0 {
             lines.append("- Missing, because they are encrypted: \(self.encryptedAccessKeys) access keys.")
+        }
+        if self.encryptedServers > 0 {
+            lines.append("- Missing, because they are encrypted: \(self.encryptedServers) remotes and webhooks.")
         }
         for (name, record) in self.buckets where record.snapshots.contains(where: \.isVisible) {
             let labels = record.snapshots.filter(\.isVisible).map(\.label)

@@ -25,9 +25,10 @@ package final class OfflineRows: Sendable {
 
     private let engine: any KeyValueEngine
     private let damage: Atomic<Bool>
-    /// These three are nil if their rows are missing or damaged.
+    /// These four are nil if their rows are missing or damaged.
     package let node: NodeID?
     package let layout: LayoutRecord?
+    package let format: ClusterFormat?
     /// The time of the node's last write, or up to a second earlier.
     package let lastWrite: HybridTime?
 
@@ -43,6 +44,7 @@ package final class OfflineRows: Sendable {
         self.engine = engine
         self.node = await own(NodeRow.identity, as: Identity.self)?.node
         self.layout = await own(NodeRow.layout, as: LayoutRecord.self)
+        self.format = await own(NodeRow.format, as: ClusterFormat.self)
         self.lastWrite = await own(NodeRow.ceiling, as: PromiseCeiling.self).map {
             HybridTime(microseconds: $0.round - min($0.round, PromiseCeiling.step))
         }
