@@ -66,6 +66,6 @@ def test_a_target_shows_its_point_and_is_promoted(admin, cluster):
     admin.expect_refusals(428)
     wait_until(lambda: not code(s3.put_object, Bucket="second", Key="new"), "the bucket stays closed")
     admin.sees("promoted")
-    cluster.command("replication", "stop", "first", "--yes")
+    cluster.command("replication", "delete", "first", "--yes")
     cluster.command("remote", "delete", remote)
     cluster.wait_until_healthy()

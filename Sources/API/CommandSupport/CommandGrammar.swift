@@ -19,7 +19,7 @@ package struct CommandGrammar {
 
     /// For each synonym, the verbs that it may stand for; the first one that the noun has is taken.
     private static let synonyms: [String: [String]] = [
-        "add": ["create", "set"], "new": ["create", "set"], "create": ["set"], "update": ["set"],
+        "add": ["create", "set"], "new": ["create"], "update": ["set"],
         "list": ["status", "show"], "ls": ["list", "status", "show"], "status": ["list", "show"],
         "show": ["status", "list"], "info": ["show", "status"], "get": ["show", "status"],
         "describe": ["show", "status"],
@@ -59,9 +59,11 @@ package struct CommandGrammar {
             else {
                 let path = (["triolet"] + arguments[start..<index]).joined(separator: " ")
                 let names = children.filter(\.shouldDisplay).compactMap(\.commandName)
-                let nearest = NearestName.of(word, among: names).map { "did you mean \"\(path) \($0)\"?" }
+                let nearest = Self.nearest(to: word, among: names).map { "did you mean \"\(path) \($0)\"?" }
                 guard command.defaultSubcommand == nil else {
-                    return Resolution(arguments: arguments, suggestion: nearest)
+                    let verbs = "the verbs of \"\(path)\" are: " + names.joined(separator: ", ")
+                    let isVerb = Self.synonyms[word] != nil || Self.synonyms.values.contains { $0.contains(word) }
+                    return Resolution(arguments: arguments, suggestion: nearest ?? (isVerb ? verbs : nil))
                 }
                 let cure =
                     nearest ?? (index == start ? "see: triolet --help" : "valid: " + names.joined(separator: ", "))
@@ -71,6 +73,17 @@ package struct CommandGrammar {
             command = child
         }
         return Resolution(arguments: arguments)
+    }
+
+    /// Returns the name that a word may be a typo of.
+    ///
+    /// A short word is near to many unrelated names, so it has to match more closely.
+    private static func nearest(to word: String, among names: [String]) -> String? {
+        // `set` also replaces what exists, so the user has to choose that verb.
+        if ["create", "new"].contains(word), names.contains("set") { return "set" }
+        return NearestName.of(word, among: names).flatMap {
+            NearestName.distance(word, $0) <= (word.count - 1) / 2 ? $0 : nil
+        }
     }
 
     /// Returns the spellings under which a noun is looked up: the word itself, its singular and its plural.

@@ -97,6 +97,7 @@ struct Triolet: AsyncParsableCommand {
             phrases: [
                 (["copy", "list"], ["job", "list", "--copies"]), (["copy", "watch"], ["job", "watch", "--copies"]),
                 (["events", "list"], ["webhook", "failed"]), (["events"], ["webhook"]),
+                (["user", "create"], ["user", "set"]), (["mb"], ["bucket", "create"]), (["rb"], ["bucket", "delete"]),
             ]
         )
     }

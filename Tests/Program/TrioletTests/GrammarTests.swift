@@ -54,7 +54,7 @@ struct GrammarTests {
             ("policies rm p", "policy delete p"),
             ("remote add old", "remote set old"), ("bucket add ls", "bucket create ls"),
             ("user create a", "user set a"),
-            ("replication list", "replication status"), ("replication stop b", "replication delete b"),
+            ("replication list", "replication status"), ("rb s3://b", "bucket delete s3://b"),
             ("layout ls", "layout show"), ("events list b w", "webhook failed b w"),
             ("events status", "webhook status"),
             ("help keys info", "help key show"), ("group remove team a", "group remove team a"),
@@ -70,12 +70,25 @@ struct GrammarTests {
         "An unknown or ambiguous word is refused, with the nearest command",
         arguments: [
             ("stauts", "triolet status"), ("bucket craete b", "triolet bucket create"), ("group rm team", "valid: add"),
-            ("key set", "key"), ("zzzzzz", "triolet --help"),
+            ("key set", "key"), ("del", "triolet --help"), ("cluster rm", "valid: "), ("zzzzzz", "triolet --help"),
         ]
     )
     func typos(given: String, cure: String) {
         let failure = #expect(throws: Failure.self) { try Self.resolve(given) }
         #expect(failure?.kind == .usage && failure?.description.contains(cure) == true)
+    }
+
+    @Test(
+        "A word that promises less than a verb does is no synonym of that verb",
+        arguments: [
+            ("policy create p file", "policy set"), ("replication stop b", "pause"), ("import rm b", "abandon"),
+        ]
+    )
+    func noSynonym(given: String, cure: String) {
+        do {
+            let resolved = try Self.resolve(given)
+            #expect(resolved.arguments.joined(separator: " ") == given && resolved.suggestion?.contains(cure) == true)
+        } catch { #expect("\(error)".contains(cure)) }
     }
 
     @Test("A word that may be the name of a bucket is passed on, with a suggestion for the case of a failure")

@@ -203,8 +203,8 @@ def test_identities_remotes_and_webhooks_outlive_a_rotation_an_export_and_a_reco
         f"key create --user bob --access-key BOB --secret-file {tmp_path}/secret",
         f"issuer set corp https://corp.example --scope groups --client-secret-file {tmp_path}/secret",
         f"role set staff --issuer corp --audience a --claim groups=staff --policy {name} --console cluster",
-        f"remote create old http://{node.host(1)} --access-key BOB --secret-file {tmp_path}/secret",
-        f"webhook create app http://127.0.0.1:9/ --bucket * --bearer-file {tmp_path}/secret",
+        f"remote set old http://{node.host(1)} --access-key BOB --secret-file {tmp_path}/secret",
+        f"webhook set app http://127.0.0.1:9/ --bucket * --bearer-file {tmp_path}/secret",
     ]:
         node.command(*command.split())
     before, old_keys = exported(node), (tmp_path / "keys").read_text()

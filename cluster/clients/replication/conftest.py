@@ -34,4 +34,4 @@ def pair(first, second):
     with Link(second.endpoint(1)) as link:
         pair = Pair(first, link, second)
         yield pair
-        pair.command("stop", "--yes", check=False)
+        pair.command("delete", "--yes", check=False)

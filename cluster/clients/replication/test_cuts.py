@@ -160,7 +160,7 @@ def write_until_cut(program, pair, has_points, seconds):
     threading.Timer(seconds, setattr, [pair.link, "is_cut", True]).start()
     for number in itertools.count(1):
         if pair.link.is_cut:
-            return pair.command("stop", "--yes")
+            return pair.command("delete", "--yes")
         program.append(number)
         time.sleep(0.2)
 

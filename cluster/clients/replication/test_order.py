@@ -119,7 +119,7 @@ def test_across_buckets_a_deletion_waits_only_for_copies_of_its_object(pair, fir
     second.command("quota", "remove", "--bucket", other.bucket)
     wait_until(lambda: not pair.keys(pair.there), "the deletion does not follow")
     assert other.replicas() == {"moved": "12"}
-    other.command("stop", "--yes")
+    other.command("delete", "--yes")
 
 
 @pytest.mark.parametrize("end", ["sent", "destroyed", "skipped"])

@@ -177,7 +177,7 @@ def test_a_source_that_is_set_up_again_waits_for_the_administrator(pair, second)
     pair.put("newer")
     pair.start(*ON_REQUEST)
     point = wait(pair)
-    pair.command("stop", "--yes")
+    pair.command("delete", "--yes")
     pair.here.delete_object(**pair.at("newer")), pair.put("older")
     assert "--again" in pair.start(*ON_REQUEST)
     wait_until(lambda: "--again" in (pair.command("status", check=False)[0].error or ""), "the status has no reason")
@@ -225,7 +225,7 @@ def test_a_promoted_bucket_sends_all_its_objects_onwards(pair, first, second):
     second.command("replication", "status", pair.bucket, "--wait")
     first.command("replication", "promote", back, "--yes")
     assert pair.here.get_object(Bucket=back, Key="a")["Body"].read() == b"1"
-    second.command("replication", "stop", pair.bucket, "--yes")
+    second.command("replication", "delete", pair.bucket, "--yes")
 
 
 def test_a_promotion_needs_only_a_quorum(first, second):
@@ -253,7 +253,7 @@ def test_a_promotion_needs_only_a_quorum(first, second):
             "it stays",
         )
         assert pair.replicas() == {"a": "3"}
-        pair.command("stop", "--yes")
+        pair.command("delete", "--yes")
 
 
 class Thief:

@@ -229,7 +229,7 @@ def test_owners_write_only_the_rules_that_an_administrator_has_left_to_them(pair
     pair.start()
     assert put_rule() == code(pair.here.delete_bucket_replication, Bucket=pair.bucket) == "AccessDenied"
     assert code(pair.here.delete_bucket, Bucket=pair.bucket) == "BucketNotEmpty"
-    pair.command("stop")
+    pair.command("delete")
 
     pair.start("--delegate")
     pair.put("in/a")
@@ -253,7 +253,7 @@ def test_imported_settings_are_paused(pair, first, tmp_path):
     assert "stays paused" in pair.start()
     wait_until(lambda: first.total("triolet_replication_lag_seconds", bucket=pair.bucket) >= 2, "no lag is reported")
     assert pair.replicas() == {}
-    assert pair.command("stop", check=False) == [], "it needs --yes"
+    assert pair.command("delete", check=False) == [], "it needs --yes"
     pair.command("resume")
     pair.assert_equal()
 
@@ -277,7 +277,7 @@ def test_no_comparison_replaces_the_tags_or_the_hold_of_the_target(pair, first, 
 
     pair.link.inspect = inspect
     if cause == "new rule":
-        pair.command("stop", "--yes")
+        pair.command("delete", "--yes")
         pair.start()
     elif cause == "imported settings":
         first.command("settings", "export", str(tmp_path / "settings"))

@@ -28,7 +28,10 @@ extension BucketRegistry {
                 )
             }
             guard active.settings.replication?.isDelegated != false else {
-                throw ClusterError(.bucketNotEmpty, "\(name) is replicated: an administrator has to stop that first")
+                throw ClusterError(
+                    .bucketNotEmpty,
+                    "\(name) is replicated: an administrator has to delete the replication first"
+                )
             }
             return .beginDelete(active.id, generation: active.generation)
         }

@@ -50,7 +50,7 @@ extension RemotesFeature {
                     + " this name: finish it first"
             }
             if record.settings.replication?.target.remote == name {
-                return "\(bucket) would replicate to any store that gets this name: stop that first"
+                return "\(bucket) would replicate to any store that gets this name: delete that replication first"
             }
         }
         return nil

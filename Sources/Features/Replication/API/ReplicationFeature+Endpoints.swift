@@ -58,7 +58,7 @@ extension ReplicationFeature {
         try await call.confirm {
             let report = try await replication.report()
             let keys = report.waiting + report.failed
-            guard keys == 0 else { return "keys that are not sent yet: \(keys)" }
+            guard keys == 0 else { return "the target will never get the keys that are not sent yet: \(keys)" }
             if report.state == .promoted { return nil }
             if report.points != nil {
                 return "the target keeps its points, and has to accept a later start (accept --again)"

@@ -73,7 +73,7 @@ struct ClusterCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "down",
             abstract: "Stop all nodes.",
-            example: "cluster down --erase"
+            example: "cluster down"
         )
 
         @OptionGroup var location: Location

@@ -52,7 +52,7 @@ struct SettingsCommand: AsyncParsableCommand {
         func run() async throws {
             let document = try SettingsDocument(path: self.file)
             do { try await self.send(document) } catch {
-                Terminal.printError("The import may be incomplete; it can be repeated.")
+                Terminal.printError("The import may be incomplete. Mend the cause, and repeat it.")
                 throw error
             }
             try self.port.print(["imported": "\(document)"], ["imported \(document)"])

@@ -6,7 +6,7 @@ import CommandSupport
 struct UserCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "user",
-        abstract: "List, disable and delete users. A user is created with its first key.",
+        abstract: "Create, list, disable and delete users.",
         verbs: [
             Store.self, ListEntries<Self>.self, ShowEntry<Self>.self, DisableIdentity<Self>.self,
             EnableIdentity<Self>.self,
@@ -88,7 +88,7 @@ struct GroupCommand: IdentityCommand {
                 .groups,
                 named: self.members.group,
                 by: IdentityPatch(addMembers: users),
-                reporting: "added \(users.cell)"
+                reporting: users.isEmpty ? "exists" : "added \(users.cell)"
             )
         }
     }

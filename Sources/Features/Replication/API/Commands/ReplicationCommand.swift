@@ -215,8 +215,7 @@ struct ReplicationCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "delete",
             abstract: "Forget the target, and what waits for it; its objects stay.",
-            example: "replication delete photos",
-            aliases: ["stop"]
+            example: "replication delete photos"
         )
 
         @OptionGroup var selection: Selection
@@ -230,7 +229,7 @@ struct ReplicationCommand: AsyncParsableCommand {
                 of: bucket,
                 query: self.selection.port.query(confirming: self.yes)
             )
-            try self.selection.port.print(["stopped": bucket], ["\(bucket) has no target any more"])
+            try self.selection.port.print(["deleted": bucket], ["\(bucket) has no target any more"])
         }
     }
 }
