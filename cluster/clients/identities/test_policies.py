@@ -218,6 +218,8 @@ def test_identities_remotes_and_webhooks_outlive_a_rotation_an_export_and_a_reco
     assert not any(b"the-client-secret" in file.read_bytes() for file in node.data(1).glob("rows/*"))
 
     shutil.move(node.data(1), tmp_path / "copy")
+    without_keys = node.run("salvage", str(tmp_path / "copy"), check=False)
+    assert without_keys.returncode == 3 and "encrypted: 2 remotes and webhooks" in without_keys.stdout
     node.run(
         "recover",
         "--config",
