@@ -32,9 +32,10 @@ package struct BucketGrants: Equatable, Sendable {
     fileprivate struct Template {
         let sid: String
         let actions: [String]
-        /// Actions that this statement lacks if release 0.2.0 has written it.
+        /// Actions that belong to this statement, but that release 0.2.0 did not write into it.
         ///
-        /// The next change of grants adds them.
+        /// A stored statement without these actions is still recognized as a grant. It gets them the next time that its
+        /// permission is granted or revoked.
         var addedActions: [String] = []
         var condition: JSONValue?
     }
@@ -192,9 +193,9 @@ extension BucketGrants.Template {
             "PutObjectRetention", "DeleteObjectVersion",
         ]
     )
-    /// One action both sets and ends a legal hold.
+    /// The statement that lets a user with the `backup` permission set a legal hold, but not remove one.
     ///
-    /// The statement's condition allows only setting one.
+    /// S3 uses `PutObjectLegalHold` for both, so the statement has a condition that allows only the value `ON`.
     static let holds = Self(
         sid: "TrioletBackupHolds",
         actions: ["PutObjectLegalHold"],

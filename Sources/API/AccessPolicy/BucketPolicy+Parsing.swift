@@ -10,7 +10,10 @@ extension BucketPolicy {
     /// What a policy is attached to.
     enum Holder {
         case bucket(String)
-        /// A user, group, role, key or session: the policy names any buckets, and no principal.
+        /// The policy is attached to a user, group, role, access key or session, so it may name any bucket and has no
+        /// principal.
+        ///
+        /// If `isWidened` is true, the statements get the broader meaning that they have in MinIO; see `widenAsMinIO`.
         case identity(isWidened: Bool)
     }
 

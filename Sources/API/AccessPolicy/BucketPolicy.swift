@@ -52,7 +52,10 @@ package struct BucketPolicy: Hashable, Sendable {
         let account: String
         /// The name of the role that a web identity has assumed.
         var role: String?
-        /// The role that a user has named in AssumeRole; such a role only narrows the user's permissions.
+        /// The role that a user has named in AssumeRole to get the current session.
+        ///
+        /// Such a role can only take permissions away: a Deny statement that names the role applies to the user, but an
+        /// Allow statement that names the role does not.
         var narrowingRole: String?
 
         package init(

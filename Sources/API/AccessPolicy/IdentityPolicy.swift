@@ -3,9 +3,10 @@ package import StoreModel
 
 /// A parsed policy of a user, group, role, key or session.
 package final class IdentityPolicy: Sendable {
-    /// The policy that root's sessions and service accounts get.
+    /// The policy that applies to the temporary sessions and service accounts of the root user.
     ///
-    /// Root itself is exempt from policies, but they are not.
+    /// The root user is exempt from policies, but its sessions and service accounts are not, so they need a policy that
+    /// allows their requests.
     package static let ofRoot = IdentityPolicy(.readWrite, origin: "the permissions of root")
 
     /// Names the policy in explanations: `the policy readonly`.
@@ -80,8 +81,9 @@ package struct IdentityRules: Sendable {
     package func isWithinBoundaries(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
         self.boundaries.allSatisfy { boundary in
             guard boundary.parsed.decision(on: request, &budget) == .allowed else { return false }
-            // Setting tags can open an object to other users, so it needs its own Allow. Policies with MinIO's meaning
-            // are the exception.
+            // If the request also sets tags, the boundary must allow `s3:PutObjectTagging` as well, because a tag can
+            // give other users access to the object. A policy that is interpreted as in MinIO (`isWidened`) does not
+            // need this second Allow.
             var tagging = request
             tagging.action = "s3:PutObjectTagging"
             return !request.furtherActions.contains(tagging.action) || boundary.stored.isWidened

@@ -22,9 +22,13 @@ struct PolicyCondition: Hashable, Sendable {
 
     /// Whether the condition holds for a request.
     ///
-    /// The result can be undefined: a variable without a value, or two tags whose keys differ only in case. Then the
-    /// condition holds in a `Deny` statement only.
-    /// A condition on a key whose value is not known yet holds in an `Allow` statement only.
+    /// The result is undefined if it depends on a policy variable that has no value in the request, or on which of two
+    /// tags counts when their keys differ only in case. An undefined condition counts as true in a `Deny` statement and
+    /// as false in an `Allow` statement, so that the doubt never grants access.
+    ///
+    /// A key whose value is not known yet (see `PolicyContext.pending`) is treated the opposite way: its condition
+    /// counts as true in an `Allow` statement and as false in a `Deny` statement, so that the request is not refused
+    /// before the value has been read.
     func holds(for request: BucketPolicy.DecisionRequest, isDenying: Bool, _ budget: inout PolicyBudget) -> Bool {
         guard budget.spend(256 + 4 * self.key.name.utf8.count) else { return false }
         if request.context.isPending(self.key) { return !isDenying }
@@ -122,7 +126,8 @@ struct PolicyCondition: Hashable, Sendable {
         "aws:sourceip", "aws:sourcevpc", "aws:sourcevpce", "aws:userid",
     ]
 
-    /// Whether the condition keeps a statement for all principals from being public.
+    /// Whether the condition restricts a statement to fixed senders or networks, so that the statement does not count
+    /// as public even if its principal is `*`.
     var isNarrow: Bool {
         guard !self.comparison.isNegated, !self.comparison.ifExists, self.comparison.quantifier != .all,
             Self.narrowKeys.contains(self.key.name)

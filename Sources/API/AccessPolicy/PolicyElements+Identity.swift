@@ -87,8 +87,9 @@ extension BucketPolicy.Statement {
         }
         for text in self.resources.patterns.map(\.text) where text.hasSuffix("/*") {
             let bucket = text.dropLast(2)
-            // If the bucket's part has an inner wildcard, the pattern without `/*` would match further objects, so it
-            // is not added.
+            // `BUCKET/*` is extended to the bucket itself only if the text before `/*` has no slash, no `?`, and no `*`
+            // except at its end. Otherwise the shortened pattern could match objects that the original pattern does not
+            // match.
             guard !bucket.contains(where: "/?".contains), !bucket.dropLast().contains("*") else { continue }
             self.resources.patterns.append(try PolicyPattern(String(bucket), hasVariables: hasVariables))
         }

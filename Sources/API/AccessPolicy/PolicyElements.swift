@@ -17,10 +17,10 @@ struct PolicyElements {
 
     subscript(name: String) -> JSONValue? { self.values[name] }
 
-    /// The elements without the empty fields that Go programs write for unused members of a struct.
+    /// The same elements without the empty placeholders that clients written in Go send for fields they have not set.
     ///
-    /// Such a field is a null id or condition, or an element that is `null` or an empty list while its negation is
-    /// present.
+    /// Two kinds are removed: an `Id`, `ID`, `Sid` or `Condition` that is `null`, and an element that is `null` or `[]`
+    /// while its counterpart is present, such as `"NotAction": []` next to `Action`.
     var withoutEmptyFields: PolicyElements {
         var elements = self
         elements.values = self.values.filter { name, value in

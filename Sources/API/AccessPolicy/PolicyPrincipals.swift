@@ -14,9 +14,11 @@ struct PolicyPrincipals: Hashable, Sendable {
         /// If `account` is nil, the user may be in any account.
         case user(String, account: String?)
         case canonicalUser(String)
-        /// The web identities that have assumed a role; with `session`, only the identity with that session name.
+        /// A role, which matches the web identities that have assumed it, or only the identity with the session name
+        /// `session` if that is set.
         ///
-        /// `account` is either the account that all roles belong to, or the account of the identity's issuer.
+        /// All roles belong to the account of the root user. `account` matches if it is that account, or the sender's
+        /// own account, which for a web identity is the account of the token's issuer.
         case role(String, account: String, session: String? = nil)
         /// A principal that sends no requests to this server: a service of AWS, or a user of GetFederationToken.
         case absent
@@ -33,7 +35,9 @@ struct PolicyPrincipals: Hashable, Sendable {
 
     /// Whether a statement with this element applies to a sender.
     ///
-    /// A role that only narrows the session of a user counts in a Deny, and never in an Allow.
+    /// If the sender is a user who has named a role in AssumeRole (`narrowingRole`), a Deny statement for that role
+    /// also applies to the sender. An Allow statement for that role does not, so assuming the role cannot give the user
+    /// more permissions.
     func contains(_ principal: BucketPolicy.Principal?, isDenying: Bool) -> Bool {
         if self.contains(principal) { return true }
         guard isDenying, let principal, let role = principal.narrowingRole else { return false }

@@ -27,10 +27,12 @@ package struct AdminClient {
     /// The time is generous, because for most requests the node first waits for other nodes.
     var idleTimeout = TimeAmount.seconds(30)
 
+    /// Creates a client for an admin port, and loads the admin token.
+    ///
     /// - Parameters:
     ///   - admin: the admin address, as host:port or as a URL.
-    ///   - tokenFile: a file whose first line is the token; nil for that of the node on this machine, if the address is
-    ///     its own.
+    ///   - tokenFile: a file whose first line is the token. If it is nil and `admin` is an address of this machine, the
+    ///     token is taken from the settings of this machine's node.
     /// - Throws: ``Failure`` for an invalid address or an unreadable file.
     package init(_ admin: String, tokenFile: String?) throws(Failure) {
         self.url = try AdminURL(admin)

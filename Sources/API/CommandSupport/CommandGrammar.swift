@@ -79,7 +79,8 @@ package struct CommandGrammar {
     ///
     /// A short word is near to many unrelated names, so it has to match more closely.
     private static func nearest(to word: String, among names: [String]) -> String? {
-        // `set` also replaces what exists, so the user has to choose that verb.
+        // For `create` and `new`, the verb `set` is only suggested and is not accepted as a synonym. `set` also
+        // overwrites an existing entry, which a user who typed `create` may not want.
         if ["create", "new"].contains(word), names.contains("set") { return "set" }
         return NearestName.of(word, among: names).flatMap {
             NearestName.distance(word, $0) <= (word.count - 1) / 2 ? $0 : nil

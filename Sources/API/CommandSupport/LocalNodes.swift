@@ -14,7 +14,10 @@ package protocol LocalNodes: Sendable {
     /// Both values are nil if the address is that of another machine, which must not get the token.
     func adminToken(for address: SocketName) -> (text: String?, error: String?)
 
-    /// A session with the trial cluster; nil if the working directory has none.
+    /// Opens a session with the trial cluster, which is the local cluster in the folder `.triolet` of the working
+    /// directory.
+    ///
+    /// The result is nil if the working directory has no such cluster.
     func trialSession() throws(Failure) -> S3Session?
 }
 

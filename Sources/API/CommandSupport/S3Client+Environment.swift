@@ -32,8 +32,9 @@ extension S3Client {
         }
         guard let text = endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") ?? profile?["endpoint_url"]
         else {
-            // A user who has configured any key wants a store other than the trial cluster, even if this program cannot
-            // read that key.
+            // No endpoint is configured. Returning nil makes the caller fall back to the local trial cluster, which is
+            // right only if no credentials are configured either. A user who has named a profile or configured
+            // credentials, even of a kind that this program cannot use, means another store, and gets an error instead.
             let hasKey =
                 profileName != nil || profile?.hasCredentials == true
                 || variable(

@@ -29,7 +29,9 @@ package struct S3Options: ParsableArguments {
             return trial
         }
         return S3Session(client) { [endpoint = self.endpoint, profile = self.profile] in
-            // An edit of the profile must not send the rest of a transfer to another store, or change its TLS settings.
+            // The renewal reads the profile again, which may have been edited in the meantime. The new client is
+            // discarded if its endpoint differs, so that the rest of a transfer cannot go to another store. It also
+            // keeps the TLS settings of the original client.
             guard var renewed = try? S3Client(endpoint: endpoint, profile: profile), renewed.origin == client.origin
             else { return nil }
             renewed.http = client.http
@@ -39,12 +41,14 @@ package struct S3Options: ParsableArguments {
 }
 
 extension S3Client {
-    /// Sends a request, and returns the document of its response.
+    /// Sends a request, and returns the XML document of its response.
     ///
     /// - Parameters:
     ///   - request: The request.
-    ///   - subject: The address that a refusal names, unless the server names a bucket.
-    ///   - doubt: Ends an error after which the request may have taken effect.
+    ///   - subject: The address that is put before the message of an S3 error. If the error names a bucket, that bucket
+    ///     is used instead.
+    ///   - doubt: Text that is appended to the error message if the request may have taken effect despite the error,
+    ///     that is, after status 500 or when no response has arrived.
     /// - Returns: the root element.
     /// - Throws: a failure whose exit code follows from the status.
     package func document(

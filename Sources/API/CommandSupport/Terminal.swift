@@ -17,7 +17,8 @@ package enum Terminal {
         try? PlainFile.write(line + "\n", to: STDOUT_FILENO)
     }
 
-    /// Replaces control characters: names of objects must not contain terminal escape sequences.
+    /// Replaces each control character with `?`, so that printing untrusted text, such as an object's name, cannot send
+    /// escape sequences to the terminal.
     package static func printable(_ text: String) -> String {
         let scalars = text.unicodeScalars.map { scalar -> Unicode.Scalar in
             switch scalar.value {

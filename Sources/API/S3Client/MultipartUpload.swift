@@ -49,7 +49,8 @@ package struct MultipartUpload: Sendable {
         var request = S3Request("POST", bucket, key)
         request.query = [("uploads", "")]
         request.headers = headers
-        // Without an id, a server could take each part for the whole object.
+        // A response without an upload id is an error. If the parts were sent with an empty id, a server could treat
+        // each one as an ordinary PUT and overwrite the object with that part.
         guard let id = try await create(request)?["UploadId"], !id.isEmpty else { throw S3Failure(unreadable: 200) }
         let upload = MultipartUpload(id: id, bucket: bucket, key: key)
         do { return try await body(upload) } catch {

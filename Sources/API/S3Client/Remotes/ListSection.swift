@@ -10,9 +10,11 @@ import StoreModel
 /// `a/` after `a/b0`; the key `a0`; and the whole bucket after `a0`.
 enum ListSection: Equatable {
     case keys(prefix: [UInt8], after: [UInt8]?)
-    /// A request for the one key that could directly follow a folder.
+    /// A request for a single key: a folder's name with its final `/` replaced by the next byte, `0`, such as `a/b0`
+    /// for `a/b/`.
     ///
-    /// The next section uses that key as its marker, and so excludes it.
+    /// The next section uses this key as its marker in order to skip the folder. A listing excludes its marker, so an
+    /// object with exactly this key would be missed without this request.
     case key([UInt8])
 
     /// The most levels of nested folders that get their own requests.

@@ -8,10 +8,11 @@ package import StoreModel
 extension RemoteBucket {
     /// The most pages without an entry that are accepted within one section.
     private static let emptyPagesMax = 100
-    /// The fewest keys that a request asks for.
+    /// The smallest `max-keys` that is sent to the source for a section of a listing, even if the client has asked for
+    /// fewer keys.
     ///
-    /// MinIO reads only a sixteenth more keys than requested, and some of those precede the marker, so a small limit
-    /// would lose keys.
+    /// MinIO internally reads only one sixteenth more keys than requested, and then discards those that precede the
+    /// marker. With a small limit, too few keys would remain, and the listing would miss keys.
     private static let requestedKeysMin = 100
     private static let slash = [UInt8(ascii: "/")]
 
@@ -23,8 +24,9 @@ extension RemoteBucket {
     package func entry(of key: ObjectKey) async throws(RemoteError) -> RemoteObject? {
         var query = RemoteQuery(includesVersions: false)
         query.prefix = key
-        // With a limit of one key, MinIO does not read the folder: it opens the object and echoes the requested name. A
-        // limit of two makes it report the real name.
+        // If the store might normalize the key to another name, the request asks for two keys instead of one. With a
+        // limit of one, MinIO opens the object directly and echoes the requested name, even if the stored name differs.
+        // With a limit of two, it reads the folder and reports the stored name.
         query.limit = key.mayBeNormalized ? 2 : 1
         var found: RemoteObject?
         try await self.visitPages(of: query, hasFolders: false) { page, _ in
@@ -87,7 +89,9 @@ extension RemoteBucket {
                 page = try await self.objectPage(of: query, token: token, hasFolders: hasFolders)
             } catch {
                 guard error.problem == .notAtSource, token == nil else { throw error }
-                // MinIO refuses `a/.` as a prefix or a marker, although it may have `a/.b`.
+                // MinIO refuses a prefix or marker such as `a/.`, although keys such as `a/.b` may exist. So the
+                // request is repeated for the enclosing folder (`a/`) without a marker, and the results are filtered by
+                // the original prefix below.
                 let folder = ObjectKey(Array(prefix.reversed().drop { [$0] != Self.slash }.reversed()))
                 guard query.after != nil || query.prefix != folder else { return }
                 query = RemoteQuery(includesVersions: false)

@@ -15,8 +15,9 @@ extension RemoteBucket {
                 try await self.keys(query, after: key, position: &position)
             } else { try await self.keys(query, token: position.token) }
         guard let token else { return RemotePage(keys: keys, next: nil) }
-        // The token is MinIO's only if it is exactly the last key followed by the tag. In another store's token the tag
-        // could only be a part of a key.
+        // The store is recognized as MinIO only if the text before `cacheTag` in the token is exactly the last key of
+        // the page. Finding `cacheTag` alone is not enough, because another store's token may contain a key whose name
+        // includes that text.
         if let last = keys.last, Self.key(inTokenOfMinIO: token, for: query) == last.key.bytes {
             position.isOfMinIO = true
         }
@@ -34,12 +35,13 @@ extension RemoteBucket {
         return bytes.ranges(of: Self.cacheTag).last.map { Array(bytes[..<$0.lowerBound]) }
     }
 
-    /// Continues a list at MinIO.
+    /// Fetches the page that follows `key` from a MinIO server.
     ///
-    /// Once MinIO's cached list has expired, it treats its token as a plain marker and may omit keys.
+    /// MinIO's continuation token refers to a listing that MinIO has cached. Once that cache has expired, MinIO treats
+    /// the token as a plain start marker, and may then silently omit keys. This function therefore splits the rest of
+    /// the listing into requests whose markers MinIO handles correctly; see `ListSection`.
     ///
-    /// So this function sends only markers that MinIO handles correctly. The page has at most twice the query's limit
-    /// of keys.
+    /// The returned page has at most twice as many keys as the query's limit.
     private func keys(
         _ query: RemoteQuery,
         after key: [UInt8],
@@ -58,7 +60,9 @@ extension RemoteBucket {
             case .keys(let prefix, let after):
                 part.prefix = ObjectKey(prefix)
                 part.after = after.flatMap { ObjectKey($0) }
-                // Within one folder MinIO's token is safe, and saves MinIO from reading that folder again.
+                // MinIO's token is reused only if this request continues the previous one, with the same prefix and
+                // without versions. In that case the token cannot make MinIO omit keys, and it saves MinIO from reading
+                // the folder again.
                 let isSameList = after == key && prefix.count == position.prefixBytes && !query.includesVersions
                 let (keys, next) = try await self.keys(part, token: isSameList ? position.token : nil)
                 found += keys
@@ -121,7 +125,8 @@ extension RemoteBucket {
         var rest = query
         rest.limit = 100
         let isOfMinIO = try page.nextKey.utf8.starts(with: last + Self.cacheTag)
-        // Without this prefix MinIO would begin to cache the whole rest of the bucket.
+        // For MinIO, the requests for the remaining versions use the last key as their prefix. Without a prefix, MinIO
+        // would begin to build a cached listing of the whole rest of the bucket.
         if isOfMinIO { rest.prefix = ObjectKey(last) }
         var count = 0
         while page.isTruncated, page.lastName == last, count < query.versionsMax {
@@ -227,8 +232,8 @@ struct ListDocument {
         for node in document.all("CommonPrefixes") {
             self.folders.append(try self.name(node["Prefix"]))
         }
-        // Some stores list all versions first, and then all delete markers. Only their times then give the order of the
-        // two kinds.
+        // Some stores list all versions first and all delete markers afterwards, instead of interleaving them. If the
+        // page consists of two such runs, they are merged by key and, within a key, by modification time, newest first.
         let kinds = self.entries.map(\.version.isMarker)
         if zip(kinds, kinds.dropFirst()).count(where: { $0 != $1 }) == 1 { self.mergeMarkers() }
     }
@@ -303,7 +308,10 @@ private struct ListCursor: BinaryRecord {
 
     private(set) var token: String?
     var isOfMinIO = false
-    /// The length in bytes of the prefix in the request that returned the token; `max` if there was no such request.
+    /// The length in bytes of the prefix in the request for which MinIO returned `token`.
+    ///
+    /// The token is sent back to MinIO only in a request with the same prefix. The value is `UInt32.max` if this client
+    /// has built the token itself, so that such a token is never sent as a continuation token.
     var prefixBytes: UInt32 = 0
     private var pages: UInt32 = 0
     private var emptyPages: UInt32 = 0

@@ -89,7 +89,9 @@ package struct RemoteBucket: RemoteStore {
         guard place.version ?? object.versionID == object.versionID else {
             throw RemoteError(.sourceInvalid, "it has returned another version")
         }
-        // A store omits an object's lock, without an error, if the access key may not read locks.
+        // If the access key may not read object locks, a store omits the lock headers without an error. So when our
+        // copy has a retention or legal hold that the response lacks, the lock is requested explicitly. A 403 or a
+        // transient error then fails the call, so that a hidden lock is not mistaken for a removed one.
         let lock = object.attributes.lock
         for (subresource, isGone) in [
             ("retention", lock.retention == nil && copy?.lock.retention != nil),
@@ -126,8 +128,9 @@ package struct RemoteBucket: RemoteStore {
         let requested = count == 1 ? [object.size] : try await self.requestSizes(ofParts: count, at: place)
         if fit(requested) { return requested }
 
-        // The part numbers may have gaps, so that HEAD misses parts. MinIO's GetObjectAttributes still lists their
-        // sizes, unless the object is compressed or encrypted.
+        // The HEAD requests ask for consecutive part numbers, so they miss parts if the numbers have gaps. As a
+        // fallback the sizes are requested with GetObjectAttributes, for which MinIO lists them unless the object is
+        // compressed or encrypted.
         let response = try await place.send(
             .get,
             query: [("attributes", "")],
@@ -173,8 +176,8 @@ extension RemoteObject {
     package init(_ headers: [HeaderField]) throws(RemoteError) {
         var budget = TextBudget(of: "the headers", bytesMax: TextBudget.headBytes)
         for header in headers where !header.value.isASCII {
-            // A replacement character in a header marks bytes that are not UTF-8. The import could not preserve those
-            // bytes.
+            // The object is rejected if a non-ASCII header exceeds the size budget or contains U+FFFD. That character
+            // stands for bytes that were not valid UTF-8, and the import could not store those bytes unchanged.
             guard (try? budget.charge(header.value, ofField: header.name)) != nil,
                 !header.value.unicodeScalars.contains("\u{FFFD}")
             else {

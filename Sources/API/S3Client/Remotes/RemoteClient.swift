@@ -45,7 +45,8 @@ package final class RemoteClient: Sendable {
                 outage.isOfTier = true
                 return outage
             }
-            // An error without a code comes from a proxy, whose store may be restarting.
+            // A 404 without an S3 error code counts as transient: it comes from a proxy in front of the store, and the
+            // store behind the proxy may only be restarting.
             let isTransient =
                 self.isTransient || self.status == 404 && self.code.isEmpty || self.code == "RequestTimeout"
             if self.isForName { return RemoteError(.notAtSource, "400 \(self.code) \(message)") }
@@ -103,8 +104,9 @@ package final class RemoteClient: Sendable {
         if refusal.code == "AuthorizationHeaderMalformed", let region = refusal.fields?["Region"] {
             return region
         }
-        // AccessDenied can mean a valid key that is limited to single buckets. But Garage also answers a wrong secret
-        // with that code.
+        // AccessDenied counts as success, because a valid key gets this error if it may use only certain buckets and
+        // may not list all of them. The exception is a message that begins with "Forbidden", which is how Garage
+        // reports a wrong secret key.
         guard refusal.code == "AccessDenied", refusal.fields?["Message"]?.hasPrefix("Forbidden") != true else {
             throw refusal.error
         }
@@ -177,7 +179,10 @@ package final class RemoteClient: Sendable {
         return try await self.body(of: response, bytesMax: bytesMax)
     }
 
-    /// Stores ignore parameters that they do not know, so the root element has to be checked.
+    /// Parses the body of a successful response as XML, and throws unless its root element is called `name`.
+    ///
+    /// A store ignores query parameters that it does not know, so it may answer an unsupported request with status 200
+    /// and the document of a different operation.
     package func document(named name: String, in response: RemoteResponse) async throws(RemoteError) -> XMLNode {
         let bytes = try await self.content(of: response)
         guard let root = try? XMLNode(parsing: bytes, limits: .remote), root.name.lowercased() == name.lowercased()

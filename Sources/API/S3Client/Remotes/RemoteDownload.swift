@@ -7,9 +7,10 @@ import Wire
 
 /// A range of an object of another store; a download that breaks continues where it was.
 actor RemoteRange: BodySource {
-    /// The bytes that a request must have delivered for a broken download to be resumed.
+    /// The number of bytes that a resumed download must deliver before it may be resumed again.
     ///
-    /// The first request is always resumed.
+    /// This prevents endless retries against a store that keeps breaking the connection. The minimum does not apply to
+    /// the first interruption of a download.
     private static let progressBytesMin: UInt64 = 64 << 10
 
     private let object: RemoteObject
@@ -184,7 +185,9 @@ private struct ContentDigests {
         var candidates: [Checksum?] = [self.running[0].checksum]
         var crc64 = self.running.last?.checksum
         if self.hasParts {
-            // Garage returns a composite checksum as if it were that of the whole content.
+            // For a multipart object, the claimed value is compared with both the full-object checksum and the
+            // composite checksum, whichever type the source has declared. Garage returns a composite checksum as if it
+            // were the checksum of the whole content.
             candidates =
                 [self.whole?.checksum]
                 + [false, true].map {

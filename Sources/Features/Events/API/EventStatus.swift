@@ -47,9 +47,10 @@ extension EventsFeature {
 }
 
 extension EventStatus {
-    /// An undelivered event of this age, in seconds, causes a warning.
+    /// The age, in seconds, from which an undelivered event causes a warning.
     ///
-    /// After a crash, events wait for about 20 seconds.
+    /// The value is well above the 20 seconds or so for which events wait after a node has crashed, so a crash alone
+    /// causes no warning.
     private static let eventLagMax = 60
 
     /// The warnings that follow from the statuses of all nodes.

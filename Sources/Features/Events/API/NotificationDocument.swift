@@ -50,9 +50,9 @@ extension NotificationRule.Kind {
 extension NotificationRule {
     private static let textBytesMax = 255
     private static let eventNamesMax = 32
-    /// `mc event add` asks for events about reads by default.
+    /// The names of read events, which a rule may contain although such events are never sent.
     ///
-    /// Rules may name these events, but they are never sent.
+    /// The names are accepted because `mc event add` includes read events by default, and would fail otherwise.
     private static let readEvents = ["*", "Get", "Head"].map { "s3:ObjectAccessed:" + $0 }
 
     /// The ARN under which buckets subscribe to a webhook.

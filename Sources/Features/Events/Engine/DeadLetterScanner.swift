@@ -46,7 +46,8 @@ struct DeadLetterScanner: Worker {
         while let page = try await pages.next() {
             guard case .deadLetter(let event)? = page.rows.first?.key else { continue }
             found.append(event.subscription)
-            // Skips the other dead letters of this subscription: 0xFF sorts after the first byte of every ballot.
+            // Skips the other dead letters of this subscription. In their keys the subscription's id is followed by a
+            // ballot, and no ballot begins with 0xFF, so this position sorts after all of them.
             pages.skip(to: event.subscription.encoded + [0xFF])
         }
         return found

@@ -11,9 +11,10 @@ import Synchronization
 ///
 /// Source: docs/protocol/events.md, rule FEED-7.
 package final class DeadLetters: Sendable {
-    /// How long a node reuses a count of dead letters.
+    /// How long a node reuses a subscription's count of dead letters before it counts again.
     ///
-    /// Meanwhile it adds its own new letters, and misses those of other nodes.
+    /// During that time the node adds the letters that it stores itself to the count, but does not see letters that
+    /// other nodes store. A subscription can therefore exceed its limit slightly.
     private static let countAge = Duration.seconds(1)
 
     let metadata: MetadataClient

@@ -73,7 +73,10 @@ final class FeedDispatcher: OutboxObserver {
         }
     }
 
-    /// Tries once to deliver events that, by the local row, no other node is delivering.
+    /// Tries once to deliver events that look abandoned in this node's own copy of the key's outbox.
+    ///
+    /// That copy, `local`, may be out of date, so the outbox is first read from a quorum. If the oldest event is
+    /// already gone there, the function only updates the local copy.
     func takeOver(_ local: KeyBacklog) async throws -> Progress {
         guard !self.isActive(local.name) else { return .waiting }
         #if INJECTED_BUGS
@@ -165,8 +168,9 @@ final class FeedDispatcher: OutboxObserver {
         guard let route = try await self.route(of: backlog) else {
             return try await self.acknowledge(backlog.events.count, of: backlog, on: nil)
         }
-        // Events that a scan takes over need no room in the queue: the scan limits itself, and must not wait behind new
-        // events.
+        // Reserves room for the events in the receiver's in-memory queue. Events that `OutboxScanner` has taken over
+        // reserve none: the scanner limits its own concurrency, and a queue full of new events must not lock the older
+        // events out.
         let queued = isTakeover ? 0 : backlog.events.count
         guard route.channel.queue.tryTake(queued) else { return .waiting }
         defer { route.channel.queue.release(queued) }
@@ -189,7 +193,8 @@ final class FeedDispatcher: OutboxObserver {
         on route: Route,
         isTakeover: Bool
     ) async throws(ClusterError) -> Progress {
-        // This node stops at the deadline, because another node takes the same events over soon after it.
+        // The original dispatcher starts no delivery after 80% of `takeoverDelay`. Once that delay has passed, a scan
+        // takes the events over, and both would send the same events.
         let deadline = isTakeover ? nil : self.time.now.advanced(by: self.settings.takeoverDelay * 0.8)
         var backlog = backlog
         var route = route

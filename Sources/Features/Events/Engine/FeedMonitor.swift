@@ -76,7 +76,9 @@ package final class FeedMonitor: Sendable {
         }
     }
 
-    /// Keeps the counts of these buckets, and forgets all other buckets, for which this node stores no waiting event.
+    /// Forgets the waiting-event counts and delivery failures of every bucket that is not in `buckets`.
+    ///
+    /// The caller passes the buckets for which this node still stores waiting events.
     func keep(_ buckets: Set<BucketID>) {
         self.backlogsByBucket.withLock { $0 = $0.filter { buckets.contains($0.key) } }
         self.failuresByID.withLock { $0 = $0.filter { buckets.contains($0.key.bucket) } }

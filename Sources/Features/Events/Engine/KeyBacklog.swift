@@ -44,9 +44,10 @@ struct KeyBacklog: Sendable {
         }
     }
 
-    /// Whether no node has begun to deliver these events for at least `duration`.
+    /// Whether at least `duration` has passed since a node last began to deliver these events.
     ///
-    /// A time in the future counts like one in the past.
+    /// That moment may come from another node's clock. If it lies `duration` or more in the future, the result is also
+    /// true, so that a wrong clock cannot hold up the events.
     func isUntouched(for duration: Duration, by time: any TimeSource) -> Bool {
         let now = time.wallMicroseconds
         let touched = self.touched.microseconds

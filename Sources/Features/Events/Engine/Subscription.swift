@@ -46,8 +46,10 @@ package final class Subscription: Sendable {
 }
 
 extension MetadataClient {
-    /// Finds a subscription; nil if it has ended for good, which a bucket record at least as new as the subscription
-    /// shows (rule FEED-6).
+    /// Looks up a subscription by its id, and returns nil only if the subscription has ended permanently.
+    ///
+    /// The lookup uses a bucket record that is at least as new as the subscription, because an older record would make
+    /// a new subscription look ended, and its events would be discarded (rule FEED-6).
     ///
     /// Unless `isFresh` is set, a cached bucket record may still show a subscription that has just ended.
     func subscription(_ id: SubscriptionID, isFresh: Bool = false) async throws(ClusterError) -> Subscription? {

@@ -76,7 +76,9 @@ package final class WebhookDirectory: Sendable {
 
     private func refresh() async {
         let began = self.now
-        // A subscription exists, so all members know the register, even if this node has yet to learn that.
+        // Reads the stored webhooks without the check of the cluster format that `read()` makes. This code runs only
+        // when a subscription exists, which proves that all members support stored webhooks, even if this node's cached
+        // format is still the older one.
         guard let records = try? await self.readRegister() else { return }
         var channels = self.cache.withLock { $0.channels }.filter {
             records[$0.key] == $0.value.record

@@ -122,7 +122,10 @@ extension RoleRecord {
         self.console = role.console?.stored ?? .off
     }
 
-    /// Requires conditions that select users: a public issuer gives any of its users a token for any audience.
+    /// Throws unless the conditions are well-formed and at least one of them restricts which users may assume the role.
+    ///
+    /// Conditions on `iss` or `aud`, and patterns that have only wildcards, do not count as restrictions, because a
+    /// public issuer gives any of its users a token for any audience.
     private static func check(conditions: [String]) throws(AdminError) {
         let (count, bytes) = Self.conditionsMax
         let pairs = conditions.map {

@@ -2,7 +2,8 @@ import AdminAPI
 import AdminCore
 import StoreModel
 
-/// Applies the documents and patches of administrators; pure.
+/// Applies the documents and patches that administrators send to the editor's in-memory copy of the identities, without
+/// any I/O.
 extension IdentityEditor {
     // MARK: Whole entries
 
@@ -24,8 +25,8 @@ extension IdentityEditor {
     mutating func set(_ policy: StoredPolicy, named name: String) throws(AdminError) {
         try Self.check(name, of: .policies)
         guard policy != self.identities.policies[name] ?? StoredPolicy.builtIn[name] else { return }
-        // Only a policy with MinIO's meaning may replace a built-in policy, because scripts for MinIO do that and rely
-        // on their narrower version.
+        // A built-in policy may be replaced only by a policy that was written for MinIO (`isWidened`). Setup scripts
+        // for MinIO overwrite built-in policies with stricter versions, and rely on those versions taking effect.
         guard StoredPolicy.builtIn[name] == nil || policy.isWidened else {
             throw AdminError(.conflict, "the policy \(name) is built in: choose another name")
         }

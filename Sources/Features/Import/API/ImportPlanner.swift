@@ -74,7 +74,8 @@ struct ImportPlanner: Sendable {
 
     /// Computes one page of the plan.
     ///
-    /// The position of a page consists of whether versions are listed, and the cursor of the source's list.
+    /// The paging token (`after` in the request, `next` in the response) is hexadecimal. Its first byte is 1 if
+    /// versions are listed, and the remaining bytes are the cursor in the source's list.
     func plan() async throws -> ImportPlan {
         var plan = self.emptyPlan
         if let after = self.request.after {
@@ -228,8 +229,10 @@ struct ImportPlanner: Sendable {
         return try await self.feature.access.existingBucket(name).map { (name, $0) }
     }
 
-    /// Whether the source is a bucket of this very cluster, which the source shows by refusing a probe as an import
-    /// into itself.
+    /// Whether the source bucket is in this same cluster.
+    ///
+    /// The function sends the remote a request that is marked as an import into the local bucket with the source's
+    /// name. Only this cluster refuses that request, as an import of a bucket into itself.
     private func isSourceHere() async throws -> Bool {
         guard let (name, bucket) = try await self.localSource() else { return false }
         let own = ImportTarget(name, id: bucket.id)
@@ -376,9 +379,10 @@ struct ImportPlanner: Sendable {
         return page.keys.first?.key
     }
 
-    /// Requests the headers of a key's newest object.
+    /// Requests the headers of a key's newest object from the source.
     ///
-    /// After the source has failed once it returns nil at once, since each failure may take long.
+    /// Once any request has found the source unavailable, `hasFailed` is set, and later calls return nil without a
+    /// request, because each of them could wait for a long timeout.
     private func inspect(
         _ entry: RemoteKey,
         hasFailed: borrowing Atomic<Bool>

@@ -1,12 +1,14 @@
 package import AdminAPI
 
 extension ImportReport {
-    /// Warns of each import that has not finished, since its source must not be erased yet.
+    /// Returns a warning for each unfinished import, to remind the administrator that its source must not be erased
+    /// yet.
     ///
-    /// Only a live import whose run has failed degrades the cluster's health: its clients notice nothing while the
-    /// source answers, and no other run starts automatically.
+    /// The warning marks the cluster as degraded only for a live import whose run has failed. Such a failure would
+    /// otherwise go unnoticed: clients are still served from the source, and no new run starts automatically.
     ///
-    /// `moves` is nil if the imports cannot be read, which the warning then says.
+    /// `moves` holds the reports of the unfinished imports. It is nil if they cannot be read, and the only warning then
+    /// says so.
     package static func warnings(about moves: [ImportReport]?) -> [StatusWarning] {
         guard let moves else {
             var warning = StatusWarning(

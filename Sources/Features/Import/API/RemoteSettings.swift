@@ -95,8 +95,9 @@ package struct RemoteSettings: Sendable {
         guard response.status == 200 else {
             let refusal = await client.refusal(in: response)
             if response.status == 404, refusal.code.isEmpty {
-                // This answer is ambiguous: Garage sends it for absent lifecycle rules, and a proxy sends it if its
-                // store is down. A list tells which.
+                // A 404 without an S3 error code is ambiguous: Garage sends it if a bucket has no lifecycle rules, and
+                // a proxy sends it if the store behind it is down. So the bucket is listed as a test. The list throws
+                // if the store is down; if it succeeds, the setting is absent.
                 _ = try await self.source.list(.probe, from: nil)
                 return nil
             }
@@ -167,8 +168,9 @@ package struct RemoteSettings: Sendable {
 }
 
 extension RemoteBucket {
-    /// Whether the store refuses a request as an import into its own cluster, which shows that the source is this
-    /// cluster.
+    /// Whether the store refuses a test request because the request would import a bucket into itself.
+    ///
+    /// Such a refusal shows that the remote's address leads back to this cluster.
     package func refusesOwnImport() async throws(RemoteError) -> Bool {
         let response = try await self.client.send(.get, "/\(self.name)", query: [("versioning", "")])
         let refusal = await self.client.refusal(in: response)
@@ -176,7 +178,10 @@ extension RemoteBucket {
         return refusal.isFromTarget
     }
 
-    /// Whether the store is MinIO, whose lists omit keys; a proxy may hide its header `Server`.
+    /// Whether the source store is MinIO, which matters because MinIO's lists can omit keys.
+    ///
+    /// A proxy may hide the `Server` header, so the function requests an absent key and also looks for `x-minio-`
+    /// headers in the response.
     package func isOfMinIO() async throws(RemoteError) -> Bool {
         let response = try await self.client.send(.head, "/\(self.name)/.triolet-absent")
         guard !response.isTransientError else {

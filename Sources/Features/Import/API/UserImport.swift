@@ -94,8 +94,9 @@ struct UserImport {
                 groups[member, default: []].append(name)
             }
         }
-        // Collects the ids that buckets still name. A user's id is derived from its name, so an imported user would
-        // inherit the grants of a deleted user with that name.
+        // Collects the user ids that buckets still name as owner or grantee, so that no imported user gets one of these
+        // ids. A user's id is derived from the user's name, so an imported user would otherwise inherit the grants of a
+        // deleted user with the same name.
         var named = Set(buckets.map(\.settings.access.owner))
         for bucket in buckets {
             named.formUnion(NodeAccess.grants(of: bucket, self.roster).map(\.user.id))

@@ -106,8 +106,9 @@ struct ContentRefetcher: KeyVisitor {
 
     /// Returns a function that maps an imported version to its version id at the source.
     ///
-    /// The function returns nil for a version that a client has written, and a result without an id for the source's
-    /// current object.
+    /// That function returns nil if the version has no counterpart at the source, for example because a client has
+    /// written it here. It returns `.some(nil)` if the source's current object is to be fetched without a version id.
+    /// `count` is roughly how many versions the key has.
     private func sourceIDs(about count: Int) async throws -> (Version) -> String?? {
         let transfer = self.transfer
         guard self.step.job.definition.includesVersions else {

@@ -156,8 +156,9 @@ package struct ImportRegistry: Sendable {
         after position: [UInt8]?
     ) async throws(ClusterError) -> [UInt8]? {
         let name = target.name
-        // Moves the import from one state to the next. Each call also fences the nodes again, since an earlier runner
-        // may have stopped before its fence.
+        // Moves the import from one state to the next. It is called even if the state has already changed, because
+        // storing the setting also fences the nodes (makes them refuse writes based on the older bucket record). A node
+        // that ran this job earlier may have stopped between the change and the fence.
         func advance(from old: Upstream.State, to new: Upstream.State) async throws(ClusterError) {
             var before = upstream
             var after = upstream
@@ -183,7 +184,10 @@ package struct ImportRegistry: Sendable {
         return next
     }
 
-    /// Fences all nodes, so that no node can still commit the import of a key that a client has deleted.
+    /// Waits until every node refuses writes that are based on a bucket record from before the import was closed.
+    ///
+    /// The next step removes the records that remember clients' deletions. Without this wait, a delayed write of the
+    /// import could then bring a deleted key back.
     private func seal(_ target: BucketReference) async throws(ClusterError) {
         let closed = try await self.metadata.writableBucket(target)
         let barrier = try SnapshotBarrier(of: closed, name: target.name, registry: self.buckets)

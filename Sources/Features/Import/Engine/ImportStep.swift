@@ -109,13 +109,15 @@ struct ImportStep: Sendable {
         let now = self.metadata.ballots.now()
         var since = self.run.waitingSince ?? now
         if self.tally.ofPage.keys > 0 {
-            // The time during which the source has worked does not count towards the limit of an outage.
+            // Moves the start of the outage forward by the duration of this step. The step has processed keys, so the
+            // source was working, and that time must not count towards `sourceOutageMax`.
             let worked = now.microseconds.elapsed(since: self.began.microseconds)
             since = min(now, HybridTime(microseconds: since.microseconds &+ worked))
         }
         let waited = Duration.microseconds(now.microseconds.elapsed(since: since.microseconds))
         let waits = problem == .sourceUnavailable && waited < self.imports.settings.sourceOutageMax
-        // The page is repeated after the wait, so the keys that it has processed are not counted yet.
+        // A job that waits for the source keeps its record from before this page. The page is repeated after the wait,
+        // and its keys would otherwise be counted twice.
         var job = waits ? self.job : self.tally.job
         job.run?.sourceError = (error as? RemoteError)?.description ?? ""
         if waits { job.run?.waitingSince = since } else { job.end(as: .failed, failure: problem) }
@@ -186,11 +188,15 @@ struct ImportStep: Sendable {
             limit: self.registry.settings.pageEntries
         )
         var unlisted = own.keys.filter { $0.state?.importState != .local }
-        // The source's list only saves requests: each key that the list lacks is requested individually (rule UP-9).
+        // Lists the same range of keys at the source, to skip the keys that the previous phase has already handled.
+        // Absence from this list does not prove that a key was deleted, so each remaining key is requested individually
+        // (rule UP-9).
         var query = page.query
         query.after = self.job.position.flatMap { ObjectKey($0) }
         var cursor: [UInt8]?
-        // If no key has failed, a named key that has not arrived must have been missing from the source's first list.
+        // A key that is still `.untouched` was recorded by name, but has never been imported. If no key has failed in
+        // this run, the previous phase cannot have seen that key in the source's list. The key is therefore processed
+        // now, even if the list below contains it.
         let hasFailures = self.job.progress.failed.keys > 0
         let overlooked = unlisted.filter { !hasFailures && $0.state?.importState == .untouched }
         unlisted.removeAll { !hasFailures && $0.state?.importState == .untouched }
@@ -245,8 +251,8 @@ struct ImportStep: Sendable {
     /// Returns the job in its next phase, after all listed and all locally known keys have been processed.
     private func afterVisits(_ job: JobRecord) -> JobRecord {
         var job = job
-        // If keys have failed, the later phases are skipped: another run has to follow anyway, and those keys would be
-        // counted twice.
+        // If keys have failed and the run does not accept losses, the `omittedKeys` phase is skipped. Another run has
+        // to follow anyway, and that phase would count the failed keys a second time.
         let mayEnd = job.progress.failed.keys == 0 || self.run.acceptsLoss
         let readsObjects = job.definition.includesVersions && mayEnd && self.run.phase != .omittedKeys
         job.run?.phase = readsObjects ? .omittedKeys : .lostContent
@@ -309,10 +315,10 @@ struct ImportStep: Sendable {
         return keys.sorted()
     }
 
-    /// Ends the run or, in a finish, lets the job close the import.
+    /// Ends the run after the search for lost content or, in a `finish` run, moves the job on to closing the import.
     ///
-    /// `isComplete` is false if content may have been lost at keys that the search had passed, or if a disk is being
-    /// scanned.
+    /// `isComplete` is false if the search may have missed a loss: either the cluster may have lost content at keys
+    /// that were already searched, or the search was skipped because a disk is being scanned.
     private func afterSearch(_ job: JobRecord, isComplete: Bool) -> JobRecord {
         var job = job
         job.position = nil

@@ -24,7 +24,10 @@ struct KeyResult: Sendable {
 
 /// Adds the results of the keys of one page to the record of their job.
 final class ImportTally: Sendable {
-    /// The most keys of each harmless kind that the report names, so that the report keeps room for vanished keys.
+    /// The most keys that the report names for each harmless problem.
+    ///
+    /// The report has a limited length, so without this limit such keys could crowd out the keys that have vanished
+    /// from the source.
     private static let examplesMax = 10
 
     private let logger: Logger
@@ -52,7 +55,9 @@ final class ImportTally: Sendable {
     }
 
     func record(_ result: KeyResult, of entry: RemoteKey) {
-        // A store that lists out of order may already have listed this key, which must then not be counted again.
+        // An entry without versions was requested individually, and not taken from the source's list. If it is
+        // unchanged and has no problem, it is left out of the key counts: a store that lists out of order may have
+        // listed the key earlier, and the key would be counted twice.
         let isUnlisted = entry.versions.isEmpty
         if isUnlisted, !result.isChanged, result.problem == nil {
             return self.state.withLock {

@@ -86,7 +86,12 @@ struct KeyImporter: KeyVisitor {
         }
     }
 
-    /// Reports what is missing of a key that a client has changed here, and that the import therefore leaves alone.
+    /// Returns the problem to report for a key that a client has changed here, and that the import therefore leaves
+    /// alone.
+    ///
+    /// The result is `.outdated` if the current version here is an imported one and the source has a newer one, and
+    /// `.versionsLeftBehind` if the source's newest version is otherwise missing in an import of versions. In all other
+    /// cases it is `.writtenHere`.
     private func problem(ofLocal record: ObjectRecord) async throws(ClusterError) -> JobProblem {
         guard let last = self.entry.versions.last else { return .writtenHere }
         guard self.job.definition.includesVersions else {
@@ -100,7 +105,10 @@ struct KeyImporter: KeyVisitor {
             ? .outdated : .versionsLeftBehind
     }
 
-    /// Counts the versions with a doubtful ETag that a key still has after a client has changed its tags or its lock.
+    /// Reports an opaque ETag, one that does not match the content's MD5, for a key that a client has changed here.
+    ///
+    /// The import skips such keys. But if the client has changed only the tags or the lock, the current version still
+    /// has the imported content, which may be damaged and must still be counted.
     private mutating func countDoubtful(in record: ObjectRecord) async throws {
         guard let current = record.current, current.hasOpaqueETag else { return }
         let listed = self.entry.versions.first { self.transfer.mark(of: $0) == current.id.low }
@@ -162,9 +170,9 @@ struct KeyImporter: KeyVisitor {
         return Dictionary(entries) { newer, _ in newer }
     }
 
-    /// Whether a version that has failed is skipped.
+    /// Whether the import gives up on a version that has failed, and goes on with the key's newer versions.
     ///
-    /// Newer versions are then imported, and the skipped version can never follow.
+    /// Versions are imported oldest first, so once a newer version is stored, no later run can add the skipped one.
     private func skips(_ listed: RemoteVersion, after problem: JobProblem) -> Bool {
         switch problem {
         case .needsCustomerKey, .unsupportedMetadata: true
@@ -196,7 +204,9 @@ struct KeyImporter: KeyVisitor {
         if let stored, self.isCopy(stored, of: object) {
             return try await self.update(stored, to: object)
         }
-        // The source has replaced the content under the same version id, as S3 does with the null version.
+        // The source's version has no matching copy here: either it was never imported, or the source has replaced its
+        // content under the same id, as S3 does with the null version. It is imported again only if its old copy is the
+        // key's newest version; otherwise the order of the versions would change.
         guard let stored, stored.id == self.newest?.id else { return self.result.note(.outOfOrder) }
         _ = try await self.add(listed)
     }
@@ -237,9 +247,10 @@ struct KeyImporter: KeyVisitor {
         self.result.isDeleted = true
     }
 
-    /// Records a listed version that the source does not return.
+    /// Records that the source has answered "not found" for a key or version that the import expected.
     ///
-    /// While the source has writers, that version may have been deleted since the list.
+    /// In a `copy` run the source may still have writers that deleted the version after it was listed, so the result is
+    /// only `.notAtSource`. In other runs a listed version is reported as `.listedButMissing`.
     private mutating func recordMissing() {
         self.result.note(self.run.mode == .copy || self.entry.versions.isEmpty ? .notAtSource : .listedButMissing)
     }
@@ -294,7 +305,10 @@ struct KeyImporter: KeyVisitor {
         self.result.isChanged = true
     }
 
-    /// Counts a version by its stored attributes, so that a repeated page gives the same numbers.
+    /// Adds a stored version to the counts of copied bytes and of verified versions.
+    ///
+    /// A version counts as copied if it was stored after this job was created, even by an earlier attempt. A page that
+    /// is repeated therefore gives the same numbers.
     private mutating func count(_ stored: Version, as object: RemoteObject?) {
         if stored.id.time >= self.job.created, self.run.mode != .check {
             self.result.isChanged = true
@@ -324,8 +338,9 @@ struct KeyImporter: KeyVisitor {
     /// original page.
     private func listAgain() async throws -> [RemoteVersion] {
         let found = try await self.page.versions(of: self.key, about: self.entry.versions.count)
-        // A store that lists folders first may return the key only on a later page. The original page is used then,
-        // unless its delete marker could replace a newer null version.
+        // The list above reads only one page, and a store that lists folders first may put the key on a later one. The
+        // versions from the run's original page are returned then. If they include a delete marker with the null id,
+        // none are returned, because that marker may be out of date and would replace a newer null version.
         let hasNullMarker = self.entry.versions.contains {
             $0.isMarker && $0.id == RemoteVersion.nullID
         }

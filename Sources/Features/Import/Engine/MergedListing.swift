@@ -17,8 +17,10 @@ struct MergedListing {
     /// A key with its version, or a common prefix.
     typealias Entry = (name: [UInt8], version: Version?)
 
-    /// After this many rounds a page that has at least one entry is returned although it is not full, and a search
-    /// gives up.
+    /// The number of merge rounds after which a page is returned even if it is not full, provided that it has an entry.
+    ///
+    /// The search for a remaining key below a common prefix, in `mayHaveKey`, stops after this many rounds even without
+    /// an entry.
     private static let roundsMax = 32
     /// After this time a search gives up, and a page is returned even if it is empty.
     private static let timeMax = Duration.seconds(10)
@@ -89,8 +91,10 @@ struct MergedListing {
         return (entries, entries.last?.name ?? rest.after)
     }
 
-    /// Searches a common prefix for a key that is not deleted; a prefix that begins with too many deleted keys counts
-    /// as having one.
+    /// Whether the common prefix `group` may still contain a key that clients have not deleted.
+    ///
+    /// If the search reaches its limit of rounds or time while it sees only deleted keys, the result is true, so that a
+    /// list never omits a prefix that has keys.
     private mutating func mayHaveKey(below group: [UInt8], in request: ListRequest) async throws(ClusterError) -> Bool {
         let found = try await self.page(
             ListRequest(bucket: request.bucket, prefix: group, after: request.after, limit: 1),
@@ -99,8 +103,10 @@ struct MergedListing {
         return !found.entries.isEmpty || found.next != nil
     }
 
-    /// Merges the names of both stores in order, up to the position that both pages cover; that position is nil at the
-    /// end of both lists.
+    /// Reads one page from the source and one from this cluster, and merges their names in order.
+    ///
+    /// The findings end at `horizon`, the last name that both pages cover, because a later name could be overridden by
+    /// an entry that has not been read yet. `horizon` is nil if both lists have reached their end.
     private mutating func round(
         _ request: ListRequest
     ) async throws(ClusterError) -> (findings: [(key: [UInt8], value: Finding)], horizon: [UInt8]?) {

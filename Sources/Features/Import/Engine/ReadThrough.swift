@@ -139,9 +139,11 @@ package final class ReadThrough: UpstreamSource {
         return .atSource(await SourceObject(remote, transfer: transfer, link: link))
     }
 
-    /// Whether the live import is still open.
+    /// Reads the bucket's record again, and returns whether its live import is still open.
     ///
-    /// If so, the rows that were read earlier still had all deletions by clients.
+    /// Callers check this after they have read the records of keys. Closing an import removes the records that remember
+    /// clients' deletions, so after that a deleted key would look untouched, and would wrongly be served from the
+    /// source.
     func isStillLive(_ bucket: BucketRecord, name: BucketReference) async throws(ClusterError) -> Bool {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.missTrustsOldBucket) { return true }

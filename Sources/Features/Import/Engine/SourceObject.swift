@@ -50,8 +50,9 @@ final class SourceObject: ObjectHandle {
         } catch {
             try copy?.check()
             if (try? await self.isUntouched()) == false { return }
-            // An unknown outcome concerns only the import: the client's own request has had no effect, so it can be
-            // retried.
+            // Reports an import that was cancelled, or whose outcome is unknown, as `busy`, so that the client retries.
+            // A retry is safe because only the background import may have written something; the client's own request
+            // has had no effect.
             throw [.outcomeUnknown, .cancelled].contains(error.code) ? ClusterError(.busy, cause: error) : error
         }
     }

@@ -84,8 +84,8 @@ struct VersionTransfer: Sendable {
             remote.object.etag ?? stored.etag == stored.etag, [PartRun](sizes: remote.partSizes) == stored.parts
         else { return nil }
         let parts: @Sendable () async -> PartList? = { await remote.partsAtEnd()?.list }
-        // The version keeps its content key, because a key rotation that has read the old key would overwrite a new
-        // one.
+        // Encrypts the new download with the version's existing content key. A concurrent key rotation may already have
+        // read that key and would write it back over a new one, which would leave the content unreadable.
         let key = try stored.encryption.map { try self.metadata.keyring.unwrap($0.key, with: nil) }
         let content = try await draft.store(
             ImportedBody(remote, size: stored.size, of: self),
@@ -102,10 +102,11 @@ struct VersionTransfer: Sendable {
         return content
     }
 
-    /// A hash of the key.
+    /// A 24-bit hash of the object's key.
     ///
-    /// It fills the first 24 bits of the mark of an object without a version id, and so tells an imported version from
-    /// a client's write.
+    /// If the source's object has no version id, ``mark(of:)`` puts this hash into the top 24 bits of `id.low` of the
+    /// imported version. Comparing those bits with the hash later distinguishes an imported version from one that a
+    /// client has written.
     var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
 
     /// The import mark of a source version: the last 64 bits of the id that its copy gets here.

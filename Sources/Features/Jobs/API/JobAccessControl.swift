@@ -78,7 +78,9 @@ package struct JobAccessControl: JobAuthority {
     }
 }
 
-/// The permissions of a job's sender other than root; each check may spend the policy budget of one request.
+/// The permissions of a job whose sender is not the root user.
+///
+/// Each permission check may take as many steps of policy evaluation (``PolicyBudget``) as one ordinary S3 request.
 private struct UserPermissions: JobPermissions {
     /// The pause of a job after each ``PolicyBudget/decisionSteps`` steps of policy evaluation; it is longer than those
     /// steps take.
@@ -201,9 +203,10 @@ extension JobDefinition {
 }
 
 extension PolicyContext {
-    /// The policy condition keys that describe the sender's connection, and not what a request asks for.
+    /// The policy condition keys that describe the sender's connection, as opposed to what a request asks for.
     ///
-    /// A job keeps only these keys, because a header that the job ignores must not satisfy a condition.
+    /// A job keeps only these keys from the request that starts it. Otherwise the sender could satisfy a policy
+    /// condition by adding a header to that request, although the job never applies the header.
     private static let ofSender = [
         "aws:SourceIp", "aws:SecureTransport", "aws:UserAgent", "aws:Referer", "s3:signatureversion", "s3:authType",
         "s3:signatureAge", "s3:x-amz-content-sha256", "s3:TlsVersion", "aws:RequestedRegion",

@@ -131,8 +131,8 @@ final class JobOperations: StoreClient {
         var budget = PolicyBudget(steps: PolicyBudget.requestSteps / 4)
         return all.filter { job in
             guard Authorizer.allows(user, action, onPropertyOf: job.sender.user) else { return false }
-            // A restricted key or session sees only the jobs that it has started, since the user's other jobs may name
-            // keys that it may not see.
+            // An access key or session with restricted permissions sees only the jobs that it started itself. The
+            // user's other jobs may reveal object keys that this access key or session is not allowed to list.
             let isOwn = job.sender.accessKey == verified.accessKey
             guard isOwn || user.rules.boundaries.isEmpty else { return false }
             let source = job.definition.source
@@ -144,8 +144,9 @@ final class JobOperations: StoreClient {
             return switch rules.decision(on: listing, &budget) {
             case .allowed: true
             case .denied: false
-            // A web identity sees its job only under the same role, because it may have started the job under a role
-            // with other permissions.
+            // No policy allows or denies listing the job's source. In this case a web identity sees a job from another
+            // of its sessions only if both sessions have the same role, because a different role may have had access to
+            // other objects.
             case .silent: isOwn || user.role == nil || user.role?.name == job.sender.role
             }
         }

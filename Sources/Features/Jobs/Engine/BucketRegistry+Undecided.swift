@@ -4,7 +4,10 @@ import MetadataClient
 package import ObjectStore
 package import StoreModel
 
-/// Marks a bucket in which a node that is down may have accepted a job's write that no other node knows of.
+/// Sets and clears the mark that says that a bucket may have undecided writes of an interrupted job.
+///
+/// A write is undecided if it may have reached only a node that is now down. No other node knows of such a write, but
+/// it can still take effect when that node returns.
 ///
 /// Source: docs/protocol/jobs.md, rule JOB-8.
 extension BucketRegistry {

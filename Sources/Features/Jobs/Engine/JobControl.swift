@@ -92,7 +92,9 @@ package final class JobControl: WritingJob {
         if self.metadata.settings.injects(.runnerNotConfirmed) { return }
         #endif
         let earlier = self.state.withLock { $0.begunReads }
-        // The loop runs at most twice, because only the first read that it joins can have begun before the call.
+        // Concurrent callers share one read of the job's record. If this call joins a read that began before the call,
+        // the result may be stale, so the loop reads again. The second read always begins after the call, so the loop
+        // runs at most twice.
         while true {
             await self.reads.run(self.job.id) {
                 let number = self.state.withLock { state in

@@ -3,10 +3,10 @@ package import MetadataClient
 package import ObjectStore
 package import StoreModel
 
-/// One kind of job: which keys it visits, and what it does with each.
+/// A kind of job, which defines the keys that the job visits and what it does with each key.
 ///
-/// ``JobWorker`` does all that jobs have in common: scheduling, checkpoints, takeovers and progress. Every call may be
-/// repeated, and may run on two nodes at once. A new kind is a type and a line in
+/// ``JobWorker`` does all that jobs have in common: scheduling, checkpoints, takeovers and progress. Every method may
+/// be called repeatedly, and on two nodes at once. To add a kind of job, write a conforming type and register it in
 /// `NodeFeatures.runner(for:authority:)`. Source: docs/protocol/jobs.md.
 package protocol JobKind: Sendable {
     /// Reads the job's buckets and the permissions of its sender; if it returns a problem, the job ends.

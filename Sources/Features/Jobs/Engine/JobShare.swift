@@ -6,8 +6,10 @@ import StoreModel
 /// Each user gets an equal share, which is divided among that user's jobs. So starting more jobs gives a user no
 /// advantage.
 package struct JobShare: Sendable {
-    /// The longest pause of a job for clients; it is well below ``JobSettings/takeoverDelay``, so that no other node
-    /// takes over.
+    /// The longest time for which a job pauses to leave capacity to clients.
+    ///
+    /// The value is well below ``JobSettings/takeoverDelay``, so that other nodes do not mistake a pausing job for a
+    /// stalled one and take it over.
     private static let pauseMax = Duration.seconds(2)
 
     /// The number of users that have jobs on this node.
@@ -15,7 +17,9 @@ package struct JobShare: Sendable {
     /// The number of jobs that this job's user has on this node.
     package let ownJobs: Int
 
-    /// `all` has the user of each job on this node, including this job.
+    /// Computes the share of one job of the user `party`.
+    ///
+    /// `all` has one element for each job on this node, including this job: the user who started that job.
     init(of party: JobSender.Party, among all: [JobSender.Party]) {
         self.parties = Set(all).count
         self.ownJobs = all.count { $0 == party }

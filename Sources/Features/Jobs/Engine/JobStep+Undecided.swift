@@ -4,11 +4,13 @@ package import ObjectStore
 import Runtime
 import StoreModel
 
-/// Decides the writes of a job that may still take effect, before the job moves on or ends.
+/// Settles the writes of a job whose outcome is unknown, before the job moves on or ends.
 ///
-/// A write that only its runner's replica has accepted is invisible, and any later reader can complete it. After a
-/// cancelled move, a user could see that the source still exists and delete the copy, and the source would then be
-/// deleted, too. A recommit by a quorum either completes such a write now, or excludes it for good.
+/// A write that has reached only the replica on the job's own node is "undecided": it is not visible yet, but any later
+/// read can complete it. That could lose data: after a cancelled move, a user could see that the source still exists
+/// and delete the copy, and the undecided deletion of the source could then take effect, too. To decide such a write,
+/// the job commits the key's current value again on a quorum (a "recommit"), which either completes the write now or
+/// ensures that it never takes effect.
 ///
 /// Source: docs/protocol/jobs.md, rules JOB-7 and JOB-8.
 extension JobStep {
@@ -18,8 +20,9 @@ extension JobStep {
     func decideInterruptedPage(of job: JobRecord) async throws(ClusterError) {
         guard let last = job.page?.last else { return }
         try await self.keeping(job) { () throws(ClusterError) in
-            // The whole bucket is marked, because a list no longer shows the keys whose sources have been deleted
-            // since.
+            // Mark the whole target bucket as having undecided writes (rule JOB-8). Deciding the page's keys one by one
+            // is not enough: they are found by listing the source, which misses the keys that have been deleted from
+            // the source since the interruption.
             try await self.registry.operations.buckets.markUndecidedWrites(of: job)
             #if INJECTED_BUGS
             if self.metadata.settings.injects(.interruptedPageNotDecided) { return }
@@ -82,9 +85,10 @@ extension JobStep {
         return outcomes.count == keys.count ? outcomes.compactMap(\.outcome) : [ClusterError(.cancelled)]
     }
 
-    /// The error of a key whose rows are damaged; nil for any other key.
+    /// Returns the decoding error if the stored record of a key is damaged, and nil otherwise.
     ///
-    /// The key is listed, because a proposal cannot tell a damaged replica from a replica that is down.
+    /// The function finds this out by listing the key, because the error of a failed recommit does not distinguish a
+    /// damaged replica from a replica that is down.
     private func damage(of key: ObjectKey, in bucket: BucketRecord, name: BucketReference) async -> ClusterError? {
         let request = ListRequest(bucket: name, prefix: key.bytes, limit: 1)
         do throws(ClusterError) {
@@ -122,9 +126,11 @@ extension JobRecord {
         self.definition.target.map { BucketReference($0.bucket, id: self.targetBucket) } ?? self.source
     }
 
-    /// Whether the job stays active after this error, because a later try may decide the key.
+    /// Whether the job has to stay active and retry after this error, because a later try may decide the key's pending
+    /// write.
     ///
-    /// A fork never waits: its clients would be blocked meanwhile, and it writes only to keys that are absent.
+    /// A fork never retries. Clients cannot use the new bucket until the fork's job ends, and a late write of a fork
+    /// cannot overwrite anything, because a fork writes only to keys that do not exist.
     fileprivate func hasToWait(after error: ClusterError) -> Bool {
         self.definition.operation != .fork && error.undecodable == nil && JobProblem(error) == .unavailable
     }

@@ -54,12 +54,13 @@ struct JobStep: Sendable {
             }
         }
         let stored = try await room.covering { () throws(ClusterError) in
-            // After this update the reservation is in the job's record, where every later measurement of the quotas
-            // finds it.
+            // Keep the reserved quota taken after this step ends. The update below stores the job's counted total in
+            // its record, and later measurements of quota usage take the reserved amount from there.
             room?.markStored()
             return try await self.registry.update(job)
         }
-        // If the clean-up after a fork or a rollback fails here, the snapshot scheduler later opens the bucket.
+        // The clean-up below runs only if the job has ended and this node has stored that end. If the clean-up of a
+        // fork or a rollback fails, the snapshot scheduler later makes the bucket available to clients.
         guard stored != nil, !job.state.isActive else { return }
         try await self.type.finish(job, operations: self.registry.operations)
     }
@@ -93,8 +94,8 @@ struct JobStep: Sendable {
     /// - Returns: the room in the quotas that the job has reserved.
     private func count(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) -> QuotaReservation? {
         let time = self.metadata.environment.time
-        // The step ends after one heartbeat interval, because counting sends no heartbeats and its checkpoints take
-        // their place.
+        // Stop counting after one heartbeat interval, so that the job's record is stored in time. Counting sends no
+        // heartbeats, and another node would take the job over if the record stayed unchanged for too long.
         let end = time.now.advanced(by: self.registry.settings.interval)
         for _ in 0..<Self.countedPages where time.now < end {
             let start = time.now

@@ -43,7 +43,11 @@ struct JobWorker: Worker {
 
     private var metadata: MetadataClient { self.registry.metadata }
 
-    /// The step does all its waiting itself, so that cancelling the worker also cancels the tasks of the jobs.
+    /// Starts the steps of this node's jobs, waits for one interval or a wake-up, and collects the steps that have
+    /// ended.
+    ///
+    /// The function waits here instead of returning a delay to its caller, so that it notices when the worker is
+    /// cancelled and can then cancel the tasks of the jobs.
     mutating func step() async -> NextStep {
         var failure: WorkFailure?
         do throws(ClusterError) { try await self.startSteps() } catch {
@@ -57,8 +61,11 @@ struct JobWorker: Worker {
         return NextStep(after: .zero, failure: failure ?? self.stuck?.failure)
     }
 
-    /// Starts a step for each of this node's jobs that has none running; a job's previous step has ended before the
-    /// jobs are read.
+    /// Starts a step for each of this node's jobs that has no step running, and takes over at most one stalled job of
+    /// another node.
+    ///
+    /// A step is removed from `running` only between calls of this function, so a new step never starts from a job
+    /// record that was read before the previous step ended.
     private mutating func startSteps() async throws(ClusterError) {
         let active = try await self.registry.jobs().filter(\.state.isActive)
         var own = active.filter { $0.runner == self.metadata.caller.own }

@@ -114,8 +114,9 @@ package final class PrefixJob: JobKind {
         var previous = record.newest
         let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
         if copied == nil { try await self.checkReplacing(record, at: target, by: history.newest) }
-        // In a bucket with object lock a copy never gets a time earlier than the target's history, or a stolen access
-        // key could change what a restore to a past time finds.
+        // If the target bucket has object lock and the key already has versions that this job did not write, the copies
+        // get the current time instead of the source's `Last-Modified`. Otherwise someone with a stolen access key
+        // could add backdated versions, and so change what a restore to a past time finds.
         let coversHistory = copied == nil && previous != nil && target.bucket.settings.hasObjectLock
 
         for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
@@ -160,7 +161,8 @@ package final class PrefixJob: JobKind {
 
     /// Throws unless the job may overwrite a target object that is not the job's own copy (rule JOB-2).
     private func checkReplacing(_ record: ObjectRecord, at target: ObjectLocation, by version: Version) async throws {
-        // For `keep` in a job with versions, a target whose newest version is a delete marker counts as existing, too.
+        // If the job copies all versions and must keep existing targets (`.keep`), any version at the target key counts
+        // as an existing target, even a delete marker.
         if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil {
             throw JobProblem.targetExists
         }
@@ -208,8 +210,8 @@ package final class PrefixJob: JobKind {
     /// The idempotency key under which the target's record remembers this copy (rule JOB-3).
     private func attempt(ofCopy mark: UInt64) -> RequestTry? {
         #if INJECTED_BUGS
-        // The injected bug also turns off the memory of earlier tries (rule JOB-3), which would hide the bug for five
-        // minutes.
+        // The injected bug also omits the idempotency key (rule JOB-3). Otherwise the target would recognize a repeated
+        // copy for five minutes, which would hide the bug from the tests.
         if self.metadata.settings.injects(.jobReplacesLaterWrite) { return nil }
         #endif
         return RequestTry(IdempotencyKey(high: self.job.id.value, low: mark))
@@ -226,7 +228,8 @@ package final class PrefixJob: JobKind {
     ) async throws -> Version? {
         try self.control.check()
         if entry.name == history.newest.name { return history.newest }
-        // Between two versions the key leaves its batch, so that the keys of other jobs can run.
+        // Before reading another version, this task gives up its place in the request batches and queues for a new one.
+        // Otherwise a key with many versions would keep the keys of other jobs waiting.
         await self.metadata.outsideBatch {}
         let version = try await self.manifests.archive.read(source) { record, pages in
             pages.version(entry.name, of: record)
@@ -240,8 +243,9 @@ package final class PrefixJob: JobKind {
     /// Deletes the versions that the key had when the job started, oldest first.
     private func delete(_ history: KeyHistory, at source: ObjectLocation) async throws {
         for entry in history.entries {
-            // Without versions the key's time of change decides, because a renamed object keeps its own old time. With
-            // versions each version's time decides; such buckets have no renames.
+            // Only data that is older than the job may be deleted. A job without versions checks when the key last
+            // changed, because an object that was renamed to this key keeps its old time. A job with versions checks
+            // the time of each version, which is safe because versioned buckets do not support renames.
             let modified = self.definition.includesVersions ? entry.modified : history.modified
             guard modified < self.job.created else { throw JobProblem.sourceChanged }
             try await self.delete(entry, of: history, at: source)

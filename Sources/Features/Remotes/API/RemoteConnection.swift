@@ -12,7 +12,10 @@ package struct RemoteConnection: RemoteTransport {
     /// The longest wait for the head of a response, and the longest wait for the next byte of its body.
     private static let timeout = TimeAmount.seconds(60)
 
-    /// The wait for a response is extended by one second for each so many bytes in the request's body.
+    /// The slowest upload rate that is tolerated, in bytes per second.
+    ///
+    /// For a streamed request body, the timeout for the response is extended by the time that the body takes at this
+    /// rate.
     private static let bytesPerSecondMin: UInt64 = 4 << 10
 
     // The class is unchecked because `RemoteResponse.next` has one caller at a time.

@@ -60,8 +60,8 @@ extension RemotesFeature {
         try await self.changeRemotes {
             guard $0.removeValue(forKey: name) != nil else { throw Self.absent(remote: name) }
         }
-        // The names of imported users are forgotten last. If that fails, a later remote of this name only skips those
-        // users.
+        // Removes the list of user and key names that were imported from this remote. This step comes last because its
+        // failure does little harm: an import from a later remote of the same name would merely skip those names.
         if try await self.store.accessKeys().imports[name] != nil {
             try await self.access.change { $0.imports[name] = nil }
         }

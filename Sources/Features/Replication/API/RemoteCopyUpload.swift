@@ -103,8 +103,9 @@ final class RemoteCopyUpload: Sendable {
     private var attributes: [HeaderField] {
         var headers: [HeaderField] = []
         MetadataHeaders.write(self.version.metadata) { headers.append(HeaderField($0, $1)) }
-        // The second of these headers is removed because MinIO would unpack the object as an archive, to arbitrary
-        // keys.
+        // Two metadata headers are not passed on. An existing replica mark is dropped, because the remote copy gets its
+        // own. `x-amz-meta-snowball-auto-extract` is dropped, because it would make MinIO unpack the object as an
+        // archive and write its files to arbitrary keys.
         headers.removeAll {
             [MetadataMark.header, "x-amz-meta-snowball-auto-extract"].contains($0.name)
         }
@@ -285,9 +286,11 @@ final class RemoteCopyUpload: Sendable {
         }
     }
 
-    /// Runs an upload to the remote copy's key.
+    /// Creates a multipart upload at the remote copy's key, runs `body` with it, and aborts the upload if `body`
+    /// throws.
     ///
-    /// A lifecycle rule of the target removes an upload whose abort fails.
+    /// A failure of the abort is ignored; the incomplete upload is then left for a lifecycle rule of the target to
+    /// remove.
     private func withUpload<Value>(headers: [HeaderField], body: (MultipartUpload) async throws -> Value) async throws
         -> Value
     {

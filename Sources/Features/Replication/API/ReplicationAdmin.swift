@@ -62,9 +62,10 @@ final class ReplicationAdmin {
         return Dictionary(all.map { ($0.bucket, $0) }) { $0.lagSeconds > $1.lagSeconds ? $0 : $1 }
     }
 
-    /// Reports the replication.
+    /// Builds the report of the bucket's replication, with a fresh count of its pending keys.
     ///
-    /// Counts up to one page of keys are exact at this moment, so that a caller can wait for 0.
+    /// If the pending keys fit into one page of a listing, the counts are exact, so a caller can poll until they are 0.
+    /// For a longer backlog the report may use the sender's last counts.
     func report() async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
         return try await self.report(on: bucket, by: rules)
@@ -351,8 +352,8 @@ final class ReplicationAdmin {
             let (bucket, rules) = try await self.read()
             var progress = bucket.settings.resync(of: rules)
             progress.restart()
-            // The progress is replaced by compare-and-swap, so that a doubt which the sender has just recorded is not
-            // overwritten.
+            // The progress is replaced by compare-and-swap, because the sender may just have recorded in it that the
+            // target may have lost objects (`doubted`). A plain write would erase that.
             try await self.store.set(
                 .replacement(.resync, of: bucket.settings[.resync], by: progress.encoded),
                 of: self.name
@@ -406,8 +407,9 @@ final class ReplicationAdmin {
         for attempt in 1...Self.attemptsMax {
             let old = try await self.store.bucket(self.name).settings.replication
             let new = try edit(old)
-            // The first attempt writes even unchanged settings, which repeats a fence that an interrupted command may
-            // have left out.
+            // The first attempt writes the settings even if they are unchanged. An interrupted earlier command may have
+            // stored them without the step that makes the nodes refuse writes under the old settings (the fence), and
+            // writing again repeats that step.
             if new == old, attempt > 1 { return }
             try await self.store.set(.replacement(.replication, of: old?.encoded, by: new.encoded), of: self.name)
         }

@@ -37,8 +37,8 @@ extension ReplicationSettings {
     }
 
     private func rule(_ element: XMLNode, number: Int) throws(S3Error) -> ReplicationRule {
-        // The last two elements are accepted and ignored, because existing objects and encrypted objects are always
-        // sent.
+        // `ExistingObjectReplication` and `SourceSelectionCriteria` are accepted and ignored, because existing objects
+        // and encrypted objects are always sent.
         try element.check(hasOnly: [
             "ID", "Priority", "Status", "Prefix", "Filter", "Destination", "DeleteMarkerReplication",
             "DeleteReplication", "ExistingObjectReplication", "SourceSelectionCriteria",

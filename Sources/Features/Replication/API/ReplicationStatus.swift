@@ -52,7 +52,9 @@ extension ReplicationReport {
         let times = [count.oldest?.microseconds, self.doubted.map { $0 * 1_000_000 }]
         self.counted = true
         self.waiting = count.waiting
-        // Only the sender knows which deletions wait for other buckets, and its count may be older than this one.
+        // Only the sending node counts the deletions that wait for copies in other buckets, or for keys that keep
+        // changing. So its numbers, which are already in this report, are kept. They may be older than `count`, and are
+        // therefore capped at the current number of waiting keys.
         self.held = max(count.held, min(self.held, self.awaitingCopies, count.waiting))
         self.awaitingCopies = max(count.awaitingCopies, min(self.awaitingCopies, count.waiting))
         self.awaitingGaps = max(count.awaitingGaps, min(self.awaitingGaps, count.waiting))
@@ -234,8 +236,9 @@ extension ClusterReplication {
                     )
                 )
             }
-            // These warnings are only advice until changes are late: neither a short outage nor a key that no target
-            // could take degrades the cluster.
+            // While the lag is below `replicationLagMax`, the warnings are marked as advice, which does not make the
+            // cluster's status degraded. So a short outage of the target, or a key that no target could accept, does
+            // not count as a fault of this cluster.
             for index in warnings.indices where !isLate { warnings[index].isAdvice = true }
             return warnings
         }

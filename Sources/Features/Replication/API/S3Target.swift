@@ -69,7 +69,8 @@ final class S3Target: TargetStore {
     }
 
     private func object(_ name: RemoteCopyName, in headers: [HeaderField]) -> TargetObject {
-        // User metadata is left out here, because with the mark it may exceed the limit for an object in this cluster.
+        // The headers are parsed without the user metadata. At other stores that metadata includes the replica mark, so
+        // it may exceed this cluster's size limit for metadata, and parsing would fail.
         guard let object = try? RemoteObject(headers.filter { !$0.name.hasPrefix(MetadataHeaders.prefix) }),
             let mark = self.profile.isTriolet
                 ? RemoteCopyHeader.mark(in: headers) : MetadataMark(in: headers)?.mark(confirmedBy: object),
@@ -158,7 +159,8 @@ final class S3Target: TargetStore {
 
     /// Reads the tags of a remote copy; nil if the store does not support tags.
     ///
-    /// Some such stores would store a request to set tags as a new object.
+    /// The caller must not set tags after a nil result, because some stores ignore `?tagging` and would overwrite the
+    /// object with the XML of the tags.
     private func tags(of replica: TargetObject) async throws -> [Tag]? {
         let response = try await self.client.send(
             .get,
@@ -271,7 +273,8 @@ final class S3Target: TargetStore {
         }
         let bytes = try await self.client.body(of: response, bytesMax: 64 << 10)
         let document = try? XMLNode(parsing: Array(bytes.drop { $0 <= 0x20 }), limits: .remote)
-        // A copy and the completion of an upload need a document, because they can still fail after the status 200.
+        // A server-side copy and CompleteMultipartUpload can still fail after the status 200 has been sent. They count
+        // as successful only if the response has an XML document that is not an `Error`.
         let needsDocument = method == .post || headers.first("x-amz-copy-source") != nil
         guard document?.name != "Error", document != nil || !needsDocument else {
             throw RemoteClient.Refusal(status: response.status, isTransient: true, fields: document).errorOfWrite

@@ -59,8 +59,8 @@ extension TargetProfile {
         }
         func isEnabled(_ subresource: String, by element: String) async throws(RemoteError) -> Bool {
             let response = try await client.send(.get, path, query: [(subresource, "")])
-            // The probe fails if the access key may not read this setting, or versions or locks would be lost without
-            // any warning.
+            // The probe fails on a 403 or a transient error. Treating such an answer as "not enabled" would make the
+            // sender leave out old versions or locks without any warning.
             guard !response.isTransientError, response.status != 403 else {
                 let error = await client.refusal(in: response).error
                 throw RemoteError(error.problem, "GET ?\(subresource): \(error)")

@@ -70,7 +70,9 @@ final class BucketReplicator: Sendable {
         /// The count from the last list of the pending replications that have failed before, and when that list has
         /// ended.
         var failed: (count: ReplicationBacklog.Count, at: MonotonicInstant, entries: Int)?
-        /// Deletions from this time on are held back by a failed write, in microseconds; it is updated with each list.
+        /// The time, in microseconds, from which deletions must wait because an earlier write has failed to replicate.
+        ///
+        /// The value is `UInt64.max` if no failed write holds deletions back. Each count of the failed keys updates it.
         var heldFrom = UInt64.max
         var needsDecision = false
         /// When the sender has last checked a sample of objects at the target; nil after an outage.
@@ -167,7 +169,8 @@ final class BucketReplicator: Sendable {
         guard !self.link.isStopped else { return .zero }
         switch loop {
         case .waiting:
-            // A long list is counted less often, so that it takes a small share of the cluster.
+            // The pause grows by one interval for every 2,000 pending replications, so that listing a long backlog does
+            // not put much load on the cluster.
             return try await interval * (1 + self.countWaiting() / 2_000)
         case .failed:
             if self.isFailedCountDue { try await self.countFailed() }

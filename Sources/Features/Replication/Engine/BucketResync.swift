@@ -21,8 +21,10 @@ final class BucketResync: Sendable {
 
     private let link: TargetLink
     private let hasWalkedUnsealed = Atomic(false)
-    /// The position at which an unreadable record stops the resync; it is set once all keys after that record have been
-    /// compared.
+    /// The position at which the resync is stuck, and the key whose unreadable record keeps it there.
+    ///
+    /// The value is set only after all other keys have been compared. `doubts` is the value of `ResyncProgress.doubts`
+    /// at that time, so the entry no longer applies once the target is suspected anew of having lost objects.
     private let stalled = Mutex<(position: [UInt8]?, doubts: UInt32, key: ObjectKey)?>(nil)
 
     init(_ link: TargetLink) { self.link = link }
@@ -184,8 +186,10 @@ final class BucketResync: Sendable {
         return unreadable
     }
 
-    /// Waits until no write from before the replication rules (such a write leaves no pending replication) can still
-    /// take effect (rule REPL-3).
+    /// Waits until no write that began before the replication rules were set can still take effect (rule REPL-3).
+    ///
+    /// Such a write leaves no pending replication. If it took effect after the initial sync had passed its key, the
+    /// sync would miss the object.
     private func seal(_ bucket: BucketRecord, at progress: ResyncProgress) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.initialSyncWithoutBarrier) { return }
@@ -196,8 +200,9 @@ final class BucketResync: Sendable {
             try await SnapshotBarrier(of: bucket, name: self.link.name, registry: self.operations.buckets)
                 .sealEarlierGenerations()
         } catch {
-            // The keys are marked even without the barrier, because a cluster that has lost a node needs its second
-            // site most.
+            // The barrier has failed, usually because a node is down. The keys are marked as pending anyway, so that
+            // they are sent now: a cluster that has lost a node needs its second site most. The initial sync visits all
+            // keys again once the barrier succeeds.
             if !self.hasWalked {
                 let key = try await self.walk(after: [], isFirst: true, isDoubted: false)
                 self.stalled.withLock { $0 = key.map { (progress.position, progress.doubts, $0) } }
@@ -233,7 +238,8 @@ final class BucketResync: Sendable {
                 after: ObjectKey(position),
                 limit: self.link.replicator.settings.pageEntries
             )
-            // The page covers only the keys up to the earlier of the two lists' ends.
+            // The source and the target have each returned one page of keys, and these may end at different keys. Only
+            // the keys up to the earlier end are compared now; the next page starts after that key.
             let ends = [next, other.isTruncated ? other.keys.last?.bytes : nil].compactMap(\.self)
             next = ends.min { $0.lexicographicallyPrecedes($1) }
             keys = Set(keys + other.keys).filter {

@@ -9,8 +9,11 @@ struct DeletionGate {
     /// What a deletion waits for, apart from the earlier writes in its own bucket.
     enum Obstacle { case copy, failedCopy, gaps }
 
-    /// The time of the latest barrier (a deletion, the end of a gap, or a release) that a list has shown, and when that
-    /// list has ended.
+    /// The latest barrier that a list of pending replications has shown, and the time at which that list ended.
+    ///
+    /// A barrier is a time, in microseconds, up to which writes must reach the target first. It is the time of a
+    /// deletion, of an operator's release of held deletions, or of the end of a gap. A gap is the period from a write
+    /// until its object was replaced or deleted without having been sent.
     private typealias Sighting = (barrier: UInt64, at: MonotonicInstant)
 
     /// The sender counts as keeping up while no write has waited this many microseconds for its transfer to begin.
@@ -24,11 +27,19 @@ struct DeletionGate {
     /// target.
     private static let lateMicroseconds: UInt64 = 60_000_000
 
-    /// Tracks up to which deletion all earlier writes were listed; only a list that began well after a deletion is sure
-    /// to have them.
+    /// The time up to which the lists are known to have shown all writes (`barrier`), and the candidate for its next
+    /// value (`next`).
+    ///
+    /// A list may miss a write that was made just before a deletion which the list shows. So a deletion's time moves
+    /// from `next` to `barrier` only with a later list, which began at least the allowed clock skew after the deletion
+    /// was seen.
     private var known: (barrier: UInt64, next: Sighting?) = (0, nil)
     private var promptSince: Sighting?
-    /// The limit that currently lets deletions pass, and the next limit, which applies once its writes have arrived.
+    /// The cut that is in effect (`reached`), and the cut that takes effect once its writes have arrived at the target
+    /// (`next`).
+    ///
+    /// A cut lets the deletions up to a certain time be sent as soon as the writes up to a fixed time have arrived.
+    /// Without cuts, objects that keep changing before they are sent could hold those deletions back for ever.
     private var cuts: (reached: DeletionOrder.Cut?, next: DeletionOrder.Cut?) = (nil, nil)
     private var limit: UInt64 = 0
     /// All writes before this time, in microseconds, have arrived at the target.
@@ -42,8 +53,10 @@ struct DeletionGate {
 
     init(by rules: ReplicationSettings) { self.released = rules.released }
 
-    /// Updates the decision from a list of the bucket's pending replications, and a list of unsent copies that began no
-    /// earlier.
+    /// Recomputes which deletions may be sent, from a new list of the bucket's pending replications.
+    ///
+    /// `order` summarizes that list, and `listed` is the period in which the list was read. `copies` must come from a
+    /// list of unsent copies that began no earlier than that period.
     mutating func update(
         _ order: DeletionOrder,
         copies: UnsentCopies.Sources,

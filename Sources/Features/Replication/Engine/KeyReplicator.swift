@@ -27,8 +27,10 @@ final class KeyReplicator {
     private var lastSent: VersionID?
     /// The replication step that is being executed.
     private var attempt: ReplicationStep?
-    /// The epoch of recovery points that the writes of a step name; it is read before the target and the record are
-    /// read.
+    /// The epoch in which the current step writes to the target; nil if the replication has no recovery points.
+    ///
+    /// Each write carries the epoch's ticket, and the target refuses the write once it has begun another epoch. A step
+    /// must read the epoch before it reads the target's key and the local record.
     private var epoch: Epoch?
 
     init(_ key: ObjectKey, link: TargetLink) {
@@ -116,8 +118,9 @@ final class KeyReplicator {
                 ReplicationStep(confirming: $0, of: record, at: snapshot.generation, in: situation, pages: &pages)
             }
         }
-        // The round is checked after the read, because a deleted snapshot loses its old versions, and the key would
-        // look absent in it (rule S6).
+        // The bucket is read after the key's record, to check that the round and its snapshot still exist. If the
+        // snapshot had been deleted, the record might have lost its old versions, and the key would wrongly look absent
+        // from the snapshot (rule S6).
         let bucket = try await self.link.bucket(isFresh: true)
         guard bucket.phase(of: self.link.rules) == .confirming(snapshot) else {
             throw ClusterError(.busy, "another sender has ended the round")
@@ -151,11 +154,13 @@ final class KeyReplicator {
         }.new
     }
 
-    /// Marks the key as pending only if the target is behind, so that a key which is equal costs no write.
+    /// Compares the key with the target, and marks the key as pending only if the target is behind, so that an equal
+    /// key costs no metadata write.
     ///
-    /// If a target with recovery points may have lost objects (`isDoubted`), each key that may differ is marked.
+    /// `isDoubted` says that the target may have lost objects. With recovery points, a key is then also marked if the
+    /// comparison cannot tell whether it differs.
     ///
-    /// - Returns: whether a target with recovery points has differed.
+    /// - Returns: true if the replication has recovery points and the target's key was found to differ.
     func compare(isDoubted: Bool) async throws -> Bool {
         guard self.link.rules.hasPoints else {
             try await self.compareRemoteCopy()
@@ -172,8 +177,9 @@ final class KeyReplicator {
             let found = try await self.find(in: store)
             var probe = PendingReplication(created: .zero, generation: 0, at: self.link.rules.started)
             probe.compares = true
-            // A key that is already pending is marked in any case, because its pending work may be only a change of
-            // tags or locks.
+            // Only a key without a pending replication is compared here. For a key that is already pending, `plan`
+            // returns nil, and the key is marked for a resync below: its pending work may be only a change of tags or
+            // locks, which would not send a missing object.
             if let step = try await self.plan(for: found, in: store, pending: { $0.replication == nil ? probe : nil }) {
                 if case .update = step.action {
                     return try await self.execute(step, on: found, in: store)
@@ -289,7 +295,9 @@ final class KeyReplicator {
         }
         let record = try await self.metadata.record(try await self.location())
         guard let pending = record.replication, pending.hasWork else { return false }
-        // A key with nothing left to send is dropped instead of failed, because the target may refuse even to read it.
+        // The step records the failure in the pending replication. If the key has no versions left, and no deletion
+        // that could be sent, the pending replication is dropped instead. Otherwise a key that the target refuses even
+        // to read would stay failed although there is nothing to send.
         var step = ReplicationStep(
             refusing: pending,
             in: self.attempt,
@@ -409,8 +417,9 @@ final class KeyReplicator {
                 // The target has refused the server-side copy, so the content is uploaded instead.
             }
         }
-        // Only a long transfer protects its content with a reference; a short one ends before the content of a replaced
-        // version is collected.
+        // For an object larger than one chunk, a temporary reference keeps the content from being garbage-collected if
+        // the version is replaced during the transfer. A smaller object needs no reference, because its transfer ends
+        // before the content would be collected.
         var reference: TemporaryReference?
         if version.size > Limit.chunkBytes, let shared = SharedContent(of: version) {
             // A failure to add the reference is ignored: a full cluster may refuse it, and still has to be replicated.

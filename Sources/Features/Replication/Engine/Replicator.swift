@@ -215,9 +215,10 @@ package final class Replicator: Sendable {
 
     /// Decides which buckets this node sends, and starts and stops their senders.
     ///
-    /// The nodes that store the bucket records divide the buckets among them, and take over from each other. So a
-    /// cluster without replication reads only local rows here. A full node may lack the newest rows, so it sends only
-    /// if all nodes that are up are full.
+    /// The nodes that store the bucket records divide the buckets among themselves by bucket id; if one is down, the
+    /// next one takes over. Each node finds the buckets in its local copy of the records, so this worker sends no
+    /// messages in a cluster without replication. A node whose disks are full may lack the newest records, so it is
+    /// chosen only if all of these nodes that are up are full.
     private struct Election: Worker {
         let name = "replicate-buckets"
         let replicator: Replicator
@@ -296,11 +297,13 @@ package final class Replicator: Sendable {
             guard bucket?.settings.isReplicating != true else { continue }
             let pages = local.pages(of: .unreplicated(id, failed: failed), pageRows: RequestBatcher.requestsMax)
             for try await page in pages {
-                // A key that fails is found again by the next step.
+                // Errors are ignored: a pending replication that cannot be removed stays in the index, and the worker's
+                // next run tries again.
                 _ = await self.metadata.inBatches(page.rows.map(\.key)) {
                     try? await self.discardPending(at: $0, in: bucket)
                 }
-                // The bucket may have got new rules, whose keys are then left alone.
+                // The loop stops if replication has been turned on again meanwhile, so that the pending replications of
+                // the new rules are not discarded.
                 guard try await self.metadata.bucket(withID: id)?.settings.isReplicating != true else { break }
             }
         }

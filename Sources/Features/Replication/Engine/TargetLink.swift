@@ -53,9 +53,10 @@ final class TargetLink: Sendable {
     /// For how long all probes of the target have failed.
     var outage: Duration { self.downSince.withLock { $0 }.map(self.time.now.elapsed) ?? .zero }
 
-    /// Two keys of the bucket: the last key that was new to the target, and the last key that the target had already.
+    /// The last key whose transfer created a remote copy at the target, and the last key whose transfer replaced one.
     ///
-    /// The check of a sample reads both, to notice a target that has lost objects.
+    /// ``BucketResync`` looks these keys up at the target from time to time, to notice a target that has lost recently
+    /// sent objects.
     var witnesses: [ObjectKey] {
         self.sent.withLock { [$0.created, $0.replaced].compactMap(\.self) }
     }

@@ -71,9 +71,11 @@ package struct TargetObject: Sendable {
         if case .replica(let mark) = self.state { mark } else { nil }
     }
 
-    /// Classifies the object at the target against the source's `version`.
+    /// Returns the state of the target's key, after checking that a remote copy which claims to be `version` has that
+    /// version's content.
     ///
-    /// An object with that version's mark but with other content counts as an older remote copy.
+    /// The claim is the version id in the object's `RemoteCopyMark`. If the size, checksum or MD5 differs, the object
+    /// is reported as a remote copy of an unknown version, so that `version` is sent again.
     package func state(beside version: Version?) -> TargetState {
         guard let version, let object = self.object, let mark = self.mark, mark.version == version.id else {
             return self.state
@@ -82,7 +84,8 @@ package struct TargetObject: Sendable {
             $0.parts == 0 && object.checksum?.parts == 0 && $0.algorithm == object.checksum?.algorithm
                 && $0 != object.checksum
         }
-        // Only the ETag of an unencrypted object that was written at once follows from its content.
+        // The ETags are compared only if both are MD5 digests of the content, which is the case for unencrypted objects
+        // that were not uploaded in parts.
         let md5s = [version.etag, object.etag].compactMap { $0.flatMap { Hexadecimal.bytes($0) } }
         let hasOtherMD5 = md5s.count == 2 && md5s[0] != md5s[1] && !version.hasOpaqueETag && object.encryption == nil
         guard object.size != version.size || hasOtherChecksum || hasOtherMD5 else { return self.state }

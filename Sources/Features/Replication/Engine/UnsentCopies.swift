@@ -96,8 +96,9 @@ final class UnsentCopies: Sendable {
                 let unreadable = try await replicator.forEachPending(in: replicated.name, failed: failed) {
                     bucket
                 } visit: { _, pending in
-                    // A copy that was itself moved elsewhere delays only deletions that precede it. Otherwise two
-                    // pending replications could wait for each other.
+                    // An unsent copy normally holds back every deletion of its source object. If the copy has itself
+                    // been deleted or moved before it was sent, it holds back only the deletions that were made before
+                    // that. Otherwise the deletions in two buckets could wait for each other for ever.
                     guard let copySource = pending.copy?.copySource, copySource.bucket != replicated.name,
                         let end = pending.hasVersions ? HybridTime(microseconds: .max) : pending.barrier
                     else { return }

@@ -19,9 +19,11 @@ package final class UploadThrottle: Sendable {
         self.longBodies = AsyncSemaphore(permits: limit.requestsMax)
     }
 
-    /// Runs an upload.
+    /// Runs an upload within the bandwidth limit, by calling `request` with the reader from which it must send the
+    /// body.
     ///
-    /// The function passes it a throttled reader, which is chosen by the size of the body.
+    /// A body of up to 32 KiB waits for its bandwidth first, and is then passed on unchanged. A longer body waits for a
+    /// free slot, and is passed on through a reader that delivers it in paced pieces.
     package func upload<Value>(
         _ body: any BodyReader,
         bytes: UInt64,

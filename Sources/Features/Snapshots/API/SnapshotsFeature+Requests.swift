@@ -101,7 +101,8 @@ extension SnapshotsFeature {
             throw AdminError(.unknown, "\(name) has had no rollback or fork lately")
         }
         var report = RestoreReport(cancels ? try await self.registry.jobs.cancel(job.id) ?? job : job)
-        // A client may write as soon as this answer says that a rollback is over, so the freeze has to end first.
+        // If the rollback has ended or is being cancelled, lift its write freeze before answering. A client may write
+        // as soon as the answer says that the rollback is over, and the freeze would refuse that write.
         if cancels || !job.state.isActive { try await self.registry.thawIfOver(name) }
         if job.state == .done, job.definition.operation == .rollback {
             try await self.rollbackDidSucceed(name)

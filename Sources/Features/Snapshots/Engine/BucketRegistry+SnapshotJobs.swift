@@ -7,10 +7,11 @@ import StoreModel
 
 /// What rollbacks and forks change in the records of their buckets.
 extension BucketRegistry {
-    /// Prepares and returns the buckets of a rollback or a fork; the call is idempotent.
+    /// Prepares and returns the source and target buckets of a rollback or a fork; the call is idempotent.
     ///
     /// Before the job's first write, the function protects the snapshot from deletion and creates the fork's bucket.
-    /// The job's record exists before that bucket, so a fork that has no active job is never filled again.
+    /// The job's record is always created before that bucket. So if a bucket is still in the state `filling` but has no
+    /// active job, its job has ended, and the bucket can safely be opened to clients.
     func buckets(
         of job: JobRecord,
         _ snapshot: JobSnapshot
@@ -42,7 +43,8 @@ extension BucketRegistry {
             )
             record.forkSource = ForkSource(bucket: name, created: snapshot.created)
             _ = try await self.metadata.writer.change(.bucket(fork), BucketChange.create(record)) {
-                // A late runner must not create a fork again that its owner has deleted (JOB-6).
+                // Create the bucket only if the fork's job is still active. Otherwise a delayed node could create the
+                // bucket again after the job has ended and the owner has deleted the bucket (rule JOB-6).
                 guard try await self.metadata.jobs().restoring(job.targetBucket) != nil else {
                     throw ClusterError(.cancelled, "the fork has ended")
                 }

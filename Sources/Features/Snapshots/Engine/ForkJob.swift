@@ -7,9 +7,11 @@ import StoreModel
 
 /// Fills a new bucket with the objects of a snapshot.
 package struct ForkJob: SnapshotJob {
-    /// How many measurements of usage a fork waits for after a quota has refused it.
+    /// How many times a fork waits for the next measurement of quota usage and tries again, after a quota has refused
+    /// its reservation.
     ///
-    /// Until then the usage may count a recent write twice.
+    /// The refusal may be spurious, because the usage can count a recent write twice until those measurements have been
+    /// taken.
     private static let measurementsAwaited = 2
 
     let context: JobContext

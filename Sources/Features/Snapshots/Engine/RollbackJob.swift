@@ -61,7 +61,8 @@ package struct RollbackJob: SnapshotJob {
 
         if let version, let access {
             var copy = self.copy(of: version, at: target, to: target, if: condition)
-            // The times are equal if only the tags or the ACL of the version have changed.
+            // The restored copy keeps its original `Last-Modified` if the key now has no version, or if the newest
+            // version has that same time, which is the case when only tags or the ACL have changed since the snapshot.
             if record.newest == nil || record.newest?.lastModified == version.lastModified {
                 copy.request.keptTime = version.lastModified
             }
@@ -69,7 +70,9 @@ package struct RollbackJob: SnapshotJob {
             try await self.context.operations.copier.copy(copy, under: self.context.control)
             return
         }
-        // A key also has no revision if the snapshot was deleted after this job ended. The check rules out that case.
+        // The snapshot has no version of this key, so the key is to be deleted. First check that the snapshot still
+        // exists: if the job has ended meanwhile and the snapshot was deleted, the lookup above also finds no version,
+        // and a key that belongs in the bucket would be deleted.
         try await self.metadata.snapshots.check(self.snapshot.generation, of: target.name.bucket, id: target.bucket.id)
         var request = DeleteRequest(name: target.name, owner: target.bucket.settings.access.owner)
         request.condition = condition
@@ -82,11 +85,14 @@ package struct RollbackJob: SnapshotJob {
     private func condition(ofReplacing record: ObjectRecord, in bucket: BucketReference) async throws -> WriteCondition
     {
         if self.undone.contains(record.since) { return .changed(in: self.undone) }
-        // If the freeze still holds after the record was read, then clients can have changed only the object's lock.
+        // The key has changed since the rollback began. If this job's write freeze is still in place after the record
+        // was read, that change can only have been to the object's lock, and the key is restored. Otherwise a client
+        // may have written the key after the job ended, so the key is left alone.
         guard try await self.metadata.bucketRecord(bucket).freeze?.job == self.context.job.id else {
             throw JobProblem.writtenLater
         }
-        // A client that keeps changing the lock must not keep the key from being restored.
+        // Require only that the newest version still has the same id. A stricter condition would let a client block the
+        // restore by changing the object's lock again and again.
         return .newest(record.newest?.id)
     }
 }

@@ -6,8 +6,8 @@ import StoreModel
 
 /// A job that restores keys from a snapshot, by conditional writes.
 ///
-/// No quota refuses a single key: a fork has reserved the room of all, and a rollback is exempt. Source:
-/// docs/protocol/snapshots.md, rules RESTORE-1 to RESTORE-5.
+/// The individual writes are not checked against quotas: a fork reserves room for all its keys in advance, and a
+/// rollback is exempt from quotas. Source: docs/protocol/snapshots.md, rules RESTORE-1 to RESTORE-5.
 protocol SnapshotJob: JobKind {
     var context: JobContext { get }
 }

@@ -70,8 +70,9 @@ extension SnapshotRegistry {
             let undo = keepsUndo ? try await self.createUndo(beginning: freeze, in: bucket.id) : nil
             let through = if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
             await self.metadata.environment.failpoint(.snapshot)
-            // The promotion is checked after the freeze: the bucket may have been opened just before, but cannot be
-            // opened while it is frozen.
+            // Check that the promotion is still pending only now that the bucket is frozen. Another command may have
+            // finished the promotion and opened the bucket to clients just before the freeze, but none can do so during
+            // the freeze.
             if isPromotion { try await self.checkIsPromoting(keys.bucket, to: snapshot) }
             var definition = JobDefinition(.rollback, keys)
             definition.isSingleKey = isSingleKey
@@ -100,11 +101,13 @@ extension SnapshotRegistry {
         guard let bucket = try await self.buckets.existingBucket(name), let freeze = bucket.freeze else { return }
         if let job = try await self.jobs.jobs().first(where: { $0.id == freeze.job }) {
             guard !job.state.isActive || job.isCancelling else { return }
-            // The job's last page may have writes whose outcome is unknown. The bucket is marked for a later cleanup,
-            // so that clients need not wait for that (rule JOB-8).
+            // If the job stopped in the middle of a page, some of its writes may have an unknown outcome. Mark the
+            // bucket so that the scheduler settles those writes later, and the freeze can end now (rule JOB-8).
             if job.page != nil { try await self.buckets.markUndecidedWrites(of: job) }
         } else {
-            // If the job is created after this thaw, it finds no freeze and fails (rule RESTORE-7).
+            // The freeze has no job, so the node that began it has probably crashed, and the freeze is lifted once it
+            // is old enough. This is safe even if that node is only slow: a job that it creates afterwards finds no
+            // freeze and fails (rule RESTORE-7).
             let now = self.metadata.ballots.now().seconds
             let age = now.absoluteDifference(to: freeze.began.seconds)
             let isSealing = bucket.snapshots.contains { !$0.isSealed && $0.isProtected }
@@ -137,9 +140,9 @@ extension SnapshotRegistry {
             let bucket = try await self.metadata.writableBucket(name)
             try bucket.checkHasNoRollback()
             guard let frozen = try await self.buckets.advance(name, id: id, by: .freeze(freeze)) else { continue }
-            // A write that only one replica has could become visible after the job, so the barrier tries to decide such
-            // writes. That needs all nodes; a failure is ignored, because this rollback must work without them (rule
-            // RESTORE-3).
+            // A write that has reached only one replica could become visible after the rollback, so the barrier tries
+            // to complete or discard such writes now. The barrier needs all nodes. Its failure is ignored, because a
+            // rollback without an undo snapshot must also work while a node is down (rule RESTORE-3).
             try? await SnapshotBarrier(of: bucket, name: name, registry: self.buckets).decideRows(generation: frozen)
             return frozen - 1
         }

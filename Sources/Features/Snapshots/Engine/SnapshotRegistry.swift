@@ -60,8 +60,9 @@ package final class SnapshotRegistry: Sendable {
             }
         }
         for number in 0..<(request.isProtected ? Self.protectedAttemptsMax : BucketRegistry.attemptsMax) {
-            // An administrator's further attempts overtake those of access keys, so that a stolen key cannot keep a
-            // snapshot from being created.
+            // When a protected snapshot is retried, it skips the minimum pause between snapshots and the preliminary
+            // checks that need other nodes, so that it wins the race against ordinary snapshots. Otherwise someone with
+            // a stolen access key could block protected snapshots by creating snapshots continuously.
             let hurries = request.isProtected && number > 0
             let bucket = try await self.metadata.writableBucket(request.bucket)
             try await request.bucket.confirmPermissions()
@@ -77,8 +78,9 @@ package final class SnapshotRegistry: Sendable {
                 await self.metadata.environment.time.sleep(for: Self.spacing - elapsed)
             }
             let barrier = try SnapshotBarrier(of: bucket, name: request.bucket.name, registry: self.buckets)
-            // Asking for digests shows that all nodes answer. It also lets them compute the digests now, while no
-            // writer waits.
+            // Ask all nodes for the digests of their rows of the bucket before writes are paused, and discard the
+            // result. This fails early if a node is down, and lets the nodes compute the digests while no writer has to
+            // wait for them.
             if !hurries { _ = try await barrier.digests(of: nil, on: barrier.layout.members) }
             if let created = try await barrier.run(request, key: attempt?.key) { return created }
         }
@@ -129,8 +131,9 @@ package final class SnapshotRegistry: Sendable {
                     "the promotion needs the point, until it has ended with all nodes up"
                 )
             }
-            // A job that starts after this read marks the snapshot's entry before writing anything, and so makes this
-            // deletion conflict.
+            // Refuse to delete a snapshot that an active job reads. A job that starts after this check is safe, too: it
+            // changes the snapshot's entry in the bucket's record before its first write, so the conditional deletion
+            // below fails and the loop checks again.
             let reader = try await self.jobs.jobs().first {
                 $0.state.isActive && $0.sourceBucket == bucket.id
                     && $0.definition.snapshot?.generation == snapshot.generation
@@ -316,8 +319,12 @@ extension BucketRecord {
 }
 
 extension BucketRecord {
-    /// Refuses a snapshot for a replication round or a recovery point if that round or point belongs to another
-    /// generation than the one which the snapshot ends.
+    /// Throws if the request is for a replication round or a recovery point that the bucket's current state does not
+    /// allow.
+    ///
+    /// A round is refused if another round is in progress, or if the bucket's replication has no recovery points. A
+    /// recovery point is refused if the bucket no longer follows its source in the epoch that the request names, or
+    /// already has a snapshot for that epoch.
     func checkAdmitsRole(of request: SnapshotRequest) throws(ClusterError) {
         if request.isRound, self.round != nil || self.settings.replication?.hasPoints != true {
             throw ClusterError(.snapshotConflict, "another round has begun")

@@ -10,16 +10,19 @@ import PeerProtocol
 package import Runtime
 import StoreModel
 
-/// Follows the snapshot schedules of buckets, and cleans up after coordinators that have crashed.
+/// Creates and deletes snapshots according to the buckets' schedules, and cleans up snapshots, rollbacks and forks that
+/// a crashed node has left unfinished.
 ///
-/// It reads the node's own rows, and sends messages only for a bucket that needs something. Every step may run on
-/// several nodes at once. Source: docs/protocol/snapshots.md, "Schedules".
+/// The scheduler scans the bucket records that are stored on this node, and contacts other nodes only for a bucket that
+/// needs work. Every step may run on several nodes at once. Source: docs/protocol/snapshots.md, "Schedules".
 struct SnapshotScheduler: Worker {
     /// Age at which a snapshot that is not sealed is deleted, in seconds.
     private static let unsealedSeconds: UInt64 = 60
-    /// How many seconds each further replica of the bucket's record waits before it acts.
+    /// The delay, in seconds, between the turns of the nodes that store a bucket's record when a scheduled snapshot is
+    /// due.
     ///
-    /// The first replica acts at once, and the others step in only if the snapshot is still due after their wait.
+    /// The first of these nodes takes the snapshot at once. The second waits this long, the third twice as long, and
+    /// each acts only if the snapshot is still due after its wait.
     private static let turnSeconds: UInt64 = 10
     /// How far the clock of a node that follows a schedule may be from a majority's, in seconds.
     private static let skewSecondsMax: UInt64 = 60
@@ -48,8 +51,9 @@ struct SnapshotScheduler: Worker {
         var failure: (any Error)?
         var marked: [BucketName] = []
         for try await (name, own) in self.local.buckets() {
-            // Deciding writes needs all nodes, so only the first replica tries: if that replica is down, no other could
-            // succeed.
+            // Collect the buckets in which an interrupted job may have left writes with an unknown outcome. Only the
+            // first replica of the bucket's record settles such writes. No other node needs to step in, because the
+            // work needs all nodes and so cannot succeed while that replica is down.
             if own.undecidedBelow != nil, self.metadata.turn(of: .bucket(name)) == 0 { marked.append(name) }
             guard self.hasWork(own, name) else { continue }
             do throws(ClusterError) { try await self.maintain(name) } catch {
@@ -63,9 +67,10 @@ struct SnapshotScheduler: Worker {
         return .after(self.interval)
     }
 
-    /// Cleans up after an interrupted job (rule JOB-8).
+    /// Settles the writes with an unknown outcome that an interrupted job has left in one of the `marked` buckets (rule
+    /// JOB-8).
     ///
-    /// That may take seconds for a bucket.
+    /// Each call handles only one bucket, chosen at random, because a bucket may take seconds.
     private func decideWrites(inOneOf marked: [BucketName]) async throws(ClusterError) {
         guard !marked.isEmpty else { return }
         let name = marked[Int(self.metadata.environment.random.next() % UInt64(marked.count))]
@@ -133,8 +138,9 @@ struct SnapshotScheduler: Worker {
         guard let schedule = bucket.settings.snapshotSchedule, bucket.freeze == nil else { return }
         var snapshots = bucket.snapshots
         if let due = schedule.dueTime(among: snapshots, at: self.metadata.ballots.now()) {
-            // A node whose clock is ahead takes no snapshot. Snapshot times only increase, so all later snapshots would
-            // get times in the hour of the wrong one.
+            // Take no snapshot if this node's clock is too far ahead of the majority's. The times of a bucket's
+            // snapshots only increase, so after one snapshot with a time in the future, all later snapshots would get
+            // wrong times, too, until the real time caught up.
             guard
                 try await self.metadata.confirmedTime().begunSecond + Self.skewSecondsMax
                     >= self.metadata.ballots.now().seconds

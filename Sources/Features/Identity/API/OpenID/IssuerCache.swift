@@ -29,9 +29,11 @@ final class IssuerCache: Sendable {
     /// The age up to which cached keys are still accepted while their issuer does not answer.
     static let ageMax = Duration.seconds(3_600)
     static let pause = Duration.seconds(5)
-    /// The most requests that may wait for a fetch from one issuer whose cached keys are recent.
+    /// The most requests that may wait for an issuer's keys to be fetched again because no cached key matches their
+    /// tokens.
     ///
-    /// Any forged token causes such a wait, and occupies a request slot meanwhile.
+    /// Anyone can cause such a wait with a forged token. Without this limit, the waiting requests could use up the
+    /// gateway's capacity for concurrent requests.
     static let waitersMax = 16
 
     private final class Entry: Sendable {
@@ -92,10 +94,14 @@ final class IssuerCache: Sendable {
         throw error ?? .issuer("its keys are not known yet")
     }
 
-    /// Begins to fetch the keys that have reached ``backgroundAge``, and forgets deleted issuers.
+    /// Starts background fetches of the cached keys that have reached ``backgroundAge``, and removes deleted issuers
+    /// from the cache.
     ///
-    /// Without this an idle node would miss a withdrawal, and accept the key again for the rest of ``ageMax`` if the
-    /// issuer then failed. `issuers` returns nil if they cannot be read.
+    /// Without these fetches, a node that receives no tokens would not notice that an issuer has withdrawn a key. If
+    /// the issuer then became unreachable, the node would accept the withdrawn key until the cached keys reach
+    /// ``ageMax``.
+    ///
+    /// The closure `issuers` returns the configured issuers, or nil if they cannot be read.
     func renew(among issuers: () async -> Set<IssuerRecord>?) async {
         let now = self.environment.time.now
         let due = self.entries.withLock { $0 }.filter { _, entry in

@@ -17,8 +17,9 @@ extension SecurityTokenService {
     /// Verifies a token, and finds the one role that accepts the token.
     ///
     /// If the request names no role, every role is considered. If it names an unknown role, every role that takes its
-    /// policies from a claim is considered, because boto3 makes MinIO's users send an arbitrary name. The checks that
-    /// need no key of the issuer come first, so that most invalid tokens cause no request to an issuer.
+    /// policies from a claim is considered: boto3 requires a role ARN, so clients that were written for MinIO send a
+    /// made-up one. The checks that need no key of the issuer come first, so that most invalid tokens cause no request
+    /// to an issuer.
     func accept(_ token: WebToken, as name: String?, event: inout AuditEvent) async throws(STSError) -> AcceptedIdentity
     {
         try token.checkValidity(at: self.keys.environment.time.calendarTime)

@@ -41,7 +41,8 @@ struct WebToken: Sendable, CustomReflectable {
         }
         guard let issuer = claims["iss"]?.text, let subject = claims["sub"]?.text,
             (1...WebIdentity.subjectBytesMax).contains(subject.utf8.count),
-            // A subject has only characters that STS can return unchanged, so that policies can name the subject.
+            // A subject with control characters, U+FFFE or U+FFFF is refused. STS could not return such a subject
+            // unchanged in its XML response, so a policy that names the returned subject would not match.
             subject.unicodeScalars.allSatisfy({
                 $0.value >= 0x20 && $0.value != 0xFFFE && $0.value != 0xFFFF
             })

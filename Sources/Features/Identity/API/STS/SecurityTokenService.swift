@@ -121,8 +121,9 @@ package final class SecurityTokenService: Sendable {
         return key.write
     }
 
-    /// Issues a temporary key with the permissions of the key that has signed; if the named role exists, its policies
-    /// narrow them.
+    /// Handles `AssumeRole` by issuing a temporary key with the permissions of the access key that signed the request.
+    ///
+    /// If the request names an existing role, the role's policies further restrict those permissions.
     private func assumeRole(
         _ call: STSRequest,
         as signer: (accessKey: String, credential: Credential)
@@ -145,8 +146,10 @@ package final class SecurityTokenService: Sendable {
         return self.keys.issue(to: parent, as: credential, seconds: seconds, policy: try call.policy())
     }
 
-    /// Reads the identities from the cluster, bypassing the cache: a new role that the cache lacks would fail to narrow
-    /// the session.
+    /// Reads the identities from the cluster, bypassing the cache.
+    ///
+    /// The cache may lack a role that was just created. `AssumeRole` ignores unknown roles, so it would then issue a
+    /// session without that role's restrictions.
     private func latestIndex() async throws(STSError) -> IdentityIndex {
         do throws(ClusterError) { return try await self.keys.latestIndex() } catch {
             throw STSError(error)

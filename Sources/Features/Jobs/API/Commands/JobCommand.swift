@@ -89,8 +89,9 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
     }
 }
 
-/// The options with which `triolet job --copies` shows single copies in progress; those copies belong to the store, and
-/// are no jobs.
+/// The options with which `triolet job --copies` shows copies of single objects that are in progress.
+///
+/// The object store runs and tracks those copies itself; they are not jobs.
 package protocol SingleCopyOptions: ParsableArguments, AdminOptions {
     func listCopies() async throws
     /// Shows the progress of a single copy until it ends; `id` is a prefix of the copy's id.

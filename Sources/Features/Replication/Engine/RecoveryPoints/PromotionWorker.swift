@@ -8,9 +8,12 @@ import StoreModel
 
 /// Completes the promotions that a crash or an absent node has interrupted.
 ///
-/// The worker opens a bucket whose rollback has ended, and settles a promoted bucket once all nodes answer (rule
-/// POINT-11). It reads the node's own rows, and sends messages only for a bucket that has such work. Every step may run
-/// on several nodes at once. Source: docs/protocol/replication.md.
+/// A promotion turns a replication target into an ordinary bucket. The worker opens the bucket to clients once its
+/// rollback to the recovery point has ended. When all nodes answer, it also settles the bucket: it undoes late writes
+/// of the source that a node which was down may still hold (rule POINT-11).
+///
+/// The worker reads the node's own rows, and sends messages only for a bucket that has such work. Every step may run on
+/// several nodes at once. Source: docs/protocol/replication.md.
 struct PromotionWorker: Worker {
     let name = "finish-promotions"
     let snapshots: SnapshotRegistry
@@ -21,7 +24,9 @@ struct PromotionWorker: Worker {
 
     private var metadata: MetadataClient { self.snapshots.metadata }
 
-    /// - Throws: the last error, after all other buckets have had their turn.
+    /// Advances the unfinished promotions of the buckets whose records this node stores.
+    ///
+    /// - Throws: the last error; a failure in one bucket is thrown only after the other buckets have been processed.
     func step() async throws -> NextStep {
         var failure: WorkFailure?
         var unsettled: [BucketName] = []

@@ -43,8 +43,11 @@ final class RecoveryRounds: Sendable {
         /// The first pending replication that the current round waits for, and since when the round has waited for it.
         var firstPending: (pending: PendingReplication, since: MonotonicInstant)?
         var notBefore = MonotonicInstant.zero
-        /// The snapshot with which this node has begun a round, and the number of requests for a point that were made
-        /// before it.
+        /// The generation of the snapshot with which this node has begun a round, and the value of
+        /// `RoundState.requested` before that snapshot was taken.
+        ///
+        /// The round's recovery point answers the requests up to that number, because the snapshot has all writes from
+        /// before them.
         var begun: (generation: UInt64, requested: UInt64)?
     }
 
@@ -132,9 +135,10 @@ final class RecoveryRounds: Sendable {
         }
         let phase = bucket.phase(of: self.rules)
         guard phase != .flowing || self.state.withLock({ $0.hasOwnEpoch }) else {
-            // A new sender begins a new epoch, so that an older backup of this cluster is recognized as being behind
-            // the target. A failure is ignored, because the step needs all nodes of the target, and changes have to
-            // flow without them.
+            // A sender that has just started begins a new epoch at the target. If this cluster is later restored from
+            // an older backup, its recorded epoch is then behind the target's, which reveals the restore. A failure is
+            // ignored, because beginning the epoch may need all nodes of the target, and changes must be sent even
+            // while one of them is down.
             try? await self.beginNextEpoch(of: bucket, identity: profile.identity)
             self.state.withLock { $0.hasOwnEpoch = true }
             return true
@@ -159,8 +163,9 @@ final class RecoveryRounds: Sendable {
             }
             try await self.takePoint(of: bucket, at: snapshot.created, answering: requested ?? 0)
         case .resting where isComplete:
-            // The count may be missing, or older than the last point, so only a new list can show that the bucket has
-            // changed.
+            // The sender's last count of changed keys may be missing or older than the last recovery point, so it only
+            // decides whether a check is worthwhile. `isUnchanged` below lists the pending replications again to find
+            // out whether the bucket has really changed.
             let isDue = self.isDue(rounds)
             guard isDue || count?.unconfirmed != 0 else { return false }
             let now = self.link.wallTime
@@ -184,8 +189,10 @@ final class RecoveryRounds: Sendable {
             throw RemoteError(.sourceInvalid, "the target has no recovery points")
         }
         let rounds = bucket.settings.rounds(of: self.rules)
-        // The epochs also differ if a sender has stopped after the target began an epoch, and before it recorded that.
-        // Such a sender had closed its odd epoch, or had taken no point after its even one.
+        // The target may be one epoch ahead merely because a sender stopped after the target began that epoch, and
+        // before the sender recorded it. In that case the request is simply repeated. The case is recognized as
+        // follows: if the recorded epoch is odd, the bucket is in the phase `closed`; if it is even, the target has no
+        // recovery point of the next epoch yet.
         let isInterrupted =
             points.target?.epoch == rounds.epoch.next
             && (rounds.epoch.isOdd ? self.isClosed(bucket) : points.newestTicket != rounds.epoch.next.ticket)
@@ -230,9 +237,11 @@ final class RecoveryRounds: Sendable {
         )
     }
 
-    /// Begins the next epoch at the target, and records it.
+    /// Asks the target to begin the next epoch, and then stores that epoch in the bucket's record.
     ///
-    /// An odd epoch gets the round's snapshot as its goal, once the target has sealed the even epoch.
+    /// If the new epoch is odd, the round's snapshot becomes its goal, which is the state that the target has to reach.
+    /// The goal is stored only after the target has confirmed that no write of the previous epoch can still take
+    /// effect.
     private func beginNextEpoch(of bucket: BucketRecord, identity: UInt64) async throws {
         let epoch = bucket.settings.rounds(of: self.rules).epoch
         let goal = epoch.isOdd || bucket.round?.isSealed != true ? nil : bucket.round?.generation
@@ -242,7 +251,9 @@ final class RecoveryRounds: Sendable {
         do {
             try await self.perform(self.request(.begin, in: epoch.next, identity: identity))
         } catch let error as RemoteError where error.problem == .sourceUnavailable && !epoch.isOdd && goal == nil {
-            // An epoch without a goal needs no seal, so the step succeeds even if a node of the target is down.
+            // The target may have begun the odd epoch, and then failed to seal the previous one (rule out its late
+            // writes) because a node is down. The seal matters only if a snapshot is to be confirmed in the new epoch.
+            // There is none here, so the error is ignored if a new probe shows the target in the new epoch.
             let profile = try await self.link.store(after: self.link.time.now).profile
             guard profile.points?.target?.epoch == epoch.next else { throw error }
         }
@@ -318,7 +329,11 @@ final class RecoveryRounds: Sendable {
         return true
     }
 
-    /// Whether the sender has sent all changes from before the round's snapshot that it can send in the ordinary way.
+    /// Whether the round's draining phase is over, which means that no version or edit is left to send for the keys
+    /// that have not changed since the snapshot.
+    ///
+    /// Deletions, and keys that have changed since the snapshot, are left to the confirming phase. If the round waits
+    /// for a key that has failed or is stalled, the function gives the round up and returns false.
     private func isDrained(_ bucket: BucketRecord, for snapshot: Snapshot, isIdle: Bool) async throws -> Bool {
         let waiting = try await self.firstPending { pending in
             RoundPhase.draining(snapshot).admits(pending)
@@ -335,9 +350,11 @@ final class RecoveryRounds: Sendable {
         return false
     }
 
-    /// Whether the same pending replication has blocked the round for as long as an outage, while no key is being sent.
+    /// Whether the round has waited for the same pending replication for `outageIntervals` sender intervals, and no key
+    /// is being sent now.
     ///
-    /// Such a key fails in a way that is not recorded as its problem.
+    /// This detects a key that keeps failing without getting a `problem` in its record, and would otherwise block the
+    /// round for ever.
     private func isStalled(at pending: PendingReplication, isIdle: Bool) -> Bool {
         let now = self.link.time.now
         return self.state.withLock { state in
@@ -435,8 +452,9 @@ final class RecoveryRounds: Sendable {
         let before = bucket.settings.resync(of: self.rules)
         let present = try await self.link.bucket(isFresh: true)
         let progress = present.settings.resync(of: self.rules)
-        // No point is taken if a doubt about the target has caused a resync meanwhile, because it may have marked keys
-        // that the round's list had already passed.
+        // No point is taken if the phase or the epoch has changed, or if the target has meanwhile been suspected of
+        // losing objects. That suspicion starts a resync, which may mark keys that the round has already passed, so the
+        // target might not equal the snapshot.
         guard present.phase(of: self.rules) == bucket.phase(of: self.rules),
             present.settings.rounds(of: self.rules).epoch == epoch, progress.isComplete,
             progress.doubts == before.doubts, let identity = progress.target
@@ -445,8 +463,9 @@ final class RecoveryRounds: Sendable {
         point.age = self.link.wallTime.microseconds.elapsed(since: time.microseconds)
         try await self.perform(point)
         try await self.edit(in: epoch) { state, record in
-            // If the round has no goal and is not resting, another sender has closed this epoch meanwhile. The point is
-            // then not recorded, since the source would rest in an epoch that the target may already have left.
+            // If the state has no snapshot to confirm (`goal`) and is not resting, another sender has closed this epoch
+            // meanwhile. The point is then not recorded, because recording it would put the source into the resting
+            // phase of an epoch that the target may already have left.
             guard state.goal != nil || state.isResting else { return }
             record.removeRound()
             state.rest(at: time, answering: request)

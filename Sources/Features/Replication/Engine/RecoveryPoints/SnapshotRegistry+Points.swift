@@ -99,13 +99,14 @@ extension SnapshotRegistry {
         record: BucketRecord
     ) async throws(ClusterError) {
         let name = bucket.name
-        // An odd epoch is begun only if all nodes answer; without its seal it would only make the target refuse the
-        // running transfers.
+        // An odd epoch is begun only if all nodes answer, because all of them are needed below to rule out late writes
+        // of the previous epoch. Without that, no point could be taken in the new epoch, and beginning it would only
+        // make the target refuse the transfers in progress.
         if request.epoch.isOdd {
             try await self.buckets.checkAllNodesAnswer(for: record, name: name)
         }
-        // The bucket is checked for objects first, because attaching a source refuses clients for a moment, even if it
-        // then fails.
+        // A bucket that already has objects is refused here, before its record is changed. Attaching a source checks
+        // this again, but blocks the clients' writes while it does so, even if the check then fails.
         if record.settings.pointTarget == nil,
             try await !self.jobs.operations.lister.list(ListRequest(bucket: bucket, limit: 1)).entries.isEmpty
         {
@@ -130,8 +131,9 @@ extension SnapshotRegistry {
                     "\(name) has an import, a rollback or its own target, and so gets no points"
                 )
         }
-        // Apart from attaching a source, only the start of an odd epoch needs a fence: a late write of an odd epoch
-        // does no harm in the epoch that follows.
+        // When a source is attached or attached again, or an odd epoch begins, the code below makes sure that no
+        // earlier write can still take effect. An even epoch needs no such step, because a late write of the preceding
+        // odd epoch does no harm in it.
         var isBound = true
         if target.state == .binding {
             isBound = try await self.buckets.hasNoObject(begun)
@@ -211,8 +213,9 @@ extension SnapshotRegistry {
         let read = try await self.jobs.jobs().filter {
             $0.state.isActive && $0.sourceBucket == record.id
         }.compactMap(\.definition.snapshot?.generation)
-        // A deletion fails if a job, a pin or a promotion has claimed the point since these reads, because each of
-        // those changes the point first.
+        // A job, a pin or a promotion may have started to use a point since the reads above. Deleting is still safe:
+        // each of them first changes the point's entry in the bucket's record, and the deletion fails if that entry has
+        // changed.
         for point in expired where !read.contains(point.generation) {
             try await self.buckets.change(.delete(point), of: bucket.name, id: record.id)
         }

@@ -101,9 +101,10 @@ extension SnapshotRegistry {
         try await self.open(BucketReference(name, id: bucket.id), from: bucket)
     }
 
-    /// Opens the bucket to clients.
+    /// Opens the bucket to clients by setting its state to `promoted`.
     ///
-    /// No fence is needed, because an outdated cached record never refuses a client's write.
+    /// The function does not make other nodes drop their cached copies of the bucket's record (a fence), because a
+    /// client's write is never refused on the basis of an outdated cached record.
     private func open(_ bucket: BucketReference, from closed: BucketRecord) async throws(ClusterError) {
         let opened = try await self.buckets.edit(bucket) { record in
             // If the stored settings differ from those that were read, another promotion or rollback has begun, and the
@@ -150,8 +151,10 @@ extension SnapshotRegistry {
         }
     }
 
-    /// Restores one key to the recovery point, on a condition that leaves alone whatever a client has written since the
-    /// promotion.
+    /// Restores one key to the recovery point, if the key was last changed between that point and the promotion.
+    ///
+    /// `undone` is that range of bucket generations. The write is conditional on it, so whatever a client has written
+    /// since the promotion is kept.
     private func restore(
         _ target: ObjectLocation,
         to point: UInt64,
