@@ -22,7 +22,8 @@ package struct BucketGrants: Equatable, Sendable {
     package enum Refusal: Error, Hashable, Sendable {
         /// The bucket's policy cannot be parsed.
         case unreadable
-        /// Another statement has the `Sid` of a grant.
+        /// The policy has a statement with a `Sid` that is reserved for grants, but that statement does not have the
+        /// form of a grant.
         case foreign(sid: String)
         /// The policy would exceed ``BucketPolicy/bytesMax``.
         case tooLong
@@ -65,9 +66,11 @@ package struct BucketGrants: Equatable, Sendable {
         self.frame = frame
     }
 
-    /// Returns the bucket's policy with the grants; nil if no statement is left.
+    /// Encodes the bucket's whole policy as JSON, including the statements that express the grants; nil if the policy
+    /// has no statements.
     ///
-    /// - Throws: `tooLong`; `unreadable` if PutBucketPolicy would reject the policy.
+    /// - Throws: `tooLong` if the JSON exceeds the size limit of a bucket policy; `unreadable` if PutBucketPolicy would
+    ///   reject the policy for another reason.
     package func policy(of bucket: BucketName) throws(Refusal) -> [UInt8]? {
         guard !self.statements.isEmpty else { return nil }
         var frame = self.frame
@@ -93,9 +96,10 @@ package struct BucketGrants: Equatable, Sendable {
         return Set(all.joined()).sorted()
     }
 
-    /// Gives a user these permissions.
+    /// Gives a user these permissions, by adding the user to the bucket policy's statements for each permission.
     ///
-    /// - Throws: `foreign` if someone has edited the statement of a permission.
+    /// - Throws: `Refusal.foreign` if someone has edited one of those statements, so that it no longer has the form
+    ///   that this type generates.
     package mutating func grant(_ permissions: [Permission], to user: String) throws(Refusal) {
         try self.change(permissions) { $0.insert(user) }
     }
@@ -131,7 +135,10 @@ package struct BucketGrants: Equatable, Sendable {
         }
     }
 
-    /// The users of a grant's statement; nil if the statement has been edited.
+    /// Returns the canonical ids of the users in the policy statement that has the `Sid` of `template`.
+    ///
+    /// The result is empty if the policy has no such statement. It is nil if the statement has been edited, so that it
+    /// no longer has the form that a grant generates.
     private func users(of template: Template) -> [String]? {
         guard let place = self.place(of: template) else { return [] }
         guard case .object(let elements) = self.statements[place], case .object(let principal)? = elements["Principal"],

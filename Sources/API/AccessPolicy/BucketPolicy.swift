@@ -92,7 +92,8 @@ package struct BucketPolicy: Hashable, Sendable {
         package var patterns: [PolicyPattern]
         package var isNegated: Bool
 
-        /// Whether the element matches a value of the request.
+        /// Whether this `Action` or `Resource` element, or its negated form, matches `text`, the action or the resource
+        /// of a request.
         ///
         /// A pattern whose variable has no value in the request matches nothing. S3 does not define whether the
         /// negation of that pattern matches; here the negation matches only in a `Deny` statement.
@@ -176,7 +177,9 @@ package struct BucketPolicy: Hashable, Sendable {
         self.statements.contains { $0.conditions.contains { matches($0.key) } }
     }
 
-    /// Whether the request is denied regardless of tags.
+    /// Whether the request is denied by a statement that does not depend on tags.
+    ///
+    /// If so, the request is denied whatever tags are involved.
     package func deniesRegardlessOfTags(_ request: DecisionRequest, budget: inout PolicyBudget) -> Bool {
         Self.denies(request, by: self.statements.filter { !$0.dependsOnTags }, budget: &budget)
     }

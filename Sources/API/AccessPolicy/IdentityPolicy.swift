@@ -91,7 +91,10 @@ package struct IdentityRules: Sendable {
         }
     }
 
-    /// The decision of all policies; a request outside a boundary is denied.
+    /// Returns the combined decision of all `policies` on a request.
+    ///
+    /// The request is denied unless each of `boundaries`, the restricting policies of the access key and of the
+    /// session, allows it.
     package func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
         -> BucketPolicy.Decision
     {

@@ -6,9 +6,12 @@ package import S3Protocol
 /// product of their lengths. A decision that runs out of steps denies the request. Source: docs/reference/limits.md,
 /// "Work of one request".
 package struct PolicyBudget: Sendable {
-    /// Steps for one decision.
+    /// The most steps, of about one compared character each, that evaluating the policies for one access decision may
+    /// take.
     package static let decisionSteps = 1 << 20
-    /// Steps for all decisions about one request in one bucket.
+    /// The limit on the evaluation steps of all access decisions together that one request needs in one bucket.
+    ///
+    /// A step is roughly one compared character.
     package static let requestSteps = 32 << 20
 
     /// The error of a request that has run out of steps.
@@ -18,7 +21,8 @@ package struct PolicyBudget: Sendable {
             + "simplify the policy."
     )
 
-    /// The steps that are left; negative once the budget is exceeded.
+    /// How much work policy evaluation may still do, in steps of about one compared character; negative once the budget
+    /// is exceeded.
     package private(set) var steps: Int
 
     package init(steps: Int = Self.decisionSteps) { self.steps = steps }

@@ -11,7 +11,9 @@ package struct PolicyConditionKey: Hashable, Sendable {
     static let existingTag = "s3:existingobjecttag/"
     /// The prefix of the condition keys for the tags that the request sets; the tag's key follows it.
     static let requestTag = "s3:requestobjecttag/"
-    /// The only key that may have several values in one request.
+    /// The condition key for the names of the tags in a request.
+    ///
+    /// It is the only condition key that may have several values in one request.
     static let requestTagKeys = "s3:requestobjecttagkeys"
     package static let copySource = "s3:x-amz-copy-source"
     package static let versionID = "s3:versionid"
@@ -28,7 +30,11 @@ package struct PolicyConditionKey: Hashable, Sendable {
     ///
     /// An empty set stands for all actions.
     let actions: Set<String>
-    /// Whether the value depends on the object's tags, which are read after the bucket's policy.
+    /// Whether this condition key refers to object tags, either those that the object has or those that the request
+    /// sets.
+    ///
+    /// The tags may not have been read yet when the policy is first evaluated, so a decision that depends on such a key
+    /// may have to be deferred.
     package let dependsOnTags: Bool
 
     /// Looks up a condition key by its name; returns nil for an unknown key.
@@ -71,7 +77,9 @@ package struct PolicyConditionKey: Hashable, Sendable {
         return Self.names.flatMap(\.keys).filter { $0.hasPrefix(prefix) }.sorted().joined(separator: ", ")
     }
 
-    /// Returns the name of a condition key without the tag key that may end it.
+    /// Returns the name of a condition key up to and including its first `/`, or the whole name if it has none.
+    ///
+    /// This removes the name of a tag: `s3:existingobjecttag/color` becomes `s3:existingobjecttag/`.
     private static func family(of name: String) -> String {
         name.firstIndex(of: "/").map { String(name[...$0]) } ?? name
     }

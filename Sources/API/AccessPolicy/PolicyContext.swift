@@ -9,7 +9,9 @@ package struct PolicyContext: Hashable, Sendable {
     /// upload that has not been read.
     package var pending: Set<Inheritance> = []
 
-    /// A property that a copy or a rename takes from its source, or a part from its upload.
+    /// A property of a new object or part that can be inherited instead of being given in the request.
+    ///
+    /// A copied or renamed object inherits from its source object, and a part from its multipart upload.
     package enum Inheritance: Hashable, Sendable {
         case tags, acl, storageClass, websiteRedirect, encryption, lock
     }

@@ -39,9 +39,10 @@ extension PolicyElements {
         }
     }
 
-    /// Parses the resources of a statement.
+    /// Parses the `Resource` or `NotResource` element of a statement in an identity policy.
     ///
-    /// If all its actions belong to other services, the resources are not evaluated.
+    /// If the statement's `Action` names only actions of services other than S3, the element is not parsed or
+    /// validated, and the result matches every resource.
     func identityResources(
         for actions: BucketPolicy.PatternSet,
         hasVariables: Bool
@@ -66,7 +67,8 @@ extension PolicyElements {
 }
 
 extension BucketPolicy.Statement {
-    /// In MinIO the first action of each pair includes the second one.
+    /// Pairs of actions for which a MinIO policy that allows or denies the first action also allows or denies the
+    /// second one.
     private static let includedInMinIO: KeyValuePairs = [
         "s3:getobject": "s3:getobjectversion",
         "s3:deleteobject": "s3:deleteobjectversion",

@@ -27,7 +27,8 @@ struct PolicyOperator: Hashable, Sendable {
         }
     }
 
-    /// How several values in the request are combined.
+    /// Whether all values (`ForAllValues:`) or at least one value (`ForAnyValue:`) must match, if a condition key has
+    /// several values in the request.
     enum Quantifier: Hashable, Sendable {
         /// No quantifier: the key has a single value.
         case one

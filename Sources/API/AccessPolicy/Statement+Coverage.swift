@@ -30,8 +30,10 @@ extension BucketPolicy.Statement {
             } && !budget.isExceeded
     }
 
-    /// Whether the statement matches in all parts that do not depend on the object: the principal, the action, and the
-    /// conditions on keys that every action has.
+    /// Whether the statement's principal, action and general conditions match the request.
+    ///
+    /// A general condition is one whose condition key applies to all actions. The resources and all other conditions
+    /// are not checked, because they may depend on the object.
     private func matchesApartFromObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool
     {
         let action = Wildcard.characters(request.action.lowercased())

@@ -141,7 +141,7 @@ extension HTTPEndpoint {
 }
 
 extension SocketName {
-    /// Parses an argument of the command line.
+    /// Parses a command-line argument of the form `host:port`, and throws a usage error if it is invalid.
     package init(argument text: String) throws(Failure) {
         guard let name = SocketName(text) else {
             throw Failure("invalid address \"\(text)\" (expected host:port)", .usage)

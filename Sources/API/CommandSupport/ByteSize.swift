@@ -13,7 +13,7 @@ package enum ByteSize {
         UInt64(text) ?? text.product(of: self.units)
     }
 
-    /// Parses an argument of the command line.
+    /// Parses a size on the command line, such as "64MiB", into bytes, and throws a usage error if it is invalid.
     package static func argument(_ text: String) throws(Failure) -> UInt64 {
         guard let bytes = self.bytes(text) else {
             throw Failure("invalid size \"\(text)\" (expected a whole number of kB to TB, or KiB to TiB)", .usage)

@@ -48,7 +48,7 @@ extension CommandConfiguration {
         self.add(examples: verbs.prefix(3).compactMap { $0.configuration.examples.first })
     }
 
-    /// The arguments of each example on the page.
+    /// The example command lines at the end of this command's help text, each without the leading `triolet`.
     package var examples: [String] {
         let lines = self.discussion.split(separator: "\n").drop { $0 != Self.examplesTitle }.dropFirst()
         return lines.map { String($0.trimmingPrefix("  triolet ")) }

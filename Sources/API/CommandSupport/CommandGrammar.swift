@@ -17,7 +17,9 @@ package struct CommandGrammar {
         package var suggestion: String?
     }
 
-    /// For each synonym, the verbs that it may stand for; the first one that the noun has is taken.
+    /// Maps an alternative verb that a user may type, such as `rm`, to the subcommands that it may stand for.
+    ///
+    /// The first of those subcommands that exists under the command being run is used.
     private static let synonyms: [String: [String]] = [
         "add": ["create", "set"], "new": ["create"], "update": ["set"],
         "list": ["status", "show"], "ls": ["list", "status", "show"], "status": ["list", "show"],

@@ -6,7 +6,10 @@ package import ArgumentParser
 package protocol NounCommand: AsyncParsableCommand {
     associatedtype Entry: Encodable
 
-    /// The name of the command, its plural, and the name of an entry in examples.
+    /// The words that help texts and messages use for this command's entries.
+    ///
+    /// `singular` is the command's name, such as `user`, and `plural` is its plural. `example` is a made-up name of an
+    /// entry for the example command lines in the help.
     static var noun: (singular: String, plural: String, example: String) { get }
     /// Describes the consequence of a deletion.
     ///

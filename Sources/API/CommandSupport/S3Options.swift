@@ -66,7 +66,10 @@ extension S3Client {
         return node
     }
 
-    /// Describes the error of a request; see ``document(for:about:doubt:)``.
+    /// Converts the error of an S3 request into a `Failure` with a message and an exit code.
+    ///
+    /// `subject` is put before the message of an S3 error that names no bucket. `doubt` is appended if the request may
+    /// have taken effect nevertheless: after the status 500, or if no response arrived.
     package func failure(_ error: any Error, about subject: String? = nil, doubt: String = "") -> Failure {
         switch error {
         case let failure as S3Failure:

@@ -9,7 +9,10 @@ package final class S3Session: Sendable {
     private let current: Mutex<S3Client>
     private let renewal: @Sendable () -> S3Client?
 
-    /// `renewal` returns a new client of the same store, or nil to keep the current one.
+    /// Creates a session that begins with `client`.
+    ///
+    /// ``renew()`` calls `renewal`, which returns a replacement client for the same store, or nil to keep the current
+    /// client.
     package init(_ client: S3Client, wasReachable: Bool = false, renewal: @escaping @Sendable () -> S3Client? = { nil })
     {
         self.wasReachable = wasReachable
@@ -19,7 +22,10 @@ package final class S3Session: Sendable {
 
     package var client: S3Client { self.current.withLock { $0 } }
 
-    /// Reads the profile's key again, or chooses a running node of the trial cluster.
+    /// Replaces the S3 client by a new one for the same store, or keeps it if no new one is available.
+    ///
+    /// For an AWS profile, the new client has the access key that the profile contains now. For the local trial
+    /// cluster, it connects to a node that is running now.
     package func renew() {
         guard let client = self.renewal() else { return }
         self.current.withLock { $0 = client }

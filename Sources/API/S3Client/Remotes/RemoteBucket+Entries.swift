@@ -6,7 +6,9 @@ package import StoreModel
 ///
 /// Such a list may begin at any key and have a delimiter.
 extension RemoteBucket {
-    /// The most pages without an entry that are accepted within one section.
+    /// The limit on the pages that one list query requests from the other store.
+    ///
+    /// It keeps a store that returns empty but truncated pages again and again from making the listing run for ever.
     private static let emptyPagesMax = 100
     /// The smallest `max-keys` that is sent to the source for a section of a listing, even if the client has asked for
     /// fewer keys.
@@ -159,9 +161,11 @@ extension ObjectKey {
             || ["\\", "\0", "__XLDIR__"].contains { self.bytes.firstRange(of: $0.utf8) != nil }
     }
 
-    /// Creates a valid key that is close to a marker of arbitrary bytes, and does not sort after it.
+    /// Converts the position after which a listing begins (`marker`), which may be arbitrary bytes, into a valid object
+    /// key that can be sent to another store.
     ///
-    /// The result is nil if the list has to begin at the start.
+    /// The key never sorts after `marker`, so the listing skips nothing. The result is nil if no valid key remains; the
+    /// listing then has to begin at the start.
     fileprivate init?(notAfter marker: [UInt8]) {
         let bytes = marker.last == 0xFF ? marker.dropLast() + "\u{10FFFF}".utf8 : marker
         let text = String(decoding: bytes.prefix(Limit.keyBytes), as: UTF8.self)

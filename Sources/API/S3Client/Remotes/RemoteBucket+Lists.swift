@@ -144,8 +144,9 @@ extension RemoteBucket {
             rest.limit = Limit.listEntries
         }
         if page.entries.isEmpty, !isOfMinIO {
-            // OpenStack Swift 2.30 returns nothing after a version marker, so the key's versions are listed again from
-            // their start.
+            // The page is empty, but the key may have further versions: OpenStack Swift 2.30 returns nothing when a
+            // request has a version marker. So the key's versions are listed again from their start, with the key as
+            // the prefix and without a marker.
             rest.prefix = ObjectKey(last)
             page = try await self.page(named: "ListVersionsResult", of: rest, parameters: [("versions", "")])
             entries += page.entries.filter { $0.name == last }
@@ -251,7 +252,10 @@ struct ListDocument {
         self.entries += first + second
     }
 
-    /// The key at which the page ends, without the name of a cache that MinIO appends to the marker.
+    /// The key at which this page of versions ends: the entry that `NextKeyMarker` names, or else the last entry.
+    ///
+    /// The marker itself is not returned, because MinIO appends the name of its listing cache to it, so it may not be a
+    /// real key.
     var lastName: [UInt8]? {
         let marker = try? self.name(self.document["NextKeyMarker"])
         return (self.entries.last { $0.name == marker } ?? self.entries.last)?.name
@@ -315,9 +319,10 @@ private struct ListCursor: BinaryRecord {
     var prefixBytes: UInt32 = 0
     private var pages: UInt32 = 0
     private var emptyPages: UInt32 = 0
-    /// The hash of an earlier token.
+    /// The hash of an earlier continuation token, kept to detect a source whose listing repeats for ever.
     ///
-    /// If a later token has the same hash, the list runs in a cycle (Brent's algorithm).
+    /// If a later token has the same hash, the listing is in a cycle. The value is replaced whenever the number of
+    /// pages reaches a power of two (Brent's algorithm).
     private var landmark: UInt64 = 0
 
     init() {}

@@ -143,7 +143,9 @@ package struct RemoteBucket: RemoteStore {
         return fit(listed) ? listed : []
     }
 
-    /// Sends a HEAD for each part, until the store refuses one.
+    /// Asks the store for the size of each part of a multipart object, with one HEAD request per part.
+    ///
+    /// The result is empty if the store refuses one of the requests or omits a size.
     private func requestSizes(ofParts count: Int, at place: Place) async throws(RemoteError) -> [UInt64] {
         var sizes: [UInt64] = []
         while sizes.count < count {

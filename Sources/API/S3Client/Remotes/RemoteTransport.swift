@@ -58,7 +58,9 @@ package protocol RemoteTransport: Sendable {
 
 /// Reaches other stores over S3.
 package struct S3Connector: RemoteConnector {
-    /// Returns the transport to a URL; see `RemoteRecord.caCertificates`.
+    /// A function that returns a transport for sending requests to the server at a URL.
+    ///
+    /// `caCertificates` has the CA certificates to trust, as PEM; if it is empty, those of the system are trusted.
     package typealias Dial = @Sendable (ServerURL, _ caCertificates: String) throws -> any RemoteTransport
 
     private let time: any TimeSource

@@ -42,9 +42,11 @@ package struct DeadLetterList: Codable, Sendable {
 package struct DeadLetterProgress: Codable, Sendable {
     /// The number of dead letters that were removed, because the receiver has confirmed them or they were discarded.
     package var removed = 0
-    /// The delivery error because of which some dead letters were not removed.
+    /// The error with which resending has failed, if it has; the dead letters that were not delivered stay stored.
     package var error: String?
-    /// The parameter `after` of the next request; null at the end, or if the receiver is down.
+    /// The value to send as the parameter `after` to process the next page of dead letters.
+    ///
+    /// It is null after the last page, or if the webhook's receiver is down.
     package var next: String?
 
     package init() {}

@@ -6,7 +6,8 @@ package import StoreModel
 /// Source: S3, PutBucketNotificationConfiguration.
 extension NotificationRules {
     private static let root = "NotificationConfiguration"
-    /// The bytes that a stored notification configuration reserves for the ids of its subscribers.
+    /// The bytes of the size limit of a bucket document that the rules may not use, so that the ids of the subscribed
+    /// webhooks fit in when the configuration is stored.
     private static let subscriberBytes = 2 << 10
 
     /// - Throws: `MalformedXML`, `InvalidArgument`; `NotImplemented` for EventBridge.

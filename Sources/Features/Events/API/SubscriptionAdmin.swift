@@ -18,7 +18,9 @@ struct SubscriptionAdmin {
     private let settings: BucketSettings
     private let subscription: Subscription
 
-    /// `names` are the bucket and the webhook.
+    /// Looks up a bucket's subscription to a webhook, and throws if there is none.
+    ///
+    /// `names[0]` is the name of the bucket, and `names[1]` is the name of the webhook.
     init(_ names: [String], of feature: EventsFeature) async throws {
         self.store = feature.store
         self.feed = feature.feed

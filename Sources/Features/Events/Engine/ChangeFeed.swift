@@ -19,7 +19,10 @@ package struct ChangeFeed: Sendable {
     package let monitor: FeedMonitor
     private let dispatcher: FeedDispatcher
 
-    /// Without a `connector` the node delivers nothing.
+    /// Creates the components that deliver this node's events to webhooks.
+    ///
+    /// `connector` opens the connections to the webhooks' receivers. If it is nil, this node delivers no events and
+    /// runs no background scans.
     package init(metadata: MetadataClient, connector: WebhookConnector?, settings: FeedSettings, logger: Logger) {
         self.webhooks = WebhookDirectory(metadata: metadata, connector: connector, settings: settings, logger: logger)
         self.monitor = FeedMonitor(time: metadata.environment.time)

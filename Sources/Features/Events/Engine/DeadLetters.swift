@@ -7,7 +7,10 @@ import Runtime
 package import StoreModel
 import Synchronization
 
-/// The dead-letter queues: each dead letter is a register, so it is replicated as objects are.
+/// Stores the dead letters of each subscription, which are the events whose delivery has been given up.
+///
+/// Each dead letter is a metadata record of its own (a register), so it is replicated across nodes in the same way as
+/// an object's metadata.
 ///
 /// Source: docs/protocol/events.md, rule FEED-7.
 package final class DeadLetters: Sendable {
@@ -29,9 +32,11 @@ package final class DeadLetters: Sendable {
         self.webhooks = webhooks
     }
 
-    /// The number of dead letters of each subscription.
+    /// Returns the number of dead letters (events whose delivery was given up) of each subscription, in the order of
+    /// `subscriptions`.
     ///
-    /// - Throws: `notReady` while all replicas of a partition count their rows after a crash.
+    /// - Throws: `notReady` while no replica of some metadata partition can supply the count, because all are
+    ///   recounting their rows after a crash.
     package func counts(of subscriptions: [SubscriptionID]) async throws(ClusterError) -> [Int] {
         try await self.metadata.usage(of: subscriptions.map(\.account)).buckets.map {
             Int(Int32(clamping: $0.objects))

@@ -41,7 +41,8 @@ final class FeedDispatcher: OutboxObserver {
     let settings: FeedSettings
     /// The number of delivery attempts in progress for each backlog, which is the waiting events of one key.
     private let active = Mutex<[KeyBacklog.Name: Int]>([:])
-    /// The backlogs in half-full outboxes for which ``relieve(_:)`` is running.
+    /// The backlogs for which ``relieve(_:)`` is running, to make room in a key's half-full outbox by delivering its
+    /// events or storing them as dead letters.
     private let relieving = Mutex<Set<KeyBacklog.Name>>([])
     private let batchTimer = SingleFlight<Bool>()
     private let stopped = Atomic(false)
@@ -100,9 +101,10 @@ final class FeedDispatcher: OutboxObserver {
         self.background.runLong { _ = try? await self.round(backlog, isTakeover: false) }
     }
 
-    /// Reads the key's outbox from a quorum (rule FEED-3).
+    /// Reads the key's outbox, which holds its undelivered events, from a quorum of nodes (rule FEED-3).
     ///
-    /// The returned backlog is nil unless its first event is still that of `known`.
+    /// The function returns the state of the key's register and the current backlog. The backlog is nil if no event
+    /// waits any more, or if the first waiting event is no longer the first event of `known`.
     private func read(_ known: KeyBacklog) async throws(ClusterError) -> (state: RegisterState, backlog: KeyBacklog?) {
         let key = known.name.register
         let state = try await self.metadata.completed(key)
@@ -160,7 +162,11 @@ final class FeedDispatcher: OutboxObserver {
         return (subscription, try await self.deadLetters.webhooks.channel(of: subscription))
     }
 
-    /// Delivers the first events of a backlog that a quorum has accepted, or stores them as dead letters.
+    /// Makes one attempt to deliver the oldest events of a backlog, and stores events that are given up as dead
+    /// letters.
+    ///
+    /// The events must already have been accepted by a quorum of the key's replicas. If their subscription has ended,
+    /// they are discarded. `isTakeover` is true if `OutboxScanner` has found the backlog.
     private func round(_ backlog: KeyBacklog, isTakeover: Bool) async throws(ClusterError) -> Progress {
         let name = backlog.name
         self.active.withLock { $0[name, default: 0] += 1 }
@@ -185,9 +191,10 @@ final class FeedDispatcher: OutboxObserver {
         return try await self.deliver(backlog, on: route, isTakeover: isTakeover)
     }
 
-    /// Tries to deliver the oldest event a few times.
+    /// Tries to deliver the events of a backlog, oldest first, and retries a few times if the first one fails.
     ///
-    /// A takeover tries only once, unless the event would then become a dead letter.
+    /// `isTakeover` means that a periodic scan has found the events left undelivered. There is then only one attempt,
+    /// unless events are due to be given up as dead letters, which requires several failures.
     private func deliver(
         _ backlog: KeyBacklog,
         on route: Route,
@@ -220,9 +227,14 @@ final class FeedDispatcher: OutboxObserver {
         return .waiting
     }
 
-    /// Sends events in order, until one fails or until the sent events should be acknowledged.
+    /// Sends the events of a backlog in order, until all are sent, one fails, or a quarter of `settings.patience` has
+    /// passed.
     ///
-    /// - Returns: the number of confirmed events; nil if the first event could not be sent before the deadline.
+    /// The time limit lets the caller remove the delivered events from the outbox promptly, even if the receiver is
+    /// slow.
+    ///
+    /// - Returns: the number of events that the receiver has confirmed; nil if nothing was sent because the deadline
+    ///   had passed or the dispatcher has stopped.
     private func send(_ backlog: KeyBacklog, on route: Route, before deadline: MonotonicInstant?) async -> Int? {
         let (subscription, channel) = route
         await channel.slots.acquire()
@@ -255,12 +267,17 @@ final class FeedDispatcher: OutboxObserver {
         return backlog.events[index]
     }
 
-    /// The first events of a backlog that become dead letters if their delivery fails now.
+    /// Returns the events at the start of a backlog that are no longer retried, but stored as dead letters, if the
+    /// current delivery fails.
+    ///
+    /// These are all events if the backlog `isCrowded`. Otherwise they are the events older than the webhook's retry
+    /// time, provided that deliveries have been failing for at least that long.
     private func eventsToGiveUp(in backlog: KeyBacklog, by webhook: WebhookRecord) -> ArraySlice<ChangeEvent> {
         if backlog.isCrowded { return backlog.events[...] }
         let limit = Duration.seconds(webhook.retrySeconds)
-        // The receiver must have failed for the whole retry time: an event may be old only because the cluster was
-        // down.
+        // Give up on events only if deliveries to the receiver have been failing for at least the webhook's
+        // `retrySeconds`. An event's age alone is not enough, because the event may be old only because this cluster
+        // was down.
         guard let first = self.monitor.failures(of: backlog.name.subscription)?.first,
             self.time.now.elapsed(since: first) >= limit
         else { return [] }

@@ -5,7 +5,10 @@ import Synchronization
 
 /// Collects this node's counts of waiting events, dead letters and failed deliveries, for the status and the metrics.
 package final class FeedMonitor: Sendable {
-    /// The waiting events of one subscription, at the keys for which this node is the first replica that is up.
+    /// This node's count of the undelivered events of one subscription.
+    ///
+    /// So that each event is counted by one node, a node counts only the object keys for which it comes first among the
+    /// replicas that are up.
     package struct Backlog: Sendable {
         package let subscription: Subscription
         package var events = 0

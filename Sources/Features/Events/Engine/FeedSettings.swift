@@ -10,8 +10,10 @@ package struct FeedSettings: Sendable {
     package var takeoverDelay = Duration.seconds(15)
     /// The pause between two scans of the local outboxes.
     package var scanInterval = Duration.seconds(3)
-    /// How long a half-full outbox waits for a receiver or a dispatcher that does not respond, before the node makes
-    /// room.
+    /// How long a node waits before it intervenes to make room in a key's outbox of events that is at least half full.
+    ///
+    /// If the events have been untouched for this long, the node starts delivering them itself. If the outbox blocks
+    /// writes and the receiver has been silent for at least this long, the events become dead letters.
     package var patience = Duration.seconds(2)
 
     package init() {}

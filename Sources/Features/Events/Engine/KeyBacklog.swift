@@ -13,7 +13,11 @@ struct KeyBacklog: Sendable {
     let name: Name
     /// The waiting events, oldest first; the list is never empty.
     let events: [ChangeEvent]
-    /// Whether the key's outbox is half full, and the events of this subscription are a large share of that outbox.
+    /// Whether the key's outbox (its queue of undelivered events) is at least half full, and this subscription is a
+    /// major cause of that.
+    ///
+    /// The subscription counts as a major cause if it has at least half as many events as an even split of the outbox
+    /// among all its subscribers would give it.
     let isCrowded: Bool
     /// Whether the key's outbox is full, so that writes to the key have to wait.
     let blocksWrites: Bool

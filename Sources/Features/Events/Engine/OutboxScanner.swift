@@ -90,10 +90,11 @@ final class OutboxScanner: Worker {
         self.dispatcher.monitor.record(backlogs, of: bucket, overdue: overdue)
     }
 
-    /// Tries once to deliver the abandoned events of each key, with exponential back-off while no key makes progress.
+    /// Tries once to deliver each key's overdue events for a subscription, and pauses ever longer between batches while
+    /// no key makes progress.
     ///
-    /// The scan also covers keys for which another replica is first, since that replica may lack the row or be unable
-    /// to reach the receiver.
+    /// With `ownRows` it handles the keys for which this node is the first replica that is up. Otherwise it handles the
+    /// remaining keys stored here, since their first replica may lack the events or be unable to reach the webhook.
     private func sweep(_ id: SubscriptionID, up: Set<NodeID>, ownRows: Bool) async throws {
         var width = WebhookChannel.requestsMax
         var pause = self.settings.scanInterval / 16
@@ -121,9 +122,10 @@ final class OutboxScanner: Worker {
         }
     }
 
-    /// Whether the receiver has recently confirmed an event.
+    /// Whether the subscription's receiver has accepted an event within the last four times `takeoverDelay`.
     ///
-    /// The scan then does not back off because of events that the receiver refuses.
+    /// If so, the receiver is up and refuses only certain events, so the scan does not lengthen its pause when a batch
+    /// of deliveries makes no progress.
     private func hasConfirmedLately(_ id: SubscriptionID) -> Bool {
         guard let last = self.dispatcher.monitor.failures(of: id)?.succeeded else { return false }
         return self.time.now.elapsed(since: last) < self.settings.takeoverDelay * 4
@@ -144,7 +146,9 @@ final class OutboxScanner: Worker {
         }
     }
 
-    /// Runs `work`, and returns nil if it fails; the next step of the worker reports the error.
+    /// Returns the result of `work`, or nil if it throws.
+    ///
+    /// The error is saved in `failure` together with `key`, and the scanner reports it at the end of a scan step.
     private func attempt<Value>(at key: RegisterKey, work: () async throws -> Value) async -> Value? {
         do { return try await work() } catch {
             let failure = self.metadata.records.failure(at: key, error)
@@ -173,7 +177,10 @@ final class OutboxScanner: Worker {
         backlog.isUntouched(for: self.settings.takeoverDelay * (turn + 1), by: self.time)
     }
 
-    /// Visits the backlogs in the local rows of a bucket, until `visit` returns false.
+    /// Reads this node's own copies of a bucket's outboxes page by page, and passes the undelivered events of each page
+    /// to `visit`, grouped into backlogs.
+    ///
+    /// It stops early if `visit` returns false or the dispatcher has stopped.
     private func forEachPage(of bucket: BucketID, visit: ([KeyBacklog]) async throws -> Bool) async throws {
         var pages = self.metadata.local.pages(of: .outboxes(bucket), pageRows: Self.pageRows)
         while !self.dispatcher.isStopped {

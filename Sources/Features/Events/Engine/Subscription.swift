@@ -63,7 +63,9 @@ extension MetadataClient {
         }.first { $0.id == id }
     }
 
-    /// Reads the record of a bucket at or after a generation; nil if the bucket is deleted.
+    /// Returns a bucket's record whose generation number is at least `generation`, or nil if the bucket is deleted.
+    ///
+    /// The minimum keeps an outdated record, which may lack a new subscription, from causing events to be discarded.
     func subscribingBucket(_ id: BucketID, atLeast generation: UInt64) async throws(ClusterError) -> BucketRecord? {
         #if INJECTED_BUGS
         if self.settings.injects(.staleBucketDiscardsEvents) {

@@ -20,7 +20,9 @@ final class WebhookChannel: Sendable {
         var requests = 0
         /// The time since which requests have been in flight without any answer; nil if no request is in flight.
         var silentSince: MonotonicInstant?
-        /// The duration of a recent slow answer; each faster answer reduces it by a tenth.
+        /// An estimate of the receiver's longest recent response time.
+        ///
+        /// Each answer sets it to the greater of that answer's duration and 90% of the previous estimate.
         var slowest = Duration.zero
         var logged: MonotonicInstant?
     }

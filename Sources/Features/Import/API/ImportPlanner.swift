@@ -133,11 +133,11 @@ struct ImportPlanner: Sendable {
         return plan.losses
     }
 
-    /// Refuses a run if the import has begun with a bucket of this cluster as its source, and the remote's address now
-    /// leads to another store (rule UP-11).
+    /// Refuses an import run if the import's source was a bucket of this same cluster, but the remote's address now
+    /// leads to a different store (rule UP-11).
     ///
-    /// Such a run would import the other store's keys. A later finish against this cluster would then delete those
-    /// keys, because the source lacks them.
+    /// Such a run would import the different store's keys. If the address later led to this cluster again, finishing
+    /// the import would delete those keys, because the real source bucket lacks them.
     func checkSourceIsHere() async throws {
         guard try await !self.isSourceHere() else { return }
         throw AdminError(
@@ -169,8 +169,9 @@ struct ImportPlanner: Sendable {
         var settings = self.present ?? BucketSettings(access: ACL(owner: owner ?? ""))
         let hasBegun = settings.upstream != nil
         if let obstacle = try await self.obstacle(to: upstream) { plan.obstacles.append(obstacle) }
-        // An existing bucket must have the expected owner, because any user could have created a bucket of this name to
-        // receive the data.
+        // The import is refused if the bucket already exists and does not belong to the owner that the request names,
+        // because any user could have created a bucket of this name to receive the data. If the request names no owner,
+        // the bucket must have none, unless its import has already begun.
         if settings.access.owner != owner ?? (hasBegun ? settings.access.owner : "") {
             let user = roster.user(settings.access.owner)
             plan.obstacles.append(
@@ -345,9 +346,13 @@ struct ImportPlanner: Sendable {
 
     // MARK: Keys
 
-    /// Counts the keys in one page of the source's list, and inspects their objects.
+    /// Adds the counts of keys, versions and bytes in one page of the source's list to `plan`, and checks the objects
+    /// for problems.
     ///
-    /// - Returns: one key of that page.
+    /// The objects' headers are requested only for the first page, unless the request has `inspect`.
+    ///
+    /// - Returns: the page's first key, on which the caller can test its permissions; nil if the page is empty, or is
+    ///   out of order in a live import.
     private func count(
         from cursor: [UInt8]?,
         includesVersions: Bool,

@@ -103,7 +103,9 @@ package struct ImportReport: Sendable, Codable {
 package struct RunReport: Sendable, Codable {
     /// For the estimate of the remaining time, each key counts as this many bytes in addition to its content.
     private static let bytesPerKey = 100_000.0
-    /// A run is reported as stalled after this many seconds without a heartbeat, which happens when all disks are full.
+    /// The number of seconds without an update of its job record after which an active run is reported as `stalled`.
+    ///
+    /// The updates stop, for example, when all disks are full.
     private static let silentSecondsMax: UInt64 = 30
 
     package var id: String
@@ -127,18 +129,20 @@ package struct RunReport: Sendable, Codable {
     package var unchangedKeys: UInt64
     /// The number of keys that clients have changed or deleted in this cluster, and that the import leaves alone.
     package var localKeys: UInt64
-    /// The number of imported keys that the source no longer has; the next field counts such keys that the run has
-    /// deleted here.
+    /// The number of keys that were imported earlier, but that the source no longer has.
+    ///
+    /// `deletedKeys` counts such keys that the run has deleted from this cluster.
     package var vanishedKeys: UInt64
     package var deletedKeys: UInt64
     /// The number of keys that were listed, or named by an administrator, but that the source does not have.
     package var absentKeys: UInt64
     /// The number of keys that have failed; in a check it includes the keys that differ from the source.
     package var failedKeys: UInt64
-    /// The number of copied and unchanged versions that were verified by MD5 on arrival; the next two fields count the
-    /// other proofs.
+    /// The number of versions, copied in this run or found unchanged, whose content was verified by its MD5 when it was
+    /// imported.
     ///
-    /// All three are 0 if `lostVersions` is not 0.
+    /// `verifiedByChecksum` and `verifiedByLength` count the versions that were instead verified by another checksum,
+    /// or only by their length. All three are 0 if `lostVersions` is not 0.
     package var verifiedByMd5: UInt64
     package var verifiedByChecksum: UInt64
     package var verifiedByLength: UInt64

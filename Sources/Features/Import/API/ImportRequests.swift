@@ -15,9 +15,10 @@ package struct ImportRequest: Sendable, Codable {
     package var owner: String?
     /// In a request for a plan: the field `next` of the previous page.
     package var after: String?
-    /// In a request for a plan: whether the objects of this page are inspected.
+    /// In a request for a plan: whether the headers of each object on this page of the source's list are fetched, to
+    /// find problems before the import.
     ///
-    /// The objects of the first page always are.
+    /// For the first page they are always fetched.
     package var inspect: Bool?
 
     package init(remote: String, source: String) {
@@ -65,13 +66,22 @@ package struct RunRequest: Sendable, Codable {
     /// With it the job does not count the keys again; it is used only to show progress.
     package var totalKeys: UInt64?
     package var totalBytes: UInt64?
-    /// In a finish: whether keys that have vanished from the source are deleted here.
+    /// Whether keys that have vanished from the source are deleted in this cluster, too.
+    ///
+    /// This applies only to a run in the mode `finish`, which ends the import.
     package var delete: Bool?
-    /// In a finish: whether the import ends even if keys fail.
+    /// Whether a run with the mode `finish` ends the import even if some keys could not be imported.
     package var acceptLoss: Bool?
-    /// In a finish: whether the import ends even if objects have the problem `OpaqueETag`.
+    /// In a request to finish an import: whether the import ends even if objects have the problem `OpaqueETag`.
+    ///
+    /// The ETag of such an object looks like an MD5 but is not the MD5 of its content, so the object may be damaged at
+    /// the source.
     package var acceptOpaqueEtags: Bool?
-    /// In a finish from MinIO: confirms that the administrator has named all keys which MinIO's lists omit.
+    /// Whether the administrator confirms that every key which MinIO omits from its listings has been given to the
+    /// import by name.
+    ///
+    /// A request with the mode `finish` is refused without this confirmation if the source is MinIO. Other modes ignore
+    /// the field.
     package var keysComplete: Bool?
 
     package init(mode: Mode) { self.mode = mode }

@@ -84,8 +84,11 @@ package struct RemoteSettings: Sendable {
         }
     }
 
-    /// Reads one configuration of the source bucket in its stored form; nil if the bucket has none, or if it is
-    /// recorded as a loss.
+    /// Fetches one configuration of the source bucket, and converts it with `parse` to the form in which this cluster
+    /// stores it.
+    ///
+    /// The result is nil if the bucket has no such configuration. It is also nil if the configuration may not be read,
+    /// cannot be parsed or is too long; that is then noted as a setting which the import cannot take over.
     private mutating func read(
         _ subresource: String,
         parse: ([UInt8]) throws(S3Error) -> [UInt8]?
@@ -168,9 +171,10 @@ package struct RemoteSettings: Sendable {
 }
 
 extension RemoteBucket {
-    /// Whether the store refuses a test request because the request would import a bucket into itself.
+    /// Whether the remote's address leads back to this cluster, so that a bucket would be imported into itself.
     ///
-    /// Such a refusal shows that the remote's address leads back to this cluster.
+    /// The function sends a GetBucketVersioning request, and checks for the error `importFromItself`, which a cluster
+    /// returns when it receives a request of its own import.
     package func refusesOwnImport() async throws(RemoteError) -> Bool {
         let response = try await self.client.send(.get, "/\(self.name)", query: [("versioning", "")])
         let refusal = await self.client.refusal(in: response)
@@ -221,7 +225,8 @@ extension StoredPolicy {
                     })
         }
         guard !statements.contains(where: \.resources.isNegated) else { return names }
-        // Each resource is reduced to its text before the first wildcard or variable.
+        // Cut each resource pattern, with a `/` appended, at its first wildcard or variable. The policy may apply to a
+        // bucket if such a literal start is a prefix of the bucket's ARN plus `/`, or the other way round.
         let starts = Set(
             statements.flatMap(\.resources.patterns).map {
                 Array(($0.text + "/").utf8.prefix { !"*?$".utf8.contains($0) })

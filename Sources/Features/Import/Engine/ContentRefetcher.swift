@@ -17,7 +17,9 @@ struct ContentRefetcher: KeyVisitor {
     private let nodes: [NodeID]
     var result = KeyResult()
 
-    /// `nodes` are the members that respond.
+    /// Creates the visitor that looks for lost content of one key.
+    ///
+    /// `nodes` are the cluster's nodes that are currently up; content counts as lost if none of them has it.
     init(of key: ObjectKey, on nodes: [NodeID], page: ImportPage) {
         self.page = page
         self.nodes = nodes
@@ -59,8 +61,9 @@ struct ContentRefetcher: KeyVisitor {
                     self.result.counts[.lost] = UInt64(lost.count)
                 } catch {
                     let problem = JobProblem(ofImport: error)
-                    // A run that accepts losses skips this version, since a full disk would otherwise end the whole
-                    // run.
+                    // If there is no disk space for this version, and the operator has allowed the import to finish
+                    // with losses, skip the version and leave it counted as lost. Throwing the error would end the
+                    // whole run.
                     if problem == .storageFull, self.step.run.acceptsLoss { continue }
                     // If the source refuses one version, the other versions are still fetched.
                     guard [.sourceDamaged, .sourceDenied, .archived].contains(problem) else { throw error }

@@ -11,6 +11,8 @@ protocol KeyVisitor {
     /// The result of the last attempt.
     var result: KeyResult { get set }
 
+    /// Tries once to do the work for the key, and records the outcome in `result`.
+    ///
     /// - Throws: `JobProblem`, `RemoteError` or `ClusterError`.
     mutating func attempt() async throws
 }
@@ -128,15 +130,19 @@ final class ImportPage: Sendable {
         }
     }
 
-    /// Lists the versions of one key at the source, which should have about `count` of them; nil if the list omits the
-    /// key.
+    /// Lists the versions of one key at the source; returns nil if the source's listing does not contain the key.
+    ///
+    /// `count` is the number of versions that the caller expects. The listing is limited to that number plus
+    /// `Limit.listEntries`, to bound the memory that it takes.
     func versions(of key: ObjectKey, about count: Int) async throws -> RemoteKey? {
         var query = self.query
         query.prefix = key
         query.isForOneKey = true
-        // A short page is enough, because the key sorts before all other keys that begin with it.
+        // The key is used as the prefix of the list, and sorts before all other keys with that prefix. So it comes
+        // first, and a small limit is enough.
         query.limit = min(query.limit, 50)
-        // The number of versions is limited, because all keys of a page may be listed like this at the same time.
+        // Reads at most one list page of versions more than expected. This bounds the memory in use, because this
+        // function may run for all keys of an import page at the same time.
         query.versionsMax = min(query.versionsMax, count + Limit.listEntries)
         let found = try await self.request { try await $0.list(query, from: nil) }.keys.first {
             $0.key == key

@@ -62,7 +62,8 @@ package struct ImportRegistry: Sendable {
         if settings.versioning != present.versioning, settings.versioning != .never {
             try await self.buckets.set(.versioning(settings.versioning), of: bucket)
         }
-        // The source is stored last, so that an import which counts as begun has all its other settings.
+        // The setting `.upstream`, which names the import's source, is stored last. The import counts as begun once the
+        // bucket has that setting, so all other settings must be in place before it.
         for kind in BucketDocument.Kind.restored + [.upstream]
         where settings[kind] != present[kind] || kind == .upstream {
             try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: bucket)
@@ -119,7 +120,10 @@ package struct ImportRegistry: Sendable {
         }.get()
     }
 
-    /// A page of the keys that have an import state, in order.
+    /// Lists one page of the keys that have an import state, in key order.
+    ///
+    /// The import state is the part of a key's record that says whether only the import has changed the key, or a
+    /// client has changed or deleted it.
     func importStates(
         in name: BucketName,
         bucket: BucketRecord,

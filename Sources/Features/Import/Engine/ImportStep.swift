@@ -47,7 +47,8 @@ struct ImportStep: Sendable {
     var name: BucketName { self.job.definition.source.bucket }
     var registry: JobRegistry { self.imports.jobs }
 
-    /// Executes the step, and stores the job's record.
+    /// Processes the next page of the import while sending heartbeats, and then stores the resulting progress, failure
+    /// or cancellation in the job's record.
     func advance() async throws(ClusterError) {
         let ending = await withTaskGroup(of: Ending.self) { group in
             guard !self.mustStop(self.job) else { return Ending.cancelled }
@@ -89,8 +90,8 @@ struct ImportStep: Sendable {
             var job = self.job
             job.run?.ofPage = self.tally.ofPage
             if job.run?.ofPage != KeyCount() { job.run?.endWaiting() }
-            // A failed heartbeat does not end a long download: even if a second node then runs the job, no data is
-            // harmed.
+            // If storing the heartbeat fails, the step goes on, so that a long download is not lost. Another node may
+            // then take the job over, but it harms no data if two nodes run the same import.
             let result = await outcome { () throws(ClusterError) in
                 try await self.registry.update(job)
             }
@@ -188,15 +189,15 @@ struct ImportStep: Sendable {
             limit: self.registry.settings.pageEntries
         )
         var unlisted = own.keys.filter { $0.state?.importState != .local }
-        // Lists the same range of keys at the source, to skip the keys that the previous phase has already handled.
-        // Absence from this list does not prove that a key was deleted, so each remaining key is requested individually
-        // (rule UP-9).
+        // Lists the source over the key range of `own`, and drops the keys found there from `unlisted`: the
+        // `listedKeys` phase has already processed what the source lists. A key that the list lacks may still exist, so
+        // the source is asked for each remaining key by name before it is deleted here (rule UP-9).
         var query = page.query
         query.after = self.job.position.flatMap { ObjectKey($0) }
         var cursor: [UInt8]?
-        // A key that is still `.untouched` was recorded by name, but has never been imported. If no key has failed in
-        // this run, the previous phase cannot have seen that key in the source's list. The key is therefore processed
-        // now, even if the list below contains it.
+        // A key in the state `.untouched` has only had its name recorded here, and has never been imported. If no key
+        // has failed in this run, the previous phase, which imports the keys that the source lists, cannot have seen
+        // that key. The key is therefore processed now, even if the source's list that is read below contains it.
         let hasFailures = self.job.progress.failed.keys > 0
         let overlooked = unlisted.filter { !hasFailures && $0.state?.importState == .untouched }
         unlisted.removeAll { !hasFailures && $0.state?.importState == .untouched }
@@ -248,7 +249,9 @@ struct ImportStep: Sendable {
         return listed.next == nil ? self.afterVisits(job) : job
     }
 
-    /// Returns the job in its next phase, after all listed and all locally known keys have been processed.
+    /// Returns the job moved to its next phase, `omittedKeys` or `lostContent`.
+    ///
+    /// It is called after the run has processed all keys that the source lists, and all keys that this cluster knows.
     private func afterVisits(_ job: JobRecord) -> JobRecord {
         var job = job
         // If keys have failed and the run does not accept losses, the `omittedKeys` phase is skipped. Another run has
@@ -260,7 +263,10 @@ struct ImportStep: Sendable {
         return job
     }
 
-    /// Searches a page of the bucket's keys for lost content, unless the cluster has lost none.
+    /// Searches one page of the bucket's keys for imported versions whose content this cluster has lost, and fetches
+    /// that content from the source again.
+    ///
+    /// The search is skipped if the cluster is known to have lost no content, or while a disk is being scanned.
     private func visitLostContent(_ page: ImportPage) async throws -> JobRecord {
         guard let redundancy = await self.registry.operations.redundancy.check() else { throw ClusterError(.notReady) }
         // While a disk is being scanned the search is skipped, because it would report chunks as lost that the scan has
@@ -284,8 +290,8 @@ struct ImportStep: Sendable {
             }
         }
         try await search(own.keys.map(\.key))
-        // A client may have renamed or copied lost content to a key that the search has already passed, so those keys
-        // are searched, too.
+        // After the last page, and if no key has failed, also search the keys that now refer to lost content. A client
+        // may have renamed or copied such an object to a key that the search had already passed.
         if own.next == nil, self.tally.job.progress.failed.keys == 0 {
             try await search(self.owners(of: redundancy.deficit.lostManifests))
         }
@@ -342,7 +348,10 @@ struct ImportStep: Sendable {
 }
 
 extension Redundancy {
-    /// A number that changes whenever the cluster may have lost content; see `ImportRun.losses`.
+    /// A hash of the responding nodes and of the disk losses and damage that they report.
+    ///
+    /// It changes whenever the cluster may have lost content. An import compares its values at the beginning and the
+    /// end of a search for lost content; see `ImportRun.losses`.
     fileprivate var losses: UInt64 {
         Idempotency.hash { writer in
             for (node, report) in self.reports.sorted(by: { $0.key < $1.key }) {

@@ -12,7 +12,10 @@ struct KeyResult: Sendable {
     /// Whether a client has changed the key here.
     var isLocal = false
     var counts = ImportCounts()
-    /// The failure at this key, or else a finding that the report should name.
+    /// The problem to report for this key; nil if there is none.
+    ///
+    /// It is the first failure at the key. If nothing has failed, it is the latest outcome that is worth reporting but
+    /// is no failure (`JobProblem.isSkip`), such as a key that has vanished from the source.
     private(set) var problem: JobProblem?
     /// The text of the error that has caused a failure, for the log.
     var detail = ""
@@ -47,7 +50,10 @@ final class ImportTally: Sendable {
     /// The keys and bytes that the current page has processed so far.
     var ofPage: KeyCount { self.state.withLock { $0.ofPage } }
 
-    /// Counts the bytes of a running download as progress, until its key has a result.
+    /// Adds bytes of a download that is still running to the displayed progress of the page.
+    ///
+    /// The caller takes them out again with `withdraw(bytes:)` when the download is over, so that they are not counted
+    /// twice once the key's result is recorded.
     func show(bytes: UInt64) { self.state.withLock { $0.ofPage += KeyCount(bytes: bytes) } }
 
     func withdraw(bytes: UInt64) {

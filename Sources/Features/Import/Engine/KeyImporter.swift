@@ -18,7 +18,10 @@ struct KeyImporter: KeyVisitor {
     private let entry: RemoteKey
     /// The result of the last attempt.
     var result = KeyResult()
-    /// The key's import state, as this importer has last read or written it; the next field has the newest version.
+    /// The key's `ImportState`, as this importer has last read or written it.
+    ///
+    /// It says how often the import has written the key, or that a client has changed it. `newest` likewise holds the
+    /// key's newest version.
     private var importState = ImportState.untouched
     private var newest: Version?
     /// Whether an earlier attempt has failed, perhaps because the source's list was out of date.
@@ -73,7 +76,8 @@ struct KeyImporter: KeyVisitor {
             history.isEmpty || self.isRetry
                 || self.importState != .untouched && history.last.map(self.transfer.mark) != self.newest?.id.low
         {
-            // The key is listed again, because the page was listed before the record was read, and may be out of date.
+            // List the key's versions at the source again. The versions in `entry` come from a list that was made
+            // before the key's record in this cluster was read, so they may be older than what that record already has.
             history = try await self.listAgain()
         }
         if includesVersions, !history.isEmpty {
@@ -214,7 +218,8 @@ struct KeyImporter: KeyVisitor {
     /// Removes the imported versions that are newer than the source's newest version, because the source has deleted
     /// them.
     private mutating func uncover(_ last: RemoteVersion, among listed: Set<UInt64>) async throws {
-        // Before anything is removed, a direct request for the key has to confirm what the list says (rule UP-9).
+        // Before any imported version is removed, ask the source directly for the key's current version. That answer
+        // has to confirm that `last`, which comes from a listing, really is the newest version (rule UP-9).
         let current = try await self.describe(nil, like: nil)
         guard current?.versionID == (last.isMarker ? nil : last.id) else {
             throw JobProblem.sourceChanged
@@ -338,9 +343,10 @@ struct KeyImporter: KeyVisitor {
     /// original page.
     private func listAgain() async throws -> [RemoteVersion] {
         let found = try await self.page.versions(of: self.key, about: self.entry.versions.count)
-        // The list above reads only one page, and a store that lists folders first may put the key on a later one. The
-        // versions from the run's original page are returned then. If they include a delete marker with the null id,
-        // none are returned, because that marker may be out of date and would replace a newer null version.
+        // The list above reads only one page, so it may miss the key at a store that lists folders first. In that case,
+        // fall back to the versions that the import listed earlier (`entry.versions`). If those include a delete marker
+        // with the null id, return no versions, because that marker may be out of date and would replace a newer null
+        // version.
         let hasNullMarker = self.entry.versions.contains {
             $0.isMarker && $0.id == RemoteVersion.nullID
         }

@@ -22,7 +22,10 @@ struct MergedListing {
     /// The search for a remaining key below a common prefix, in `mayHaveKey`, stops after this many rounds even without
     /// an entry.
     private static let roundsMax = 32
-    /// After this time a search gives up, and a page is returned even if it is empty.
+    /// The time after which a page of the list is returned as truncated, even if it has no entry yet.
+    ///
+    /// The time also limits `mayHaveKey`, the search for a remaining key below a common prefix; that prefix is then
+    /// listed.
     private static let timeMax = Duration.seconds(10)
 
     /// What one round of merging has found out about a key or a common prefix.
@@ -87,7 +90,8 @@ struct MergedListing {
             rest.after = horizon
             rest.limit = Limit.listEntries
         } while entries.count < request.limit && !isLate
-        // The next page begins after the last entry if there is one, which is also where clients continue on their own.
+        // Let the next page begin after the last returned entry, because a client that uses the last key as its marker
+        // continues there, too. If this page is empty, the next one begins where the search has stopped.
         return (entries, entries.last?.name ?? rest.after)
     }
 
@@ -110,8 +114,9 @@ struct MergedListing {
     private mutating func round(
         _ request: ListRequest
     ) async throws(ClusterError) -> (findings: [(key: [UInt8], value: Finding)], horizon: [UInt8]?) {
-        // Stores disagree on whether a list that begins inside a common prefix includes that prefix, so the prefix is
-        // handled here.
+        // If the listing starts inside a common prefix, such as after `a/b` with the delimiter `/`, stores disagree on
+        // whether they return that prefix (`a/`). So the source is not asked in this round: the prefix is returned as
+        // doubtful, and the caller checks whether it still contains a key.
         if let group = request.after.flatMap(request.group), group != request.after {
             return ([(group, .doubtfulFolder)], group)
         }
@@ -132,7 +137,9 @@ struct MergedListing {
         try await self.overlay(ours.entries, on: &findings, of: request)
         var ourEnd = ours.next
         if let group = ourEnd.flatMap(request.group), group != ourEnd {
-            // The list of this cluster has timed out inside a common prefix, so that prefix still has to be searched.
+            // The listing of the local bucket has timed out among the keys below a common prefix, so it is unknown
+            // whether any key exists there. The prefix is marked as doubtful, so that it is searched for a key before
+            // it is returned.
             findings[group] = .doubtfulFolder
             ourEnd = group
         }
@@ -157,7 +164,10 @@ struct MergedListing {
         return try await self.link.ask { [source] in try await source.entries(of: request) }
     }
 
-    /// Overrides the source's entries for the keys and common prefixes that clients or the import have changed here.
+    /// Merges this cluster's list `entries` into `findings`, which holds what the import's source has listed.
+    ///
+    /// For a key that a client or the import has written or deleted here, the local state replaces that of the source.
+    /// A common prefix whose keys may all have been deleted here is marked as `doubtfulFolder`.
     private func overlay(
         _ entries: [Listing.Entry],
         on findings: inout [[UInt8]: Finding],
@@ -170,7 +180,9 @@ struct MergedListing {
             if case .commonPrefix(let group) = $0 { group } else { nil }
         }
         guard !groups.isEmpty else { return }
-        // An ordinary list shows which of these prefixes have an object here; those prefixes need no search.
+        // The keys below these common prefixes may all have been deleted in this cluster. List the locally stored
+        // objects: a prefix that appears in that list certainly has an object (`folder`), so it need not be searched
+        // for a key that still exists.
         let stored = try await self.lister.storedPage(request, of: self.bucket)
         let end = stored.next.map { request.group(of: $0) ?? $0 }
         for group in groups where findings[group] != nil || end.map(group.lexicographicallyPrecedes) == false {

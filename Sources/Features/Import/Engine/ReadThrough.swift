@@ -29,7 +29,8 @@ package final class ReadThrough: UpstreamSource {
 
     /// Whether this cluster or the source has the current state of a key.
     enum Lookup {
-        /// The key's record in this cluster is authoritative, and stays so.
+        /// The key's record in this cluster has the current state, so the import's source need not be asked about the
+        /// key, now or later.
         case here
         case nowhere
         case atSource(SourceObject)
@@ -115,9 +116,12 @@ package final class ReadThrough: UpstreamSource {
 
     // MARK: - Asking the source
 
-    /// Finds out who has the state of a key: it reads the key's record, then the bucket, then the source (rule UP-4).
+    /// Finds out whether a read of a key is answered from this cluster, from the import's source, or with "not found"
+    /// (rule UP-4).
     ///
-    /// In a bucket without a live import it reads nothing.
+    /// It reads the key's record, and then the bucket's record. It asks the source only if nothing has changed the key
+    /// here and the import is still open. In a bucket that does not serve reads from a source, it returns `.here`
+    /// without reading anything.
     func lookUp(_ target: ObjectLocation) async throws(ClusterError) -> Lookup {
         guard target.bucket.settings.readsThrough else { return .here }
         await self.metadata.environment.failpoint(.readThrough)
@@ -182,9 +186,9 @@ package final class ReadThrough: UpstreamSource {
         } catch { throw link.failure(error) }
     }
 
-    /// Opens an object that only the source has.
+    /// Looks up an object that has not been imported yet, and so has to be read from the import's source.
     ///
-    /// - Returns: nil if the key's record in this cluster is authoritative.
+    /// - Returns: nil if the request has to be answered from the key's record in this cluster instead.
     private func object(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> SourceObject? {
         let bucket =
             if let cached = self.metadata.freshCachedBucket(of: name.bucket), cached.settings.readsThrough {

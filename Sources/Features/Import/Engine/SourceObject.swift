@@ -19,8 +19,8 @@ final class SourceObject: ObjectHandle {
     init(_ remote: RemoteObject, transfer: VersionTransfer, link: UpstreamLink) async {
         var version = Version(describing: remote, in: transfer.target.bucket)
         if remote.encryption != nil, let key = try? await transfer.newKey(for: remote) {
-            // This key encrypts nothing. It only lets responses name the kind of encryption that the object will have
-            // after its import.
+            // The new encryption key is never used to encrypt data. It is attached only so that responses can name the
+            // kind of encryption that the object will have after its import.
             version.encryption = VersionEncryption(key.wrapped)
         }
         self.remote = remote
@@ -33,8 +33,10 @@ final class SourceObject: ObjectHandle {
     fileprivate var target: ObjectLocation { self.transfer.target }
     fileprivate var metadata: MetadataClient { self.transfer.versions.metadata }
 
-    /// Imports the object, and returns once the key's record here is authoritative, also if another import or a client
-    /// has written it.
+    /// Imports the object from the source store, and returns once requests for its key can be answered from this
+    /// cluster alone.
+    ///
+    /// The call also succeeds if another import or a client has written the key first.
     ///
     /// - Throws: `busy` if the import still runs after `patience`; `needsUpstream`; the errors of a put.
     func bringHere(within patience: Duration, for copy: CopyProgress? = nil) async throws(ClusterError) {
@@ -129,16 +131,19 @@ private actor SourceStream: BodyReader {
             of: object.transfer
         )
         self.open = (body, try UpstreamLink.Place(for: .stream, at: object.link))
-        // The key is recorded, so that later runs import it even if no list has it. If that fails on a full disk, the
-        // read goes on.
+        // Records the key's name in this cluster, so that later import runs fetch the key even if the source's listings
+        // omit it. A failure to record it, for example on a full disk, is ignored, and the client's read continues.
         try? await object.metadata.changeImportState(of: object.target, by: .name)
         return try await object.link.ask { try await body.next() }
     }
 }
 
 extension Version {
-    /// Describes an object of the source as clients see it here: without content, and without a checksum that is not
-    /// verified.
+    /// Creates a version that is not stored, to show clients the metadata of an object that is still at the import's
+    /// source.
+    ///
+    /// The version has no content. It has no checksums either, because this cluster has not verified those that the
+    /// source reports.
     init(describing object: RemoteObject, in bucket: BucketRecord) {
         var attributes = object.attributes
         attributes.access = ACL(owner: bucket.settings.access.owner)

@@ -26,9 +26,10 @@ final class UpstreamLink: Sendable {
         private let link: UpstreamLink
         private let kind: Kind
 
-        /// Takes a slot.
+        /// Takes one of the limited slots for concurrent metadata requests to the source or downloads from it, without
+        /// waiting.
         ///
-        /// - Throws: `busy` if all slots are taken.
+        /// - Throws: `busy` if all slots of this kind are taken.
         init(for kind: Kind, at link: UpstreamLink) throws(ClusterError) {
             try link.state.withLock { state throws(ClusterError) in
                 guard state.places[kind, default: 0] < UpstreamLink.placesMax else { throw UpstreamLink.overload }

@@ -11,7 +11,9 @@ import StoreModel
 struct VersionTransfer: Sendable {
     let source: any RemoteStore
     let target: ObjectLocation
-    /// The import state that the key had before the source was asked.
+    /// The key's `ImportState` from before the request to the source was sent.
+    ///
+    /// It says how often the import had written the key by then, or that a client had changed it.
     let importState: ImportState
     let versions: VersionWriter
     /// The page of the run, which has its limits and progress; nil if a client's request has caused the transfer.
@@ -50,7 +52,10 @@ struct VersionTransfer: Sendable {
         }
     }
 
-    /// Downloads the content of `stored` again, and replaces the lost manifest by the new one.
+    /// Downloads a version whose content this cluster has lost from the source again, and makes the version point to
+    /// the new content.
+    ///
+    /// `stored` is the version in this cluster, and `id` is its version id at the source.
     ///
     /// - Returns: false if the source no longer has this content, or the key no longer has this version.
     func refetch(_ stored: Version, from id: String?) async throws(ClusterError) -> Bool {
@@ -109,9 +114,10 @@ struct VersionTransfer: Sendable {
     /// client has written.
     var keyHash: UInt64 { Idempotency.hash { self.key.encode(into: &$0) } >> 40 }
 
-    /// The import mark of a source version: the last 64 bits of the id that its copy gets here.
+    /// Returns the import mark of a source version, which becomes the last 64 bits of the id of its imported copy.
     ///
-    /// Later runs find the copy by this mark.
+    /// If the source version has an id, the mark is a hash of the key and that id, so later runs of the import can
+    /// compute it again to find the copy. Otherwise it consists of ``keyHash`` and 40 random bits.
     func mark(of listed: RemoteVersion) -> UInt64 {
         guard let id = listed.id else {
             return self.keyHash << 40 | self.metadata.environment.random.next() >> 24
@@ -192,7 +198,9 @@ struct VersionTransfer: Sendable {
         case .refuted: throw RemoteError(.sourceDamaged, "the content has another checksum")
         case .length: break
         case .doubtful:
-            // The object is downloaded a second time: damage in transit would not give the same bytes twice.
+            // The ETag looks like an MD5, but differs from the MD5 of the downloaded content. Either the download was
+            // damaged, or the ETag is not an MD5. So download the object again, and accept it only if the checksums of
+            // both downloads are equal: damage in transit would not give the same bytes twice.
             guard let second = try await self.source.open(self.key, version: id),
                 second.object.isSameVersion(as: object)
             else { throw changed }
@@ -204,8 +212,10 @@ struct VersionTransfer: Sendable {
         guard again?.isSameVersion(as: object) == true else { throw changed }
     }
 
-    /// Creates the content key for an object; an object under a key that this cluster lacks is encrypted with the
-    /// default key.
+    /// Creates the key that encrypts the content of an imported object.
+    ///
+    /// If the source's object names an encryption key that this cluster does not have, this cluster's default
+    /// encryption key is used instead.
     func newKey(for object: RemoteObject) async throws(ClusterError) -> ContentKey? {
         let keyring = self.metadata.keyring
         do throws(ClusterError) {
@@ -224,10 +234,14 @@ enum ContentProof: Hashable {
     case length
     /// The ETag looks like an MD5, but differs from the content's MD5; the clients of some stores can choose an ETag.
     case doubtful
-    /// The ETag proves nothing, and the source's checksum differs from the content's.
+    /// The content could not be verified by the source's ETag, and the checksum that the source reports differs from
+    /// the checksum of the downloaded content.
     case refuted
 
-    /// `parts` is the number of parts whose sizes are known.
+    /// Determines the evidence by comparing the imported version `stored` with the ETag and the checksum that the
+    /// source reports in `object`.
+    ///
+    /// `parts` is the number of the object's parts whose sizes are known.
     init(of stored: Version, claimed object: RemoteObject, parts: Int) {
         // The digests of a multipart object can be computed only if the sizes of all its parts are known.
         let isComputable = object.partCount ?? 0 == parts

@@ -82,11 +82,15 @@ package struct JobAccessControl: JobAuthority {
 ///
 /// Each permission check may take as many steps of policy evaluation (``PolicyBudget``) as one ordinary S3 request.
 private struct UserPermissions: JobPermissions {
-    /// The pause of a job after each ``PolicyBudget/decisionSteps`` steps of policy evaluation; it is longer than those
-    /// steps take.
+    /// How long a job pauses for every ``PolicyBudget/decisionSteps`` steps of policy evaluation that it has used.
+    ///
+    /// The pause is longer than those steps take, so a job with expensive policies cannot keep a processor busy.
     private static let pause = Duration.milliseconds(10)
 
-    /// Counts the steps of policy evaluation for which the job has not paused yet.
+    /// Counts the steps of policy evaluation that the job has used and not yet made up for by pausing.
+    ///
+    /// `takePause()` converts these steps into a pause, which limits the processor time that the job spends on
+    /// policies.
     final class Debt: Sendable {
         let steps = Atomic(0)
     }

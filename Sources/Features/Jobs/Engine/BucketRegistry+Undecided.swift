@@ -11,9 +11,12 @@ package import StoreModel
 ///
 /// Source: docs/protocol/jobs.md, rule JOB-8.
 extension BucketRegistry {
-    /// Sets ``BucketRecord/undecidedBelow`` in the bucket to which a job writes.
+    /// Marks the bucket to which a job writes as possibly having writes of that job whose outcome is still unknown.
     ///
-    /// - Precondition: the job's record has already been changed so that the old runner stops (rule JOB-6).
+    /// The mark is ``BucketRecord/undecidedBelow``. A job that only deletes sets no mark.
+    ///
+    /// - Precondition: the job's record has already been changed so that the node that ran the job until now stops
+    ///   (rule JOB-6).
     package func markUndecidedWrites(of job: JobRecord) async throws(ClusterError) {
         guard job.definition.operation != .delete else { return }
         do throws(ClusterError) {
@@ -33,7 +36,11 @@ extension BucketRegistry {
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
-    /// Completes or excludes all undecided writes in a marked bucket, and then removes the mark.
+    /// Makes every write that an interrupted job may have left on only one replica either take effect now or never take
+    /// effect.
+    ///
+    /// It does nothing unless the bucket is active and has ``BucketRecord/undecidedBelow`` set, which signals that such
+    /// writes may exist. That field is cleared afterwards.
     ///
     /// - Throws: `snapshotUnavailable` while a node is down, or the layout changes.
     package func decideWrites(in name: BucketName) async throws(ClusterError) {

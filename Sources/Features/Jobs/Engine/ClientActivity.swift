@@ -14,7 +14,8 @@ package final class ClientActivity: Sendable {
 
     private struct State {
         var polled: MonotonicInstant?
-        /// The time until which clients count as active, by the last request that another node has reported.
+        /// The time until which clients count as active on other nodes, which is ``window`` after the latest client
+        /// request that any of those nodes has reported.
         var activeUntil: MonotonicInstant?
     }
 

@@ -1,7 +1,8 @@
 package import ObjectStore
 package import StoreModel
 
-/// Finds the permissions of a job's sender, by the rules of the gateway.
+/// Determines what the user who started a job (its sender) may do, by the same access rules that apply to ordinary S3
+/// requests.
 package protocol JobAuthority: Sendable {
     /// Returns the sender's permissions under the current keys and policies; a runner calls this again every second.
     ///
@@ -28,7 +29,9 @@ package protocol JobPermissions: Sendable {
     /// Whether each check evaluates a policy, and so may take milliseconds of processor time.
     var hasPolicy: Bool { get }
 
-    /// Returns how long the job has to pause for the policies that it has evaluated since its last pause.
+    /// Returns how long the job must sleep to make up for the processor time of its policy evaluations.
+    ///
+    /// Each evaluation is charged only once: the work that the returned pause covers does not count in later calls.
     func takePause() -> Duration
 
     /// Whether the sender may read a version, and may create a copy of it at a key of the target.

@@ -32,7 +32,10 @@ package final class JobControl: WritingJob {
     let transferSlots: AsyncSemaphore
     /// Limits how many keys with many versions are held in memory at the same time.
     let historySlots: AsyncSemaphore
-    /// A lock that lets one task at a time evaluate a policy and take the pause that follows.
+    /// A lock that lets only one of the job's tasks at a time evaluate an access policy.
+    ///
+    /// Evaluating policies costs processor time, which the job limits by pausing afterwards. The lock is held during
+    /// that pause, so that the pause slows down all tasks of the job.
     private let policyTurn = AsyncMutex()
     private let reads = SingleFlight<JobID>()
     private let job: JobRecord
@@ -60,9 +63,11 @@ package final class JobControl: WritingJob {
         set { self.state.withLock { $0.hasRenewedTimes = newValue } }
     }
 
-    /// Checks one permission of the sender for a key in a batch.
+    /// Throws unless `isAllowed` returns true for the current permissions of the user who started the job.
     ///
-    /// A sender can choose a policy that is slow to evaluate; such a policy delays only the sender's own job.
+    /// That user can choose a policy that is slow to evaluate. So checks that evaluate a policy run one at a time,
+    /// outside the batch of metadata operations, and are followed by a pause for their cost. A slow policy thus delays
+    /// only that user's own job.
     ///
     /// - Throws: ``JobProblem/accessDenied``; `cancelled` if the job has to stop.
     func require(_ isAllowed: (any JobPermissions) -> Bool) async throws {

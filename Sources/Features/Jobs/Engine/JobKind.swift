@@ -27,7 +27,7 @@ package protocol JobKind: Sendable {
     /// Whether the job's report names the keys that it has skipped, too.
     var reportsSkippedKeys: Bool { get }
 
-    /// Lists the keys that `request` selects, and adds to a page those on which the job has to work.
+    /// Lists the keys that `request` selects, and appends to `page` those that the job has to process.
     static func list(
         _ request: ListRequest,
         of job: JobRecord,
@@ -52,7 +52,7 @@ extension JobKind {
     package func reserve(_ total: KeyCount) async throws(ClusterError) -> QuotaReservation? { nil }
 }
 
-/// The present state of a job's buckets, and of its sender's permissions.
+/// The current records of a job's buckets, and the current permissions of the user who has submitted the job.
 package struct JobBasis: Sendable {
     /// The records of the source and target buckets; a job without a target has its source in both places.
     let buckets: (source: BucketRecord, target: BucketRecord)

@@ -17,7 +17,10 @@ package struct JobPage: Sendable {
     /// The position at which the next page begins; nil if this page is the last one.
     private(set) var next: [UInt8]?
 
-    /// Builds the page that follows a position, from the keys that `list` adds.
+    /// Builds the page of a job's source keys that sort after `position`, or the first page if `position` is nil.
+    ///
+    /// The closure `list` receives the empty page and a list request for at most `limit` keys; it has to run the
+    /// request and add the keys to the page.
     init(
         of job: JobRecord,
         after position: [UInt8]?,
@@ -41,7 +44,8 @@ package struct JobPage: Sendable {
             self.next = key.bytes
         }
         if definition.isSingleKey {
-            // A job on a single key keeps only that key, which sorts before all other keys that begin with it.
+            // The listing has used the job's key as a prefix, so remove all longer keys from the page. No further page
+            // is needed: if the key exists, it sorts before all other keys that begin with it.
             self.entries.removeAll { $0.key.bytes != definition.source.bytes }
             self.next = nil
         }
@@ -79,7 +83,11 @@ package struct JobPage: Sendable {
 
     var count: KeyCount { self.entries.reduce(KeyCount()) { $0 + $1.count } }
 
-    /// The keys and bytes that an earlier runner has already removed from the same page, before it was interrupted.
+    /// Counts the keys and bytes that an interrupted attempt at this page has already processed, and that are therefore
+    /// no longer listed.
+    ///
+    /// The result is the count stored in `earlier`, minus the entries of this page up to the last key of `earlier`. It
+    /// is zero if this page ends before that key.
     func missing(of earlier: JobRecord.Page) -> KeyCount {
         if let next = self.next, next.lexicographicallyPrecedes(earlier.last.bytes) {
             return KeyCount()

@@ -44,8 +44,8 @@ package final class JobRegistry: Sendable {
 
     /// Creates a job, which runs until it ends, even if this node crashes.
     ///
-    /// With `earlier` the job counts as started at the same time as that earlier job, and so leaves alone all writes
-    /// since then.
+    /// A job does not touch objects that were written after its start time. If `earlier` is given, the new job takes
+    /// over the start time of that job, and so also skips all objects written since that job began.
     ///
     /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after `outcomeUnknown` the job may be
     ///   running.

@@ -16,7 +16,9 @@ package struct KeyJobRunner: JobRunner {
     private let registry: JobRegistry
     private let authority: any JobAuthority
 
-    /// `authority` finds the permissions of each job's sender.
+    /// Creates a runner for the jobs of one kind.
+    ///
+    /// `authority` looks up the permissions of the user who has submitted each job.
     package init(of kind: any JobKind.Type, registry: JobRegistry, authority: any JobAuthority) {
         self.kind = kind
         self.registry = registry

@@ -29,7 +29,9 @@ package struct JobShare: Sendable {
     /// The number of keys in one batch.
     package var batchKeys: Int { max(1, RequestBatcher.requestsMax / self.ownJobs) }
 
-    /// How many objects the job transfers at a time, and how many keys with many versions it holds in memory.
+    /// The limit on the objects whose content the job transfers at the same time.
+    ///
+    /// The same number separately limits the keys with many versions that the job holds in memory at the same time.
     package var longKeys: Int { max(1, 4 / self.ownJobs) }
 
     /// The pause after work of the given duration, chosen so that all jobs together leave three quarters of the time to

@@ -14,7 +14,10 @@ import StoreModel
 ///
 /// Source: docs/protocol/jobs.md, rules JOB-7 and JOB-8.
 extension JobStep {
-    /// Decides the writes at the keys of a page that an earlier step has begun and not finished.
+    /// Settles the writes that an interrupted step of the job may have left half done in its page of keys.
+    ///
+    /// Each such write is either completed now, or prevented from ever taking effect. The function does nothing if the
+    /// job's record has no unfinished page.
     ///
     /// - Throws: if a key stays undecided for lack of a quorum; the step is then repeated.
     func decideInterruptedPage(of job: JobRecord) async throws(ClusterError) {
@@ -33,7 +36,11 @@ extension JobStep {
         }
     }
 
-    /// Decides the keys at which a write of this step has had an unknown outcome.
+    /// Settles the writes of this step whose outcome is unknown, so that none of them can take effect unexpectedly
+    /// later.
+    ///
+    /// The current value of each of `keys` is committed again on a quorum. If that does not settle all of them, the
+    /// bucket is marked as having undecided writes.
     ///
     /// - Throws: as ``decideInterruptedPage(of:)``.
     func decide(unknown keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) {
@@ -44,8 +51,10 @@ extension JobStep {
         }
     }
 
-    /// Decides the writes at the keys up to `last`; that takes one page of a list, or more if clients have added keys
-    /// to the range.
+    /// Makes sure that no write of an interrupted step can still take effect later at the job's keys up to `last`.
+    ///
+    /// The keys are listed from the job's stored position, and their current records are committed again. One page of
+    /// the list is enough unless clients have added keys to the range.
     private func decideKeys(of job: JobRecord, through last: ObjectKey) async throws(ClusterError) {
         var position = job.position
         repeat {
@@ -55,10 +64,12 @@ extension JobStep {
         } while position?.lexicographicallyPrecedes(last.bytes) == true
     }
 
-    /// Commits the current value of each register that the job writes for these keys again, which decides any write in
-    /// doubt.
+    /// Commits the current record of each key again on a quorum, in the source and target buckets to which the job
+    /// writes.
     ///
-    /// - Returns: whether all those registers are decided.
+    /// An earlier write whose outcome is unknown then either has taken effect or never will.
+    ///
+    /// - Returns: whether this has succeeded for all those records.
     private func recommit(_ keys: [ObjectKey], of job: JobRecord) async throws(ClusterError) -> Bool {
         var errors: [ClusterError] = []
         if job.definition.operation != .copy, job.definition.operation != .fork {

@@ -6,12 +6,15 @@ import StoreModel
 
 /// One step of a job between two checkpoints: it either counts the keys of several pages, or processes one page.
 struct JobStep: Sendable {
-    /// The number of pages whose keys one step counts.
+    /// The most pages of a listing that one step reads while the job is counting its keys, before it processes them.
     private static let countedPages = 10
-    /// The size at which a page ends if its content may have to be transferred (1 GiB), so that the job's progress is
-    /// stored often.
+    /// The limit on the total size of the objects in one page (1 GiB), for a job that sets a storage class.
+    ///
+    /// Such a job may have to transfer content, which is slow. Smaller pages make it store its progress more often.
     private static let movedBytesPerPage: UInt64 = 1 << 30
-    /// The settings of the target that are read only once for each page; the page starts over if one of them changes.
+    /// The settings of the target bucket that a job reads only once for each page of keys.
+    ///
+    /// If one of them changes while a page is being processed, the page is abandoned and processed again.
     private static let documentsOfPage: [BucketDocument.Kind] = [.encryption, .ownershipControls, .publicAccessBlock]
 
     let type: any JobKind.Type
@@ -125,9 +128,10 @@ struct JobStep: Sendable {
         }
     }
 
-    /// Processes the next page.
+    /// Processes the job's next page of keys, and updates the progress and the position in `job`.
     ///
-    /// - Returns: false if the page was abandoned.
+    /// - Returns: false if this node has given up the page without a result, for example because the job's record is no
+    ///   longer this node's to update.
     private func process(
         _ job: inout JobRecord,
         as kind: any JobKind,
@@ -197,8 +201,9 @@ struct JobStep: Sendable {
                 case .failure(let problem): control.stop(.failed(problem))
                 }
             } catch {
-                // Without a quorum the page is given up: another node may have taken the job over, or the sender may
-                // have lost its permissions.
+                // The heartbeat has failed, for example for lack of a quorum, so this node stops working on the current
+                // page of keys. It can no longer tell whether another node has taken the job over, or whether the user
+                // who started the job has lost its permissions.
                 if !Task.isCancelled { control.stop(.abandoned) }
                 return
             }

@@ -69,7 +69,8 @@ struct JobWorker: Worker {
     private mutating func startSteps() async throws(ClusterError) {
         let active = try await self.registry.jobs().filter(\.state.isActive)
         var own = active.filter { $0.runner == self.metadata.caller.own }
-        // A job is not taken over while this node still runs an old step of it, whose page may be long out of date.
+        // Leave out of a takeover the jobs for which this node is still running a step. Such a step may date from
+        // before another node took the job over, and would go on with a list of keys that is long out of date.
         let foreign = active.filter { job in !self.running.contains { $0.job == job.id } }
         if let stalled = self.stalled(among: foreign),
             let job = try await self.registry.change(

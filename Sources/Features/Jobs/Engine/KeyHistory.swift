@@ -16,7 +16,11 @@ struct KeyHistory: Sendable {
 
     /// The most versions of one key that a job works on; their entries take 4 MB.
     static let versionsMax = 100_000
-    /// A key with at most this many versions needs none of the ``JobControl/historySlots``; its entries take 40 KB.
+    /// The most versions that a key may have to be processed without waiting for one of the
+    /// ``JobControl/historySlots``.
+    ///
+    /// Those slots limit how many keys with more versions are held in memory at once. The entries for this many
+    /// versions take only 40 KB.
     static let shortVersionsMax = 1_000
 
     /// One entry for each version, oldest first; the list is never empty.
@@ -47,10 +51,10 @@ struct KeyHistory: Sendable {
 }
 
 extension JobRecord {
-    /// The last 64 bits of the version id that this job's copy of a version gets.
+    /// Returns the last 64 bits of the version id that this job gives to its copy of `version`.
     ///
-    /// They depend on every field of the version, so any node that continues the job can tell from the target whether
-    /// the current source is already copied.
+    /// The bits are a hash of the job's id and the version's fields. So any node that continues the job can tell from
+    /// the version id at the target key whether exactly this source version has already been copied.
     func mark(of version: Version) -> UInt64 {
         Idempotency.hash { writer in
             writer.write(self.id.value)
@@ -63,8 +67,11 @@ extension VersionArchive {
     /// The number of versions that are read from a key's archive at a time.
     private static let versionsPerRead = 250
 
-    /// Reads about `limit` versions of a key, newest first, and transforms each; a nil `after` begins at the newest
-    /// version.
+    /// Reads versions of a key, newest first, and returns the result of `transform` for each.
+    ///
+    /// Reading begins after the version `after`, or at the newest version if that is nil. It stops once at least
+    /// `limit` versions are read or none remain. Versions are read in batches, so the result can exceed `limit` by less
+    /// than `versionsPerRead`.
     package func versions<Value>(
         of location: ObjectLocation,
         after: Version?,

@@ -140,8 +140,9 @@ package final class PrefixJob: JobKind {
             guard !isStored || self.definition.includesVersions else { return }
             previous = try await self.metadata.record(target).newest
             guard previous?.id.low == entry.mark else {
-                // If a second runner of this job has already copied later versions, the key is read again and starts
-                // over.
+                // The newest version at the target is not the copy that was just made. If it is this job's copy of a
+                // later version, another node that runs the same job is ahead; `preconditionFailed` then makes this
+                // node read the key again and start it over. Otherwise someone else has changed the target key.
                 let isAhead = history.entries[index...].contains { $0.mark == previous?.id.low }
                 if isAhead { throw ClusterError(.preconditionFailed) }
                 throw JobProblem.targetChanged
@@ -207,7 +208,10 @@ package final class PrefixJob: JobKind {
         return try await self.operations.copier.copy(copy, under: self.control)
     }
 
-    /// The idempotency key under which the target's record remembers this copy (rule JOB-3).
+    /// Returns the idempotency key for copying one version, made of the job's id and the version's `mark` (rule JOB-3).
+    ///
+    /// The record of the target key remembers it, so a repeated copy of that version is recognized and not applied
+    /// twice.
     private func attempt(ofCopy mark: UInt64) -> RequestTry? {
         #if INJECTED_BUGS
         // The injected bug also omits the idempotency key (rule JOB-3). Otherwise the target would recognize a repeated
@@ -296,8 +300,9 @@ package final class PrefixJob: JobKind {
             _ = try await self.operations.deleter.delete(request, at: source, promised: nil)
         } catch {
             guard error.code == .preconditionFailed else { throw error }
-            // The condition also fails if another runner of this job, or a client, has already deleted the version,
-            // which is no failure.
+            // The conditional delete has failed, either because the source version has changed or because it is already
+            // gone. Read it again to find out. If another node running this job, or a client, has already deleted it,
+            // the key counts as done.
             let left = try await self.manifests.archive.read(source) { [name = request.version] record, pages in
                 if let name { pages.version(name, of: record) } else { record.current }
             }

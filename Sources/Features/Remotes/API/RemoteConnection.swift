@@ -18,7 +18,8 @@ package struct RemoteConnection: RemoteTransport {
     /// rate.
     private static let bytesPerSecondMin: UInt64 = 4 << 10
 
-    // The class is unchecked because `RemoteResponse.next` has one caller at a time.
+    // The class is `@unchecked Sendable`: `parts` needs no lock, because only one task at a time reads the response
+    // body through `RemoteResponse.next`.
     private final class Body: @unchecked Sendable {
         var parts: HTTPResponseBody
 

@@ -116,10 +116,10 @@ extension RemoteDocument {
 }
 
 extension RemoteRecord {
-    /// Refuses to change the URL of a remote.
+    /// Throws if `new`, the record that is to replace this remote's record, has a different URL.
     ///
-    /// An open import would replace its objects by those of the new store, and a replication would send all objects
-    /// there.
+    /// If the URL could change, an unfinished import from this remote would replace the imported objects by those of
+    /// the store at the new URL, and a replication would send all objects to that store.
     package func checkAddress(of new: RemoteRecord, named name: String) throws(AdminError) {
         guard new.url != self.url else { return }
         throw AdminError(.conflict, "\(name) is \(self.url): delete it first if that store has a new address")

@@ -32,7 +32,10 @@ package struct PointTargetReport: Hashable, Sendable, Codable {
         case following
         /// The replication has ended, and the bucket refuses clients until it is rolled back to the recovery point.
         case promoting
-        /// The bucket accepts clients, and keeps the recovery point until all nodes have been up at once.
+        /// The bucket has been promoted and accepts client requests, but still keeps the recovery point to which it was
+        /// rolled back.
+        ///
+        /// The state becomes `promoted` once all nodes have been up at the same time.
         case settling
         case promoted
     }

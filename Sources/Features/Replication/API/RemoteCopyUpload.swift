@@ -64,8 +64,9 @@ final class RemoteCopyUpload: Sendable {
                 + ["x-amz-metadata-directive", "x-amz-tagging-directive"].map {
                     HeaderField($0, "REPLACE")
                 }
-            // The copy requests the version's checksum algorithm, because the twin may have a checksum of another
-            // algorithm.
+            // The target copies the content from `twin`, an object with the same content that it already has. If that
+            // object lacks this version's checksum, the request names the version's checksum algorithm, so that the
+            // target computes that checksum for the copy.
             if let shown = self.wholeChecksum, shown != twin.object?.checksum {
                 headers.append(Self.header(requesting: shown.algorithm))
             }
@@ -124,8 +125,10 @@ final class RemoteCopyUpload: Sendable {
         return headers
     }
 
-    /// The user metadata that marks the object as a remote copy with this ETag; a Triolet needs none, because it stores
-    /// the mark itself.
+    /// Returns the user metadata header that marks the uploaded object as a remote copy with this ETag.
+    ///
+    /// The result is empty if the target is a Triolet cluster, which receives the mark in a separate header and stores
+    /// it outside the user metadata.
     private func mark(etag: String) -> [HeaderField] {
         self.isTriolet ? [] : [MetadataMark(of: self.version, at: self.name, etag: etag).field]
     }
@@ -194,8 +197,9 @@ final class RemoteCopyUpload: Sendable {
             let shown = self.version.checksums.first
             for part in (0..<list.count).map({ list[$0] }) {
                 let start = parts.last?.range.upperBound ?? 0
-                // A part's checksum is sent only to a Triolet, since other stores know few algorithms; a CRC64NVME is
-                // computed there anyway.
+                // Send a part's checksum only if the target is a Triolet cluster, since other stores know few
+                // algorithms, and only if it has the algorithm of the object's checksum. A CRC64NVME is never sent,
+                // because a Triolet target always computes that itself.
                 let isSent =
                     self.isTriolet && part.checksum?.algorithm == shown?.algorithm && shown?.algorithm != .crc64nvme
                 parts.append(
@@ -306,7 +310,9 @@ final class RemoteCopyUpload: Sendable {
         } catch is S3Failure { throw RemoteError(.sourceInvalid, "its answer has no UploadId") }
     }
 
-    /// Sends a request of an upload; `body` takes the place of the request's own body.
+    /// Sends one request of a multipart upload to the target, with `headers` added to the request's own.
+    ///
+    /// If `body` is not nil, it is sent instead of `request.body`.
     @discardableResult
     private func write(_ request: S3Request, headers: [HeaderField] = [], body: RemoteRequest.Body? = nil) async throws
         -> (headers: [HeaderField], document: XMLNode?)
@@ -351,10 +357,15 @@ struct MetadataMark: BinaryRecord {
 
     var field: HeaderField { HeaderField(Self.header, Base64.text(self.encoded)) }
 
-    /// Returns the mark if the object still has the content of the remote copy; nil otherwise.
+    /// Returns the mark, which identifies the replicated source version, if the target's `object` still has the size
+    /// and ETag that were recorded with the mark.
+    ///
+    /// The result is nil if they differ, which means that the object no longer has the replicated content.
     func mark(confirmedBy object: RemoteObject) -> RemoteCopyMark? {
         guard object.size == self.size else { return nil }
-        // Only the size is compared for most encrypted objects, because their ETags do not follow from their content.
+        // Skip the comparison of the ETag if the object has none, or if it is encrypted, because the ETag then does not
+        // follow from the content. The exception is a single-part object with encryption that the store manages
+        // (SSE-S3), whose ETag is still compared.
         guard let etag = object.etag,
             object.encryption == nil || object.encryption == .managed && object.partCount == nil
         else { return self.mark }

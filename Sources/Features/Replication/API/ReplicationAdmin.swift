@@ -97,7 +97,7 @@ final class ReplicationAdmin {
     ///
     /// For a bucket with recovery points, the first call checks the target, requests a new point, and returns the
     /// request's number in `points.request`. The caller polls with that number as `request`; `verified` is set once the
-    /// point exists and the target is not in doubt.
+    /// point exists, unless the target is suspected of having lost objects.
     func verify(request: UInt64? = nil) async throws -> ReplicationReport {
         let (bucket, rules) = try await self.read()
         var report = try await self.report(on: bucket, by: rules)
@@ -131,7 +131,8 @@ final class ReplicationAdmin {
             report.error = "\(error)"
             report.markIfPromoted()
         } catch let error as ClusterError where error.code == .cancelled {
-            // The rules have just changed, so this report is not verified, and the caller asks again.
+            // The check was cancelled because the replication rules have just changed. The error is ignored and the
+            // report is returned unverified, so the caller asks again.
         }
         return report
     }
@@ -222,9 +223,11 @@ final class ReplicationAdmin {
         return StartedReplication(replication: report, warnings: warnings)
     }
 
-    /// Why the target cannot get recovery points; nil if it gets them.
+    /// Returns the reason why the requested replication will run without recovery points (consistent snapshots at the
+    /// target), or nil if it will create them.
     ///
-    /// - Throws: if the request demands points that are impossible, or declines points that the target needs.
+    /// - Throws: a conflict if the request explicitly asks for recovery points that are impossible, if the target
+    ///   already has recovery points but would get no more, or if its points belong to another source bucket.
     private func lackOfPoints(
         for request: ReplicationRequest,
         from bucket: BucketSummary,
@@ -271,7 +274,10 @@ final class ReplicationAdmin {
         return ReplicationTarget(remote: parts[0], bucket: parts[1], prefix: prefix)
     }
 
-    /// Warnings about the losses against which this target does not protect; `lack` says why it has no recovery points.
+    /// Returns a warning for each kind of data loss against which the replication's target does not protect.
+    ///
+    /// `lack` is the reason why the replication cannot have recovery points, worded to follow "since"; if it is nil,
+    /// there is no warning about recovery points.
     private func warnings(
         of request: ReplicationRequest,
         from settings: BucketSettings,
@@ -402,7 +408,10 @@ final class ReplicationAdmin {
         return (bucket, rules)
     }
 
-    /// Repeats a compare-and-swap until `edit` leaves the stored settings as they are.
+    /// Applies `edit` to the bucket's replication settings, and stores the result with a compare-and-swap.
+    ///
+    /// The settings are then read and edited again, until `edit` changes nothing, which shows that the change has been
+    /// stored. So `edit` must be idempotent.
     private func change(_ edit: (ReplicationSettings?) throws -> ReplicationSettings) async throws {
         for attempt in 1...Self.attemptsMax {
             let old = try await self.store.bucket(self.name).settings.replication

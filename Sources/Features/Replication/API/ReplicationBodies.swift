@@ -18,9 +18,10 @@ package struct ReplicationRequest: Codable, Sendable {
     package var bytesPerSecond: UInt64?
     /// Whether the target gets recovery points; by default it gets them if that is possible.
     package var points: Bool?
-    /// The time between two recovery points, in seconds; setting it demands points.
+    /// The time between two recovery points, in seconds.
     ///
-    /// If the field is absent the time is unchanged, and at first 60.
+    /// If the field is set, the request fails unless the target can get recovery points. If it is absent, the current
+    /// value is kept; a new replication starts with 60.
     package var pointSeconds: Int?
 
     package init(target: String, deletions: Bool) {
@@ -38,9 +39,12 @@ package struct SkipRequest: Codable, Sendable {
 
 /// The body of `PUT /v1/replication/{bucket}/source`.
 package struct AcceptRequest: Codable, Sendable {
-    /// The user that writes the remote copies; by default the bucket's current such user, or else a new user.
+    /// The user as which the source cluster writes its replicated objects into this bucket.
+    ///
+    /// If the field is absent, the bucket keeps the user that it already has for this purpose; if it has none, a new
+    /// user is created.
     package var user: String?
-    /// Whether versioning is turned on in the target bucket.
+    /// Set to true to turn on versioning in the target bucket.
     package var versions: Bool?
     /// Whether object lock, and with it versioning, is turned on in the target bucket.
     package var objectLock: Bool?
@@ -48,11 +52,13 @@ package struct AcceptRequest: Codable, Sendable {
     package var again: Bool?
     /// How many of the newest recovery points are kept.
     ///
-    /// If the field is absent the number is unchanged, and at first 10.
+    /// If the field is absent the number is unchanged, and initially 10.
     package var keepLast: Int?
-    /// For how many hours the first recovery point of the hour is kept; at first 24.
+    /// For how many hours the first recovery point of the hour is kept; initially 24.
     package var keepHourly: Int?
-    /// For how many days the first recovery point of the day is kept; at first 30.
+    /// For how many days the first recovery point of each day is kept.
+    ///
+    /// If the field is absent, the setting is unchanged; its initial value is 30.
     package var keepDaily: Int?
 
     package init() {}
@@ -74,15 +80,21 @@ package struct AcceptedTarget: Codable, Sendable {
     package let target: TargetReport
     /// The new access key for the source; null if the user already had a key.
     package let key: NewKey?
-    /// If the request had `again`: the name of the snapshot that keeps the bucket's current state.
+    /// The name of the snapshot that preserves the target bucket's current state before a restored source may overwrite
+    /// it.
+    ///
+    /// Such a snapshot is taken only if the request has set ``AcceptRequest/again``.
     package let kept: String?
-    /// Warnings about the losses against which this target bucket does not protect.
+    /// Warnings about ways in which the target bucket could lose data, for example through replicated overwrites and
+    /// deletions if it has no versioning.
     package let warnings: [String]
 }
 
 package struct StartedReplication: Codable, Sendable {
     package let replication: ReplicationReport
-    /// Warnings about the losses against which the target does not protect.
+    /// Warnings for the operator about the ways in which data can be lost despite this replication.
+    ///
+    /// For example, a target with neither versioning nor snapshots keeps no earlier copy of an overwritten object.
     package let warnings: [String]
 }
 

@@ -89,8 +89,9 @@ extension ReplicationFeature {
                     + "(end that with: triolet replication revoke \(bucket))"
             )
         }
-        // An existing user has to be named explicitly: its keys may belong to a site that was shut out, or to a deleted
-        // bucket.
+        // If the request names no user, the bucket accepts no source yet, and a user with the default name already
+        // exists, refuse to reuse that user. Its access keys may belong to a site whose access was revoked, or may be
+        // left over from a deleted bucket, and would get write access to this bucket.
         guard requested != nil || present != nil || !roster.hasUser(named: name) else {
             throw AdminError(
                 .conflict,

@@ -1,7 +1,8 @@
 /// The replication of one bucket, and what its target lacks.
 package struct ReplicationReport: Hashable, Sendable, Codable {
     package enum State: String, Hashable, Sendable, Codable, CaseIterable {
-        /// The administrator has left the rules to the bucket's owner, who has not set any.
+        /// Nothing is replicated yet: the administrator lets the bucket's owner set the replication rules, and the
+        /// owner has not set any.
         case unused
         case paused
         /// The target has been promoted, and accepts no more remote copies.
@@ -33,8 +34,11 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     /// The number of waiting keys whose deletion is held back until a copy of the object in another bucket has been
     /// sent.
     package var awaitingCopies = 0
-    /// The number of waiting keys whose deletion has been held back for long, because objects keep changing before they
-    /// are sent.
+    /// The number of waiting keys whose deletion is held back although writes made more than a minute after it have
+    /// reached the target.
+    ///
+    /// A deletion is sent only after all earlier writes. If one of those was overwritten before it was sent, the
+    /// deletion waits for the newer write instead, which can repeat while objects keep changing.
     package var awaitingGaps = 0
     /// The bytes of the versions that wait or were refused; server-side copies count in full, although they may need no
     /// transfer.
@@ -53,9 +57,11 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     package var doubted: UInt64?
     /// When an operator has last released the held deletions, in seconds since 1970.
     package var released: UInt64?
-    /// Whether no key waits, and the target has just shown that it is still the store that has received the objects.
+    /// Whether a check has just confirmed that the target is up to date.
     ///
-    /// With recovery points it says whether a point has every write from before ``PointReport/request``.
+    /// Without recovery points this means that no key waits to be sent, and that the target is still the store that
+    /// received the earlier objects. With recovery points it means that the target has a point with every write made
+    /// before the request numbered ``PointReport/request``, and is not suspected of having lost objects.
     package var verified = false
     /// The name of the node that sends this bucket.
     package var sender: String?

@@ -8,7 +8,10 @@ import Runtime
 import StoreModel
 
 extension PointReport {
-    /// Builds the report at the source; `rounds` is nil if the state of the rounds has not been read yet.
+    /// Builds the report on recovery points for the bucket that sends them.
+    ///
+    /// `rounds` is the stored progress of creating points, which includes the time of the newest point; it is nil if it
+    /// has not been read yet.
     init(of rules: ReplicationSettings, rounds: RoundState?, at now: HybridTime) {
         self.init(
             everySeconds: rules.pointSeconds,
@@ -66,9 +69,11 @@ extension ReplicationFeature {
 }
 
 extension ClusterReplication {
-    /// The buckets that receive recovery points, in order, each as the node with the newest state reports it.
+    /// The buckets of this cluster that receive recovery points, sorted by name, each with the report of the node that
+    /// knows the newest point.
     ///
-    /// A single node may still have an old row of a bucket that has been promoted.
+    /// If several nodes have answered, a bucket that only one of them reports is omitted: that node may have an
+    /// outdated record of a bucket that has since been promoted, and so is no longer a replication target.
     package var pointTargets: [PointTargetReport] {
         let statuses = self.statuses
         return Dictionary(grouping: statuses.flatMap { $0.pointTargets ?? [] }, by: \.bucket).values.filter {

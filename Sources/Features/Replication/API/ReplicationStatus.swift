@@ -33,7 +33,8 @@ extension ReplicationReport {
         self.compared = resync?.finished?.seconds
         self.doubted = resync?.doubted?.seconds
         let released = rules.released.microseconds == 0 ? nil : rules.released.seconds
-        // The sender's count of held deletions is out of date if an operator has released deletions since.
+        // Reset the number of held-back deletions if an operator has released deletions since the sending node made
+        // this report, because that node has counted them before the release.
         if self.released != released { self.held = 0 }
         self.released = released
     }
@@ -44,17 +45,19 @@ extension ReplicationReport {
         if self.error?.contains(PointTarget.promotedMessage) == true { self.state = .promoted }
     }
 
-    /// Sets the counts and the lag.
+    /// Fills in this report's numbers of pending keys, and the replication lag, from `count`.
     ///
-    /// If the target may have lost objects, the lag counts from the time of that doubt.
+    /// The lag in seconds is the age of the oldest unsent change. If the target is suspected of having lost objects
+    /// since an earlier time (`doubted`), the lag counts from that time instead.
     mutating func set(_ count: ReplicationBacklog.Count, in store: Coordinator) {
         let now = store.metadata.environment.time.wallMicroseconds
         let times = [count.oldest?.microseconds, self.doubted.map { $0 * 1_000_000 }]
         self.counted = true
         self.waiting = count.waiting
-        // Only the sending node counts the deletions that wait for copies in other buckets, or for keys that keep
-        // changing. So its numbers, which are already in this report, are kept. They may be older than `count`, and are
-        // therefore capped at the current number of waiting keys.
+        // Only the node that sends the bucket counts the deletions that are held back until copies in other buckets, or
+        // keys that keep changing, have been replicated. This report already has that node's numbers, so they are kept
+        // unless `count` has higher ones. They may be older than `count`, and are therefore capped at the current
+        // number of waiting keys.
         self.held = max(count.held, min(self.held, self.awaitingCopies, count.waiting))
         self.awaitingCopies = max(count.awaitingCopies, min(self.awaitingCopies, count.waiting))
         self.awaitingGaps = max(count.awaitingGaps, min(self.awaitingGaps, count.waiting))
@@ -156,7 +159,8 @@ extension ReplicationFeature {
         return all.isEmpty ? nil : Array(sorted.prefix(ReplicationStatus.replicationsMax))
     }
 
-    /// The names of the buckets that some node should be sending by now.
+    /// The names of the buckets that have had replication rules for so long that some node should have begun to
+    /// replicate them; nil if there are none.
     var bucketsNeedingSender: [String]? {
         let names = self.replicator.bucketsNeedingSender.prefix(ReplicationStatus.replicationsMax)
         return names.isEmpty ? nil : names.map(\.text)

@@ -74,8 +74,9 @@ final class S3Target: TargetStore {
         guard let object = try? RemoteObject(headers.filter { !$0.name.hasPrefix(MetadataHeaders.prefix) }),
             let mark = self.profile.isTriolet
                 ? RemoteCopyHeader.mark(in: headers) : MetadataMark(in: headers)?.mark(confirmedBy: object),
-            // Only the source writes to a target with recovery points, so an object with another source's mark is a
-            // stale remote copy there.
+            // Normally an object counts as a remote copy only if its mark names this source bucket and key. A nonzero
+            // ticket means that the target keeps recovery points and accepts writes only from its source. There, an
+            // object whose mark names another source also counts as a remote copy, an outdated one.
             mark.source == name.source || name.ticket != 0
         else { return TargetObject(name, state: .unmarked) }
         var found = TargetObject(name, state: .replica(mark), object: object)

@@ -11,7 +11,12 @@ import StoreModel
 extension TargetProfile {
     private static let root = "ReplicaTarget"
 
-    /// Builds a Triolet's answer to the probe; only a sender that may write remote copies gets the description.
+    /// Builds the XML response with which this cluster describes a bucket to another cluster that wants to replicate
+    /// into it.
+    ///
+    /// The response contains the bucket's identity and features, such as versioning, only if the caller may write
+    /// replicated objects (`isAllowed`) and the bucket accepts them. Otherwise it says only that replication is not
+    /// allowed.
     static func document(of bucket: BucketSummary, isAllowed: Bool) -> [UInt8] {
         let settings = bucket.settings
         let source = isAllowed ? settings.acceptedSource : nil

@@ -25,9 +25,11 @@ final class BucketReplicator: Sendable {
         }
     }
 
-    /// The queues of a sender.
+    /// The separate queues in which a bucket's keys wait to be replicated.
     ///
-    /// The lane `changed` has the keys that have failed before, and have changed since.
+    /// Keys that have not failed are in `large` if they have more than one chunk's worth of bytes to send, and
+    /// otherwise in `small`. Keys whose replication has failed are in `failed`, or in `changed` if they have changed
+    /// since the failure.
     fileprivate enum Lane { case small, large, failed, changed }
 
     /// What the sender has learned from listing the pending replications that have never failed.
@@ -51,8 +53,8 @@ final class BucketReplicator: Sendable {
 
         var name: String { self.loop.rawValue }
         var retryPauseMax: Duration { self.sender.link.interval * 4 }
-        /// These workers cause no warning of their own, because the report of the replication already warns of their
-        /// errors.
+        /// A failing background loop of a bucket's sender raises no worker warning, because the bucket's replication
+        /// report already warns of the same error.
         var warnsOfFailures: Bool { false }
 
         func step() async throws -> NextStep { try await self.sender.step(of: self.loop) }
@@ -67,8 +69,11 @@ final class BucketReplicator: Sendable {
         var workers: Task<Void, Never>?
         var gate: DeletionGate
         var waiting: WaitingList?
-        /// The count from the last list of the pending replications that have failed before, and when that list has
-        /// ended.
+        /// The result of the last listing of the pending replications that have failed before; nil until the first such
+        /// listing.
+        ///
+        /// `count` has the totals, `at` is when the listing ended, and `entries` is the number of pending replications
+        /// that it returned.
         var failed: (count: ReplicationBacklog.Count, at: MonotonicInstant, entries: Int)?
         /// The time, in microseconds, from which deletions must wait because an earlier write has failed to replicate.
         ///
@@ -145,9 +150,11 @@ final class BucketReplicator: Sendable {
         for task in tasks { task?.cancel() }
     }
 
-    /// Runs one step of a worker.
+    /// Runs one step of one of this sender's background loops, records its error, and returns when that loop should run
+    /// again.
     ///
-    /// The first step that finds other rules in the bucket stops the whole sender.
+    /// If the step finds that the bucket's replication rules have changed since this sender started, all loops of the
+    /// sender are stopped.
     private func step(of loop: Loop) async throws -> NextStep {
         let result: Result<Duration, any Error>
         do { result = .success(try await self.work(of: loop)) } catch { result = .failure(error) }
@@ -161,7 +168,10 @@ final class BucketReplicator: Sendable {
         return .after(try result.get())
     }
 
-    /// Runs one step of the given worker: a count of waiting or failed keys, a step of a round, or a page of a resync.
+    /// Runs one step of one of the sender's background loops.
+    ///
+    /// Depending on `loop`, it counts the waiting keys, counts the failed keys, advances the work on the next recovery
+    /// point, or compares one page of keys with the target (a resync).
     ///
     /// - Returns: the pause before the next step.
     private func work(of loop: Loop) async throws -> Duration {
@@ -190,8 +200,9 @@ final class BucketReplicator: Sendable {
             count: self.backlog.count,
             isIdle: self.state.withLock { $0.active.isEmpty }
         )
-        // The keys that the round has held back are sent at once, because the next count of a long backlog may be far
-        // off.
+        // While a recovery point is being created, newer changes are not sent. That has just ended, so sending resumes
+        // at once for small and large objects. Otherwise it would wait for the next count of the pending keys, which
+        // may be far off if there are many.
         if !wasFlowing, rounds.phase == .flowing {
             self.open(.small)
             self.open(.large)
@@ -232,7 +243,10 @@ final class BucketReplicator: Sendable {
         return try await self.resync.advance(progress, of: bucket)
     }
 
-    /// Counts the pending replications that have never failed, and starts the lanes that have work.
+    /// Counts the pending replications that have never failed, and starts sending those that are due.
+    ///
+    /// Each pending replication belongs to a lane, which is a queue such as that for small or for large objects. A
+    /// background pass is started for each lane that has a due key.
     private func countWaiting() async throws -> Int {
         let began = self.link.time.now
         let progress = try await self.link.bucket().settings.resync(of: self.link.rules)
@@ -249,9 +263,10 @@ final class BucketReplicator: Sendable {
         return entries
     }
 
-    /// Whether the failed keys should be counted again.
+    /// Whether it is time to count the keys whose replication has failed again.
     ///
-    /// A long list is counted less often, unless deletions wait for the result.
+    /// The more entries the last count has read, the longer the pause. The pause is much shorter while deletions are
+    /// waiting, because the count also decides which deletions may be sent.
     private var isFailedCountDue: Bool {
         self.state.withLock { state in
             guard let waiting = state.waiting else { return false }
@@ -262,8 +277,11 @@ final class BucketReplicator: Sendable {
         }
     }
 
-    /// Counts the pending replications that have failed before, and decides from both lists which deletions may be sent
-    /// (rule REPL-7).
+    /// Counts the pending replications that have failed before, and updates which deletions are held back (rule
+    /// REPL-7).
+    ///
+    /// A deletion must wait for the bucket's earlier writes, so the decision uses both these failed entries and the
+    /// last listing of the entries that have not failed (`state.waiting`).
     private func countFailed() async throws {
         guard let waiting = self.state.withLock({ $0.waiting }) else { return }
         var order = waiting.order
@@ -328,13 +346,17 @@ final class BucketReplicator: Sendable {
         return self.link.admits(pending, in: rounds.phase) && self.state.withLock { $0.gate.isDue(pending, of: key) }
     }
 
-    /// Starts a pass that sends the keys of a lane, unless such a pass is running.
+    /// Starts a background task that goes once through the pending replications, and sends the keys in one lane
+    /// (queue).
+    ///
+    /// It does nothing if the replication is paused, or if such a task is already running for this lane.
     private func open(_ lane: Lane) {
         guard !self.link.rules.isPaused, self.state.withLock({ $0.lanes.insert(lane).inserted }) else { return }
         self.background.runLong {
             do { try await self.pass(lane) } catch {
-                // The error is dropped here: the link reports a target that is down, and the next count reports a list
-                // that fails.
+                // Ignore the error, and pause before this lane can start another pass. The error is reported elsewhere:
+                // `TargetLink` reports a target that is down, and if listing the pending replications has failed, the
+                // next count of them reports that.
                 await self.link.time.sleep(for: self.link.interval)
             }
             let closed = self.state.withLock { $0.lanes.remove(lane) }

@@ -13,7 +13,10 @@ import Synchronization
 /// keys, and delete extra keys there. Each page may be repeated, and may run on two nodes at once.
 final class BucketResync: Sendable {
     private static let parallelKeys = 16
-    /// A sample consists of the oldest few objects (`read`) among the first keys of the bucket (`listed`).
+    /// The size of the spot check that tests whether the target has lost objects.
+    ///
+    /// Up to `listed` of the bucket's first keys are listed in this cluster, and about `read` of the oldest objects
+    /// among them are looked up at the target.
     private static let sample = (listed: 100, read: 3)
     /// After an outage of this many sender intervals the target may have been rebuilt, so a resync starts; after a
     /// shorter outage a sample is checked.
@@ -32,21 +35,29 @@ final class BucketResync: Sendable {
     private var metadata: MetadataClient { self.link.metadata }
     private var operations: ClientOperations { self.link.replicator.operations }
 
-    /// Whether the initial sync has marked all keys as pending, although it cannot end because a node is down.
+    /// Whether the initial sync has already marked all existing keys for replication, but cannot finish yet.
+    ///
+    /// To finish, it must rule out late writes from before the replication began, which needs all nodes to be up.
     private var hasWalked: Bool { self.hasWalkedUnsealed.load(ordering: .relaxed) }
 
-    /// The key whose unreadable record stops the resync at this progress; nil unless all other keys have been compared.
+    /// Returns the key whose unreadable record keeps the resync from advancing beyond `progress`.
+    ///
+    /// The result is nil if the resync is not stuck there, or has not yet compared all other keys with the target.
     func unreadableKey(holding progress: ResyncProgress) -> ObjectKey? {
         self.stalled.withLock { $0?.position == progress.position && $0?.doubts == progress.doubts ? $0?.key : nil }
     }
 
-    /// The initial `DeletionOrder` for the resync's progress, to which the sender then adds each pending replication.
+    /// Creates the `DeletionOrder`, which decides which deletions may be sent to the target, from how far the resync
+    /// has come.
+    ///
+    /// The result contains no pending replications yet; the caller adds each of them.
     func deletionOrder(at progress: ResyncProgress) -> DeletionOrder {
         guard self.unreadableKey(holding: progress) != nil else {
             return DeletionOrder(by: self.link.rules, hasWalked: self.hasWalked, progress: progress)
         }
-        // All other keys are already marked as pending, so an operator can release deletions although the resync never
-        // ends.
+        // The resync cannot end, because one key's record is unreadable. It has handled all other keys, however, so it
+        // is treated here as having visited the whole bucket. That lets an operator release the deletions that are
+        // being held back from the target.
         var order = DeletionOrder(by: self.link.rules, hasWalked: true, progress: progress, ignoresDoubt: true)
         order.addUnreadableKey()
         return order
@@ -64,8 +75,9 @@ final class BucketResync: Sendable {
         let witnesses = self.link.witnesses
         let identity: UInt64
         do { identity = try await self.link.store().profile.identity } catch let error as RemoteError {
-            // A store that no longer knows the bucket or the access key, or was down for long, may have been rebuilt
-            // without its objects.
+            // The probe of the target has failed. If the target no longer knows the bucket or the access key, or has
+            // been down for a long time after a finished sync, it may have been rebuilt without its objects. In that
+            // case restart the resync at the first key, so that all keys are compared with the target again.
             let isLong = self.link.outage >= self.link.interval * Self.outageIntervals
             if error.problem == .sourceDenied || isLong && old.finished != nil, old.doubted == nil || old.position != []
             {
@@ -172,9 +184,10 @@ final class BucketResync: Sendable {
         return true
     }
 
-    /// Compares all keys after a position, without storing any progress.
+    /// Runs the resync's comparison with the target for all keys after `start`, page by page, without storing how far
+    /// it has come.
     ///
-    /// - Returns: the first key whose record cannot be read.
+    /// - Returns: the first key whose record cannot be read; nil if all records were read.
     private func walk(after start: [UInt8]?, isFirst: Bool, isDoubted: Bool) async throws -> ObjectKey? {
         var position = start
         var unreadable: ObjectKey?
@@ -194,15 +207,16 @@ final class BucketResync: Sendable {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.initialSyncWithoutBarrier) { return }
         #endif
-        // A bucket that was created with its rules has never had a write without them, so it needs no barrier.
+        // If the replication rules were set when the bucket was created, no write can have begun before them, so there
+        // are no such writes to wait for.
         guard self.link.rules.generation > 1 else { return }
         do {
             try await SnapshotBarrier(of: bucket, name: self.link.name, registry: self.operations.buckets)
                 .sealEarlierGenerations()
         } catch {
-            // The barrier has failed, usually because a node is down. The keys are marked as pending anyway, so that
-            // they are sent now: a cluster that has lost a node needs its second site most. The initial sync visits all
-            // keys again once the barrier succeeds.
+            // The wait for writes that began before the rules were set has failed, usually because a node is down. Mark
+            // the existing keys as pending anyway, so that they are sent now: a cluster that has lost a node needs its
+            // second site most. The initial sync visits all keys again once that wait succeeds.
             if !self.hasWalked {
                 let key = try await self.walk(after: [], isFirst: true, isDoubted: false)
                 self.stalled.withLock { $0 = key.map { (progress.position, progress.doubts, $0) } }
@@ -212,10 +226,12 @@ final class BucketResync: Sendable {
         }
     }
 
-    /// Compares one page of keys.
+    /// Compares the next page of keys with the target, or marks them all for replication if this is the initial sync
+    /// (`isFirst`).
     ///
-    /// - Returns: the position of the next page, which is nil after the last page; whether a target with recovery
-    ///   points has differed; and a key that was skipped because its record cannot be read.
+    /// - Returns: `next`, the position of the next page, or nil after the last page; `differs`, whether a key was found
+    ///   to differ at a target that has recovery points; and `unreadable`, a key that was skipped because its record
+    ///   cannot be read.
     private func page(
         after position: [UInt8],
         isFirst: Bool,

@@ -2,11 +2,18 @@ import Content
 import Runtime
 import StoreModel
 
-/// Decides from a sender's lists of pending replications which deletions may be sent; pure.
+/// Decides which deletions of a bucket may be replicated now, so that no deletion reaches the target before the writes
+/// that preceded it.
+///
+/// It does no I/O: the bucket's sender passes it each new list of pending replications.
 ///
 /// Source: docs/protocol/replication.md, rule REPL-7.
 struct DeletionGate {
-    /// What a deletion waits for, apart from the earlier writes in its own bucket.
+    /// A reason why a deletion is not sent to the target although the earlier writes of its bucket have arrived there.
+    ///
+    /// With `copy`, a copy of the object in another bucket has not been replicated yet; with `failedCopy`, the
+    /// replication of that copy has failed. With `gaps`, objects keep being replaced or deleted before they are sent,
+    /// so the deletion has to wait for ever newer writes.
     enum Obstacle { case copy, failedCopy, gaps }
 
     /// The latest barrier that a list of pending replications has shown, and the time at which that list ended.
@@ -18,20 +25,23 @@ struct DeletionGate {
 
     /// The sender counts as keeping up while no write has waited this many microseconds for its transfer to begin.
     private static let idleMax: UInt64 = 10_000_000
-    /// Once the sender has kept up for this long, a deletion waits only for the writes made until then.
+    /// How long replication must keep up with new writes (see ``idleMax``) before the deletions seen earlier stop
+    /// waiting for further writes.
     ///
-    /// Without this limit, keys that are overwritten or deleted before they are sent could hold a deletion back for
-    /// ever.
+    /// From then on, those deletions wait only until the writes made so far have reached the target. Without this
+    /// limit, keys that keep being overwritten or deleted before they are sent could hold a deletion back for ever.
     private static let patience = Duration.seconds(15)
-    /// A deletion is reported as held back once writes that are this many microseconds newer have arrived at the
-    /// target.
+    /// How far replication may advance past a waiting deletion, in microseconds, before the deletion is reported as
+    /// held back.
+    ///
+    /// The distance is measured from the deletion's time to the time up to which all writes have arrived at the target.
     private static let lateMicroseconds: UInt64 = 60_000_000
 
-    /// The time up to which the lists are known to have shown all writes (`barrier`), and the candidate for its next
-    /// value (`next`).
+    /// The time up to which this sender has certainly seen all writes in its lists of pending replications (`barrier`),
+    /// and the candidate for the next such time (`next`).
     ///
-    /// A list may miss a write that was made just before a deletion which the list shows. So a deletion's time moves
-    /// from `next` to `barrier` only with a later list, which began at least the allowed clock skew after the deletion
+    /// A list may show a deletion but miss a write made just before it. So the deletion's time is first kept in `next`.
+    /// It moves to `barrier` only after another list, which began at least the allowed clock skew after the deletion
     /// was seen.
     private var known: (barrier: UInt64, next: Sighting?) = (0, nil)
     private var promptSince: Sighting?

@@ -16,7 +16,8 @@ import StoreModel
 final class KeyReplicator {
     /// After this many steps a key with many versions gives its slot to other keys.
     private static let stepsMax = 64
-    /// How often a failed request is tried if the target passes its probes.
+    /// The most attempts to send a key, including the first, while its requests fail although probes show that the
+    /// target is up.
     private static let attemptsMax = 4
     /// The most old versions at the target that are read in the search for one particular version.
     private static let candidatesMax = 100
@@ -41,9 +42,11 @@ final class KeyReplicator {
     private var metadata: MetadataClient { self.link.metadata }
     private var manifests: ManifestStore { self.link.replicator.operations.versions.manifests }
 
-    /// Sends the key's changes until nothing is pending, the key has a problem, or its next step has to wait.
+    /// Sends the key's changes to the target, one step at a time and for at most ``stepsMax`` steps.
     ///
-    /// `listed` is the pending replication as a list has shown it; its first step may be executed.
+    /// It stops earlier if nothing is pending, a failure is recorded for the key, or `isDue` says that the next step
+    /// has to wait. `listed` is the key's pending replication as the caller found it in a listing; the caller has
+    /// checked that its first step need not wait.
     func run(from listed: PendingReplication, while isDue: (PendingReplication) -> Bool) async throws {
         guard self.link.rules.rule(for: self.name.key) != nil else {
             try await self.change { .discard(through: $0.generation) }
@@ -72,11 +75,13 @@ final class KeyReplicator {
         }
     }
 
-    /// Makes the target's key equal to the key in the snapshot of a round (rule POINT-6).
+    /// Brings this key at the target to the state that it has in `snapshot`, the source's snapshot for the recovery
+    /// point that is being created (rule POINT-6).
     ///
-    /// `listed` is the pending replication as a list has shown it.
+    /// `listed` is the key's pending replication as the caller has found it when listing them; it may be outdated by
+    /// now.
     ///
-    /// - Throws: if the key cannot be sent, or if the round of this snapshot has ended.
+    /// - Throws: if the key cannot be sent, or if the round that creates this recovery point has ended.
     func confirm(_ snapshot: Snapshot, in epoch: Epoch, from listed: PendingReplication) async throws {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.roundIgnoresFailedKey), listed.problem != nil { return }
@@ -87,7 +92,8 @@ final class KeyReplicator {
         #endif
         assert(epoch.isOdd, "Keys are confirmed only in an epoch that has a goal.")
         self.epoch = epoch
-        // Each pass of the loop sends one of the versions from before the snapshot, or fails.
+        // Repeat until the key at the target equals the key in the snapshot. Each pass takes one step towards that
+        // state, such as sending a version from before the snapshot. Only failed passes count against `attemptsMax`.
         while self.failures < Self.attemptsMax {
             do {
                 if try await self.confirmationStep(toward: snapshot) { return }
@@ -104,9 +110,10 @@ final class KeyReplicator {
         }
     }
 
-    /// Executes one step towards the snapshot.
+    /// Executes one step of making the key at the target equal to the key in `snapshot`, the source's snapshot from
+    /// which a recovery point is being created.
     ///
-    /// - Returns: whether the target's key now equals the snapshot's.
+    /// - Returns: true if the key at the target now equals the key in the snapshot; false if another step is needed.
     private func confirmationStep(toward snapshot: Snapshot) async throws -> Bool {
         let store = try await self.link.store()
         let found = try await self.find(in: store)
@@ -136,9 +143,11 @@ final class KeyReplicator {
         return step.isConfirmed
     }
 
-    /// Marks the key as pending, so that its object is sent if the target lacks the object.
+    /// Marks the key as pending replication, so that it is compared with the target and its object is sent if the
+    /// target lacks it.
     ///
-    /// `stale` is a version whose remote copy may have got outdated tags or locks from this sender.
+    /// Pass a version as `stale` if this sender may have written outdated tags or locks to that version's copy at the
+    /// target, so that these are repaired too.
     @discardableResult
     func requestResync(repairing stale: Version? = nil) async throws -> PendingReplication? {
         let now = self.link.wallTime
@@ -177,9 +186,10 @@ final class KeyReplicator {
             let found = try await self.find(in: store)
             var probe = PendingReplication(created: .zero, generation: 0, at: self.link.rules.started)
             probe.compares = true
-            // Only a key without a pending replication is compared here. For a key that is already pending, `plan`
-            // returns nil, and the key is marked for a resync below: its pending work may be only a change of tags or
-            // locks, which would not send a missing object.
+            // Compare the key with the target by planning a step for `probe`, a made-up pending replication that is
+            // never stored. If the key already has a real pending replication, `plan` returns nil, and the key is
+            // marked for a resync below: its pending work may be only a change of tags or locks, which would not send a
+            // missing object.
             if let step = try await self.plan(for: found, in: store, pending: { $0.replication == nil ? probe : nil }) {
                 if case .update = step.action {
                     return try await self.execute(step, on: found, in: store)
@@ -193,10 +203,11 @@ final class KeyReplicator {
     }
 
     /// Whether the target lacks the key's object, or has an older one; nil if that cannot be judged, for example while
-    /// the key is pending.
+    /// the key has changes waiting to be sent.
     ///
-    /// At a target with recovery points any difference counts, also at a key without an object. With `judgesEdits` the
-    /// result is nil for an object with tags or a lock, because those are not read.
+    /// At a target with recovery points the result is also true if the target has a newer or foreign object, or has an
+    /// object where the source has none. With `judgesEdits` the result is nil for an object with tags or a lock,
+    /// because those are not read from the target.
     func isLost(judgesEdits: Bool = false) async throws -> Bool? {
         let isMirror = self.link.rules.hasPoints
         let before = try await self.metadata.record(try await self.location())
@@ -224,7 +235,10 @@ final class KeyReplicator {
         return after.replication == nil && isSame ? true : nil
     }
 
-    /// Skips what has failed at the key: the refused version, all waiting versions, an edit or a deletion.
+    /// Gives up the change whose replication has failed at this key, so that the key's later changes can be sent.
+    ///
+    /// If versions are waiting, only the oldest is skipped if the target has refused it; after any other problem all of
+    /// them are skipped. Otherwise a waiting edit of tags or a lock is skipped, or else the waiting deletion.
     ///
     /// - Returns: false, with nothing changed, if the key has no problem or has changed meanwhile.
     func skip() async throws -> Bool {
@@ -238,9 +252,12 @@ final class KeyReplicator {
         return try await self.acknowledge(step).old == step.pending
     }
 
-    /// Executes the next step of the key.
+    /// Compares the key with the target, sends the next change that the target lacks, and records that in the key's
+    /// local record.
     ///
-    /// - Returns: the key's pending replication after the step.
+    /// Nothing is sent if `isDue` returns false for the key's pending replication.
+    ///
+    /// - Returns: the replication work that remains for the key; nil if none remains, or if it may not be sent yet.
     private func step(if isDue: (PendingReplication) -> Bool) async throws -> PendingReplication? {
         self.attempt = nil
         if self.link.rules.hasPoints {
@@ -261,16 +278,20 @@ final class KeyReplicator {
         #endif
         if step.rest == step.pending { return step.pending }
         let (old, new) = try await self.acknowledge(step)
-        // Another sender has finished this key meanwhile, and this write may have overwritten that sender's newer one,
-        // so the key is compared again. With recovery points the next round does that.
+        // If the pending replication that this step began with is gone or has been replaced, another sender has
+        // finished the key meanwhile. Our write to the target may then have overwritten that sender's newer write, so
+        // the key is marked to be compared with the target again. With recovery points (`epoch` is set) this is left to
+        // the round that creates the next point.
         if step.action != nil, old?.created != step.pending.created, self.epoch == nil {
             return try await self.requestResync(repairing: step.written)
         }
         return new
     }
 
-    /// Whether the current round of recovery points lets the change be sent, judged by a bucket record that is at least
-    /// as new as the change.
+    /// Whether a pending change may be sent to the target now.
+    ///
+    /// Without recovery points it always may. With them, the bucket must still be in this replicator's epoch, and in a
+    /// phase that admits the change. The bucket's record is read again if the cached one is older than the change.
     private func isAdmitted(_ pending: PendingReplication) async throws -> Bool {
         guard let epoch = self.epoch else { return true }
         var bucket = try await self.link.bucket()
@@ -281,12 +302,18 @@ final class KeyReplicator {
             && self.link.admits(pending, in: bucket.phase(of: self.link.rules))
     }
 
-    /// Records the failure in the key's pending replication, unless another try is worthwhile.
+    /// Decides whether to try the key again after a failed request, and waits before it returns true.
     ///
-    /// - Throws: if the target is down; the key then waits like all others.
+    /// A temporary error is retried, up to ``attemptsMax`` attempts in all. Otherwise the failure is normally recorded
+    /// in the key's pending replication, and the result is false.
+    ///
+    /// - Throws: if a probe shows that the target is down; no failure is recorded then, and the key stays pending until
+    ///   the target is back.
     private func mayRetry(after error: RemoteError) async throws -> Bool {
         let profile = try await self.link.store(after: self.link.time.now).profile
-        // A write that was refused because the target's epoch has ended is not recorded as a failure of the key.
+        // A target with recovery points accepts only writes of its current epoch. If that is no longer the epoch in
+        // which this write was sent, the refusal says nothing about the key. So the key stays pending, with no failure
+        // recorded and no immediate retry.
         if let epoch = self.epoch, profile.points?.target?.epoch != epoch { return false }
         self.failures += 1
         if [.sourceUnavailable, .targetChanged].contains(error.problem), self.failures < Self.attemptsMax {
@@ -422,7 +449,8 @@ final class KeyReplicator {
         // before the content would be collected.
         var reference: TemporaryReference?
         if version.size > Limit.chunkBytes, let shared = SharedContent(of: version) {
-            // A failure to add the reference is ignored: a full cluster may refuse it, and still has to be replicated.
+            // If the temporary reference cannot be added, the upload goes on without it. A cluster whose disks are full
+            // may refuse to store the reference, but its objects must still be replicated.
             reference = try? await self.manifests.protect(shared, for: location)
         }
         defer { if let reference { self.manifests.release(reference) } }
@@ -457,8 +485,10 @@ final class KeyReplicator {
         }
     }
 
-    /// Searches a key of the target for a wanted version: first its current object, and then its old versions of the
-    /// given size.
+    /// Returns a version of one key at the target for which `isWanted` is true, or nil if there is none.
+    ///
+    /// The key's current object is tried first. Then up to `candidatesMax` of its versions with the size `model.size`
+    /// are tried, beginning with the one whose time is nearest to `model.time`.
     private func search(
         from current: TargetObject,
         like model: (size: UInt64, time: HybridTime),

@@ -12,8 +12,11 @@ package struct ReplicationBacklog: Sendable {
         /// The number of waiting keys whose deletion is held back by an unsent copy in another bucket; only the sender
         /// counts these.
         package private(set) var awaitingCopies = 0
-        /// The number of waiting keys whose deletion has long been held back by objects that changed before they were
-        /// sent; only the sender counts these.
+        /// The number of waiting keys whose deletion has been held back for a long time because other objects keep
+        /// being replaced or deleted before they are sent.
+        ///
+        /// The data of such an object may have moved into a later one, so the deletion waits for the later writes too
+        /// (a "gap" in `DeletionOrder`). Only the node that sends the bucket counts these keys.
         package private(set) var awaitingGaps = 0
         package private(set) var failed = 0
         /// The number of keys with versions that an operator has chosen to skip.
@@ -22,11 +25,15 @@ package struct ReplicationBacklog: Sendable {
         package private(set) var firstFailed: ObjectKey?
         /// The number of keys that may have changed since the newest recovery point.
         package private(set) var unconfirmed = 0
-        /// The number of keys that a resync has marked, and that have not been sent yet.
+        /// The number of keys that a resync (a pass over the whole bucket) has queued to be compared with the target
+        /// and sent if necessary, and that are still waiting.
         package private(set) var comparing = 0
         package private(set) var bytes: UInt64 = 0
         package private(set) var oldest: HybridTime?
-        /// The first key whose record cannot be read; no other field counts it.
+        /// The first key whose record could not be read when the pending replications were listed; nil if all records
+        /// were read.
+        ///
+        /// Such keys are missing from all the other totals, which may therefore be too low.
         var unreadable: ObjectKey?
 
         /// Why the count may be too low; nil if all records were read.
@@ -96,7 +103,10 @@ package struct ReplicationBacklog: Sendable {
     package var count: Count?
     /// The progress of the resync; nil until the sender has read it.
     package var resync: ResyncProgress?
-    /// The state of the rounds; nil without recovery points, and until the sender has read that state.
+    /// The progress of the rounds, each of which creates one recovery point at the target.
+    ///
+    /// The value is nil if the replication creates no recovery points, or if the sending node has not read this state
+    /// yet.
     package var rounds: RoundState?
     /// Why there is no newer recovery point.
     package var pointObstacle: String?

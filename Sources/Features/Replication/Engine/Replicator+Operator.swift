@@ -8,7 +8,10 @@ package import StoreModel
 ///
 /// A function that changes something throws `cancelled` if the bucket's rules have changed meanwhile.
 extension Replicator {
-    /// The most pages of an index that one count reads; the count stops earlier once a page has a key to send.
+    /// The most pages that `count(in:bucket:by:)` reads from each of the two lists of pending replications: those that
+    /// have failed, and those that have not.
+    ///
+    /// It stops reading a list earlier, after the first page that contains a key with something to send.
     private static let pagesMax = 100
 
     /// Counts the pending replications of a bucket now.
@@ -43,10 +46,12 @@ extension Replicator {
         return (count, isComplete && unreadable == nil)
     }
 
-    /// Asks the target now whether it is still the store that has received the objects (rule REPL-10).
+    /// Checks now that the target is still the store that has received the bucket's objects, by probing it and looking
+    /// for a sample of those objects (rule REPL-10).
     ///
-    /// - Returns: false if that is not known yet; a resync may have been started.
-    /// - Throws: also `RemoteError`.
+    /// - Returns: false if the check could not confirm that, for example because the target may have lost objects and a
+    ///   resync has been started.
+    /// - Throws: `RemoteError` if the probe of the target fails, as well as errors of this cluster.
     package func verify(_ name: BucketName, bucket: BucketRecord, by rules: ReplicationSettings) async throws -> Bool {
         try await BucketResync(self.link(name, bucket: bucket, by: rules)).verify(bucket, readsSample: true)
     }
@@ -69,9 +74,10 @@ extension Replicator {
         return edit.record.settings.rounds(of: rules).requested
     }
 
-    /// Skips what has failed at a key: versions, an edit or a deletion (rule REPL-11).
+    /// Gives up replicating the change that has failed for a key, which may be versions, a change of tags or locks, or
+    /// a deletion (rule REPL-11).
     ///
-    /// - Returns: false, with nothing changed, if the key has no problem.
+    /// - Returns: false, with nothing changed, if the key has no recorded failure or has changed meanwhile.
     package func skip(
         _ key: ObjectKey,
         in name: BucketName,

@@ -85,7 +85,8 @@ package final class Replicator: Sendable {
     /// All buckets that have replication rules; empty unless this node stores the records of buckets.
     var replicatedBuckets: [ReplicatedBucket] { self.buckets.withLock { $0 } }
 
-    /// The buckets that have had their rules for so long that some node should be sending them by now.
+    /// The buckets whose replication rules this node found at least 20 times `settings.interval` ago, so that some node
+    /// should have started to replicate them by now.
     package var bucketsNeedingSender: [BucketName] {
         let now = self.metadata.environment.time.now
         return self.replicatedBuckets.filter {
@@ -93,7 +94,8 @@ package final class Replicator: Sendable {
         }.map(\.name)
     }
 
-    /// The buckets that receive recovery points, according to this node's own rows.
+    /// The buckets of this cluster that are replication targets with recovery points, according to the bucket records
+    /// stored on this node.
     package var pointTargets: [BucketSummary] { self.targets.withLock { $0 } }
 
     package func stop() {
@@ -142,11 +144,12 @@ package final class Replicator: Sendable {
         )
     }
 
-    /// Visits each pending replication of a bucket that has never failed, or with `failed` each that has.
+    /// Calls `visit` for the pending replications of a bucket: for those that have failed if `failed` is true, and
+    /// otherwise for those that have never failed.
     ///
-    /// `bucket` returns the bucket's record before each page.
+    /// The closure `bucket` is called before each page of the list to get the bucket's record.
     ///
-    /// - Returns: the first key that the list has skipped, because its record cannot be read.
+    /// - Returns: the first key that was skipped because its record cannot be read; nil if none was skipped.
     func forEachPending(
         in name: BucketName,
         failed: Bool,
@@ -257,9 +260,11 @@ package final class Replicator: Sendable {
         }
     }
 
-    /// Makes this node the sender of exactly these buckets.
+    /// Starts a sender on this node for each of these buckets that has none running, and stops the senders of all other
+    /// buckets.
     ///
-    /// A sender that has stopped because its rules have changed stays in the status until its successor exists.
+    /// A sender that has stopped because the bucket's replication rules have changed is removed only after the attempt
+    /// to start its replacement, so that the bucket does not vanish from the node's status in between.
     private func send(_ names: [BucketName]) async {
         let wanted = Set(names)
         for sender in self.senders.withLock({ $0 }) where !wanted.contains(sender.link.name) {
@@ -289,7 +294,10 @@ package final class Replicator: Sendable {
         }
     }
 
-    /// Removes the pending replications in this node's rows of buckets that are deleted, or no longer replicate.
+    /// Discards the pending replications of buckets that have been deleted or are no longer replicated, as far as this
+    /// node's local metadata lists them.
+    ///
+    /// `failed` selects the pending replications that have failed before (true), or all others (false).
     private func discardPending(failed: Bool) async throws {
         let local = self.metadata.local
         for id in try await local.bucketIDs(withRowsOf: .replicating(failed: failed)) {
@@ -324,7 +332,7 @@ package final class Replicator: Sendable {
     }
 }
 
-/// A bucket that has replication rules, according to this node's own row.
+/// A bucket that has replication rules, according to the copy of the bucket's record that this node stores locally.
 struct ReplicatedBucket: Sendable {
     let name: BucketName
     let id: BucketID

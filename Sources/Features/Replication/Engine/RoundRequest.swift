@@ -8,11 +8,16 @@ package import StoreModel
 /// Each request may be repeated. Source: docs/protocol/replication.md.
 package struct RoundRequest: Hashable, Sendable, BinaryRecord {
     package enum Step: UInt8, Hashable, Sendable, BinaryRecord {
-        /// Begins an epoch.
+        /// Makes the target begin an epoch, which is a numbered period of the replication.
         ///
-        /// For an odd epoch the request returns only when all earlier writes are decided.
+        /// Recovery points are taken in the epochs with odd numbers. For such an epoch the request returns only when
+        /// every earlier write at the target has definitely succeeded or failed.
         case begin = 1
-        /// Takes the recovery point of an odd epoch; if that point exists, its time is renewed.
+        /// Asks the target to create the recovery point of the request's epoch, or to update the time of that point if
+        /// it already exists.
+        ///
+        /// The epoch's number must be odd: in such an epoch the source only makes the target equal to one snapshot (see
+        /// `Epoch`).
         case point
     }
 
@@ -24,7 +29,10 @@ package struct RoundRequest: Hashable, Sendable, BinaryRecord {
     package let identity: UInt64
     /// The time between two recovery points, in seconds.
     package let seconds: UInt32
-    /// In a request for a point: how long ago the source had the state that the point shows, in microseconds.
+    /// The age of the source's data that the requested recovery point captures, in microseconds at the time of the
+    /// request.
+    ///
+    /// The field is used only if `step` is `.point`.
     package var age: UInt64 = 0
 
     package init(_ step: Step, of source: BucketID, in epoch: Epoch, identity: UInt64, seconds: UInt32) {

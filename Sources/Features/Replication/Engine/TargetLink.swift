@@ -81,9 +81,11 @@ final class TargetLink: Sendable {
         return try self.check(try await self.metadata.bucket(withID: self.id))
     }
 
-    /// Whether a pending replication may be sent in this phase of a round of recovery points.
+    /// Whether a pending replication may be sent in the ordinary way during this phase of a round, which is the process
+    /// that creates one recovery point.
     ///
-    /// See `RoundPhase.admits(_:)`.
+    /// In the phase `flowing` all may be sent. In `draining` only versions and edits of keys that have not changed
+    /// since the round's snapshot may be sent, and in the other phases none. See `RoundPhase.admits(_:)`.
     func admits(_ pending: PendingReplication, in phase: RoundPhase) -> Bool {
         #if INJECTED_BUGS
         if case .draining = phase, self.metadata.settings.injects(.roundSendsNewerChange) {

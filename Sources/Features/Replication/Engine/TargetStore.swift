@@ -32,7 +32,8 @@ package struct TargetProfile: Hashable, Sendable {
     package init() {}
 }
 
-/// The name of an object at a target: its bucket and key there, and what identifies its source.
+/// The bucket and key under which a replicated object is stored at the target, together with a number that identifies
+/// the bucket and key from which it comes.
 package struct RemoteCopyName: Hashable, Sendable {
     package let bucket: String
     package let key: ObjectKey

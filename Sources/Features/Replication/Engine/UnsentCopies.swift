@@ -12,26 +12,36 @@ import Synchronization
 /// Another node may send the other buckets, so this class lists their pending replications. All senders of a node share
 /// one list. Source: docs/protocol/replication.md, rule REPL-7.
 final class UnsentCopies: Sendable {
-    /// How the unsent copies of one object delay the replication of its deletions.
+    /// Describes which deletions of an object must not be replicated yet, because copies of it (CopyObject) in other
+    /// buckets have not been replicated.
     struct Hold: Sendable {
-        /// Only deletions that were made before this time have to wait.
+        /// The object's deletions that were made before this time are not replicated until its copies are; later
+        /// deletions do not wait.
+        ///
+        /// By default all deletions wait.
         var end = HybridTime(microseconds: .max)
         var hasFailed = false
     }
 
     /// The objects of one bucket that are the copy sources of unsent copies.
     struct Sources: Sendable {
-        /// The most keys that are tracked.
+        /// The maximum number of keys that are tracked as the sources of copies (CopyObject) which have not been
+        /// replicated yet.
         ///
-        /// Once that many are reached, all deletions of the bucket wait.
+        /// Once this limit is reached, any key might be such a source, so the replication of every deletion in the
+        /// bucket waits.
         private static let countMax = 100_000
 
-        /// The hold on each copy source, by the hash of its key.
+        /// For each object that is the source of a copy which has not been replicated yet, which of its deletions must
+        /// wait before they are replicated.
+        ///
+        /// The dictionary is indexed by the hash of the object's key.
         private var holds: [UInt64: Hold] = [:]
 
-        /// Whether a pending replication of another bucket is unreadable.
+        /// Whether the record of a pending replication in another bucket could not be read.
         ///
-        /// It might be a copy of any key, so all deletions wait.
+        /// That record might belong to an unsent copy (CopyObject) of any object in this bucket, so none of this
+        /// bucket's deletions is replicated meanwhile.
         fileprivate var isUnknown = false
 
         func hold(of key: ObjectKey) -> Hold? {
@@ -51,9 +61,9 @@ final class UnsentCopies: Sendable {
 
     private struct List {
         let began: MonotonicInstant
-        /// The earliest start of the next list.
+        /// The earliest time at which the pending replications of all buckets may be listed again.
         ///
-        /// The pause keeps these lists from taking more than a small share of the cluster.
+        /// The pause is four times as long as this listing took, so that listing runs for at most a fifth of the time.
         let rests: MonotonicInstant
         let sources: [BucketName: Sources]
     }
@@ -61,7 +71,11 @@ final class UnsentCopies: Sendable {
     private let listing = AsyncMutex()
     private let last = Mutex<List?>(nil)
 
-    /// Returns the copy sources in the link's bucket, from a list that began at `start` or later.
+    /// Returns the objects in the link's bucket that are the sources of copies (CopyObject) which other buckets have
+    /// not replicated yet.
+    ///
+    /// They are found by listing the pending replications of the replicated buckets. The result of the last listing is
+    /// reused if that listing began at `start` or later.
     func sources(for link: TargetLink, since start: MonotonicInstant) async throws -> Sources {
         let buckets = link.replicator.replicatedBuckets
         #if INJECTED_BUGS

@@ -27,7 +27,9 @@ package struct RollbackPlan: Hashable, Sendable, Codable {
     package var folders: [Folder] = []
     /// The time of the newest write that the rollback undoes, in seconds since 1970.
     package var newestWrite: Double?
-    /// Warnings about table formats among the keys whose catalog lies outside the bucket, and is not rolled back.
+    /// Warnings that some of the keys belong to a table format whose catalog is stored outside the bucket.
+    ///
+    /// The rollback restores the table's files, but not such a catalog, so the two may no longer match.
     package var warnings: [String] = []
     /// The `after` of the request for the next page; null on the last page.
     package var next: String?
@@ -75,7 +77,9 @@ extension SnapshotsFeature {
 
         var seen = page.keys.map(\.key).filter(isMeant)
         if after.isEmpty {
-            // Some table formats are recognized by a file that never changes, so the unchanged keys are listed too.
+            // The warnings about table formats are derived from key names. Some formats are recognized by a file that
+            // never changes, and so is not among the changed keys. For the first page of the plan, one page of the
+            // bucket's current keys is therefore examined too.
             let present = try await self.store.list(list)
             for case .object(let key, _) in present.entries where isMeant(key) { seen.append(key) }
             let hasSeenAll = isSingleKey || page.next == nil && present.next == nil

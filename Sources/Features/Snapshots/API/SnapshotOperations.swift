@@ -185,7 +185,8 @@ final class SnapshotOperations: StoreClient {
             if let job = try await self.snapshots.jobs.jobs().first(where: { $0.id == started.id }), !job.state.isActive
             {
                 if job.failure == .quotaExceeded {
-                    // A refused fork is reported only after its empty bucket has been deleted.
+                    // The fork has exceeded a quota, so the empty bucket that was created for it is being deleted. The
+                    // error is thrown only once that bucket is gone; until then the loop keeps waiting.
                     guard (try? await self.store.bucket(name))?.created == job.created else {
                         throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
                     }
@@ -213,8 +214,9 @@ final class SnapshotOperations: StoreClient {
         }
         let user = request.sender.user
         let access = await BucketAccess(bucket, for: user, credentials: self.credentials)
-        // These operations ignore list parameters such as `prefix`, so such a parameter must not satisfy a policy's
-        // condition.
+        // `s3:prefix` and `s3:delimiter` are removed from the policy context, because snapshot operations ignore these
+        // parameters. Otherwise a user who may list only one prefix could satisfy the policy's condition just by adding
+        // `prefix` to the request.
         let context = try request.policyContext(version: nil).with("s3:prefix", nil).with("s3:delimiter", nil)
         try Authorizer.authorizeSnapshots(
             operation,

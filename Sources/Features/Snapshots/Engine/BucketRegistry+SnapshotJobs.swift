@@ -57,9 +57,10 @@ extension BucketRegistry {
         return .success((source, target))
     }
 
-    /// Opens the bucket of a fork whose job has ended, and deletes the job's own snapshot.
+    /// Cleans up after a job that has filled a new bucket (a fork) from a snapshot, and opens that bucket to clients.
     ///
-    /// A fork that a quota has refused has no object, and its bucket is deleted.
+    /// The snapshot is deleted if it was taken only for this job. If the job has failed because of a quota, it has
+    /// copied no object, and the new bucket is deleted.
     func finish(_ job: JobRecord) async throws(ClusterError) {
         guard let snapshot = job.definition.snapshot, let fork = job.definition.target?.bucket else { return }
         let source = job.definition.source.bucket

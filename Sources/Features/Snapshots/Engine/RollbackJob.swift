@@ -17,7 +17,10 @@ package struct RollbackJob: SnapshotJob {
 
     private var metadata: MetadataClient { self.context.metadata }
 
-    /// The generations whose changes a rollback undoes (rule RESTORE-2).
+    /// The range of bucket generations whose changes this rollback undoes (rule RESTORE-2).
+    ///
+    /// A generation numbers the period between two snapshots of a bucket. The range begins just after the snapshot that
+    /// is restored, and has a fixed end, so that later writes are kept.
     private var undone: Range<UInt64> {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.rollbackReplacesLaterWrite) {

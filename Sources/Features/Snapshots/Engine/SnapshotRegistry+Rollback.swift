@@ -12,9 +12,10 @@ package import StoreModel
 ///
 /// Source: docs/protocol/snapshots.md, "Rollbacks and forks".
 extension SnapshotRegistry {
-    /// The age, in seconds, at which a freeze without a job is ended.
+    /// The age, in seconds, after which a rollback's freeze of writes is lifted if the rollback's job does not exist.
     ///
-    /// The node that began such a freeze has crashed.
+    /// A rollback first freezes writes and then creates its job. If the job is still missing after this time, the node
+    /// that began the rollback is assumed to have crashed.
     private static let joblessSeconds: UInt64 = 30
 
     /// A page of the keys that a rollback would change now.
@@ -80,8 +81,9 @@ extension SnapshotRegistry {
             let job = try await self.start(definition, as: id, for: .administrator, buckets: (bucket.id, bucket.id))
             return (job, undo)
         } catch {
-            // After an unknown outcome the job may be running, so the freeze stays. If no job exists, the scheduler
-            // ends the freeze later.
+            // The rollback could not be started, so clients are allowed to write the frozen keys again. The exception
+            // is `outcomeUnknown`: the job may then be running after all, so the keys stay frozen. If it turns out that
+            // no job exists, `SnapshotScheduler` unfreezes them later.
             if error.code != .outcomeUnknown {
                 try? await self.buckets.thaw(keys.bucket, after: id)
             }
@@ -133,7 +135,10 @@ extension SnapshotRegistry {
         }
     }
 
-    /// Freezes keys without a snapshot, and returns the last generation before the freeze.
+    /// Blocks clients' writes to the keys in `freeze`, for a rollback that takes no undo snapshot first.
+    ///
+    /// The block advances the bucket's generation, the counter that orders writes relative to snapshots. The result is
+    /// the last generation in which clients could still write those keys.
     private func begin(_ freeze: WriteFreeze, in id: BucketID) async throws(ClusterError) -> UInt64 {
         let name = freeze.keys.bucket
         for _ in 0..<BucketRegistry.attemptsMax {
@@ -151,7 +156,7 @@ extension SnapshotRegistry {
 }
 
 extension BucketRecord {
-    /// Throws `snapshotConflict` if a rollback has frozen keys of the bucket.
+    /// Throws `snapshotConflict` if a rollback job currently blocks client writes to some or all keys of the bucket.
     package func checkHasNoRollback() throws(ClusterError) {
         if let freeze = self.freeze { throw ClusterError(conflictWith: freeze.job) }
     }
@@ -164,7 +169,10 @@ extension ClusterError {
 }
 
 extension SnapshotRegistry {
-    /// Throws `snapshotConflict` unless the bucket is closed for a promotion to this recovery point.
+    /// Throws `snapshotConflict` unless the bucket's record shows that a promotion to this recovery point is in
+    /// progress.
+    ///
+    /// A promotion turns a replication target into an independent bucket, here by rolling it back to that point.
     func checkIsPromoting(_ name: BucketName, to point: Snapshot) async throws(ClusterError) {
         let target = try await self.metadata.bucketRecord(name).settings.pointTarget
         guard target?.state == .promoting, target?.promotion?.point == point.generation else {

@@ -12,7 +12,10 @@ package import StoreModel
 ///
 /// Source: docs/protocol/snapshots.md.
 package final class SnapshotRegistry: Sendable {
-    /// Least time between two snapshots of a bucket, so that its writers make progress (rule B7).
+    /// The minimum time between two snapshots of a bucket (rule B7).
+    ///
+    /// Taking a snapshot pauses the bucket's writes, so a request that comes sooner normally waits, and writes can
+    /// proceed meanwhile.
     private static let spacing = Duration.milliseconds(100)
     private static let protectedAttemptsMax = 100
     /// For how many seconds after a fork has ended the same request counts as a retry, and succeeds.
@@ -21,8 +24,10 @@ package final class SnapshotRegistry: Sendable {
     package let buckets: BucketRegistry
     package let jobs: JobRegistry
     private let idempotency: Idempotency
-    /// Serializes the fork requests of each sender, so that only one request per sender waits for the lock of the
-    /// bucket's owner.
+    /// Lets this node process only one fork request of each requesting user at a time.
+    ///
+    /// So at most one request per user waits for the lock that a fork takes on the bucket's owner; that user's other
+    /// requests wait here.
     private let forks = KeyedMutex<JobSender.Party>()
 
     package init(jobs: JobRegistry) {
@@ -223,7 +228,8 @@ package final class SnapshotRegistry: Sendable {
         }
     }
 
-    /// Creates the snapshot of a job, and names it after the time.
+    /// Creates a snapshot that a job needs, with a name made of `prefix`, the current time and a random four-digit
+    /// number.
     package func create(
         _ prefix: String,
         of bucket: BucketReference,
@@ -251,10 +257,11 @@ package final class SnapshotRegistry: Sendable {
         }
     }
 
-    /// Refuses a fork that may not fit into its quotas, before anything is created for it.
+    /// Refuses a fork that might exceed the quota of the new bucket or of its owner, before anything is created for the
+    /// fork.
     ///
-    /// The size of a snapshot is not known; it is at most that of the source with its old versions. The job counts the
-    /// exact size, and reserves that (rule RESTORE-5).
+    /// The size of a snapshot is not known, so the size of the source bucket including its old versions serves as an
+    /// upper bound. The fork's job later counts the exact size, and reserves that much of the quotas (rule RESTORE-5).
     private func checkQuotas(
         ofFork name: BucketName,
         _ source: BucketRecord,

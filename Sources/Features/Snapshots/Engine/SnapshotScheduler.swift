@@ -16,7 +16,9 @@ import StoreModel
 /// The scheduler scans the bucket records that are stored on this node, and contacts other nodes only for a bucket that
 /// needs work. Every step may run on several nodes at once. Source: docs/protocol/snapshots.md, "Schedules".
 struct SnapshotScheduler: Worker {
-    /// Age at which a snapshot that is not sealed is deleted, in seconds.
+    /// The age, in seconds, beyond which a snapshot that is still not sealed counts as abandoned and is deleted.
+    ///
+    /// A snapshot is sealed, and visible to clients, once the outcome of every write that may belong to it is decided.
     private static let unsealedSeconds: UInt64 = 60
     /// The delay, in seconds, between the turns of the nodes that store a bucket's record when a scheduled snapshot is
     /// due.

@@ -28,9 +28,11 @@ struct MinIOAdminRequest: Sendable {
 
 // swift-format-ignore
 extension S3Operation {
-    /// The S3 operation that receives all requests of `mc admin`.
+    /// Returns the S3 operation that receives all requests of MinIO's command-line tool `mc admin`, and passes them to
+    /// `adapter`.
     ///
-    /// Without an adapter it refuses them, and names the matching command of `triolet`.
+    /// If `adapter` is nil, the operation refuses each request with an error that names the equivalent `triolet`
+    /// command.
     static func minIOAdmin(answeredBy adapter: MinIOAdapter?) -> S3Operation {
         S3Operation(
             "MinIOAdmin", route: .service(.PUT),

@@ -73,7 +73,8 @@ package struct MinIOCall {
             user.disabled = fields["status"]?.text == "disabled"
             user.createsBuckets = editor.roster.hasUser(named: name) ? nil : false
             try editor.set(user)
-            // An unchanged key is left alone, so that running a script again ends none of the user's sessions.
+            // If the access key already exists with the same secret, keep the stored key. Replacing it would end the
+            // user's sessions each time a setup script repeats this request.
             if editor.keys.contains(where: { $0.id == name && $0.created == unchanged }) { return }
             editor.keys.removeAll { $0.id == name && $0.user.name == name }
             editor.keys.append(stored)

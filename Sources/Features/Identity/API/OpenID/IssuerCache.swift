@@ -116,7 +116,9 @@ final class IssuerCache: Sendable {
             if present?.contains(issuer) == false {
                 self.entries.withLock { $0[issuer] = nil }
             } else if let since, now.elapsed(since: since) < Self.ageMax {
-                // Keys that are too old to be accepted are not renewed here; the next token causes a fetch.
+                // Renew the issuer's signing keys in the background only while they are younger than `ageMax`. Older
+                // keys are no longer accepted anyway, and are fetched again when the next token of this issuer has to
+                // be verified.
                 _ = self.refresh(entry, of: issuer)
             }
         }

@@ -20,7 +20,10 @@ struct STSRequest: Sendable {
     let action: Action
     private var values: [ExactText: String] = [:]
 
-    /// Whether a request is for STS: it has the path `/`, and a form or the parameter `Action`.
+    /// Whether a request is meant for the Security Token Service (STS) instead of S3.
+    ///
+    /// Such a request is a GET or POST to the path `/`. It either has the query parameter `Action`, or is a POST with a
+    /// URL-encoded form as its body and no query.
     static func isMeant(by method: HTTPMethod, target: RequestTarget, headers: [HeaderField]) -> Bool {
         guard target.path.count == 1, method == .POST || method == .GET else { return false }
         return target.contains("Action")

@@ -12,7 +12,8 @@ struct JobCommand<Copies: SingleCopyOptions>: AsyncParsableCommand {
         )
     }
 
-    /// The options by which `list` and `watch` choose between jobs and single copies.
+    /// The options by which `list` and `watch` choose whether they show jobs or, with `--copies`, individual copy
+    /// requests that are transferring content.
     struct Subject: ParsableArguments {
         @OptionGroup var s3: S3Options
 

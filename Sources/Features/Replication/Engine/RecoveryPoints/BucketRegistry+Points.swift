@@ -8,9 +8,11 @@ import Runtime
 import StoreModel
 
 extension BucketRegistry {
-    /// Applies a ``BucketEdit``; if a snapshot has paused the bucket, it waits and tries again.
+    /// Changes a bucket's record with the closure `edit`, which returns false to leave the record unchanged.
     ///
-    /// - Returns: the record after the edit, and whether the edit has accepted the record.
+    /// If the creation of a snapshot has paused writes to the bucket, the function waits and tries again.
+    ///
+    /// - Returns: the record after the attempt, and whether the closure returned true, so that its change was stored.
     @discardableResult
     func edit(
         _ bucket: BucketReference,

@@ -31,8 +31,9 @@ struct PromotionWorker: Worker {
         var failure: WorkFailure?
         var unsettled: [BucketName] = []
         for try await (name, bucket) in self.metadata.local.buckets() {
-            // The last step of a promotion needs all nodes anyway, so only the first replica of the bucket's record
-            // attempts it.
+            // Collect the promoted buckets in which writes that the source sent after the recovery point may still have
+            // to be undone. Only the first replica of the bucket's record does that. No other node needs to step in,
+            // because the work needs all nodes and so cannot succeed while that replica is down.
             if bucket.needsSettling, self.metadata.turn(of: .bucket(name)) == 0 { unsettled.append(name) }
             guard bucket.settings.pointTarget?.state == .promoting else { continue }
             do throws(ClusterError) {

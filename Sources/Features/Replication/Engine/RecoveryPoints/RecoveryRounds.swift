@@ -24,9 +24,13 @@ import Synchronization
 final class RecoveryRounds: Sendable {
     /// A round is given up after this many consecutive failed steps.
     private static let failuresMax = 3
-    /// A round is given up after an outage of this many sender intervals, so that its snapshot can be deleted.
+    /// How long the target may be unreachable before an attempt at a recovery point (a round) is given up, as a
+    /// multiple of the sender's polling interval.
+    ///
+    /// Giving up lets the round's snapshot be deleted. The same limit applies to a round that is stuck at one key.
     private static let outageIntervals = 120
-    /// After a round was given up, the next round is delayed by at most this many sender intervals.
+    /// The longest pause between giving up an attempt at a recovery point (a round) and starting the next, as a
+    /// multiple of the sender's polling interval.
     private static let retryIntervals = 20
     private static let parallelKeys = 32
 
@@ -37,7 +41,11 @@ final class RecoveryRounds: Sendable {
         var obstacle: String?
         /// Whether the target has refused the last step, so that only an operator can help.
         var isRefused = false
-        /// Whether this sender has begun an even epoch at the target since it started, or has tried to.
+        /// Whether this sender, since it started, has asked the target to begin a new even epoch, which is a period in
+        /// which changes are sent freely.
+        ///
+        /// A sender does so when it starts, so that a later restore of this cluster from an older backup shows up as an
+        /// outdated epoch number. If that initial request fails, it still counts.
         var hasOwnEpoch = false
         var failures = 0
         /// The first pending replication that the current round waits for, and since when the round has waited for it.
@@ -64,24 +72,30 @@ final class RecoveryRounds: Sendable {
     private var buckets: BucketRegistry { self.link.replicator.operations.buckets }
     private var reference: BucketReference { BucketReference(self.link.name, id: self.link.id) }
 
-    /// The phase of the round at the last step; the sender of each key checks the phase again.
+    /// The phase of the current round (one attempt to create a recovery point), as the last call of `step` has seen it.
+    ///
+    /// The value may be outdated, so `KeyReplicator` checks the phase again in the bucket's record before it sends a
+    /// key.
     var phase: RoundPhase { self.state.withLock { $0.phase } }
 
-    /// The state of the rounds, and why there is no newer point; `error` repeats that reason if it keeps all keys from
-    /// being sent.
+    /// The progress of creating recovery points, for status reports.
+    ///
+    /// `rounds` is the stored state as it was last read, and `obstacle` says why no newer recovery point exists.
+    /// `error` has the same text as `obstacle` if the target has refused a step and no key can be sent as a result;
+    /// otherwise it is nil.
     var progress: (rounds: RoundState?, obstacle: String?, error: String?) {
         self.state.withLock {
             ($0.rounds, $0.obstacle, $0.isRefused && $0.phase == .closed ? $0.obstacle : nil)
         }
     }
 
-    /// Takes the next step, if there is one.
+    /// Advances the creation of the bucket's next recovery point by one step, if a step is possible now.
     ///
     /// - Parameters:
     ///   - count: The last count of the pending replications; nil if there is none yet.
-    ///   - isIdle: Whether this node has no key of the bucket in flight.
-    /// - Returns: whether the phase may have changed.
-    /// - Throws: if the bucket's record cannot be read or changed, or if the sender has stopped.
+    ///   - isIdle: Whether this node is sending no key of the bucket at the moment.
+    /// - Returns: whether the ``RoundPhase``, which decides what may be sent, may have changed.
+    /// - Throws: if the bucket's record cannot be read or changed, or if this node has stopped sending the bucket.
     func step(count: ReplicationBacklog.Count?, isIdle: Bool) async throws -> Bool {
         let bucket = try await self.link.bucket(isFresh: true)
         self.state.withLock { $0.rounds = bucket.settings.rounds(of: self.rules) }
@@ -123,8 +137,9 @@ final class RecoveryRounds: Sendable {
         var profile = try await self.link.store().profile
         if profile.points?.target?.epoch != rounds.epoch {
             profile = try await self.link.store(after: self.link.time.now).profile
-            // The bucket is read again, because another sender may have advanced both the target and the record
-            // meanwhile.
+            // The target's epoch differed from the epoch in the bucket's record. Read that record again before acting
+            // on the difference: another node that sends this bucket may have moved both the target and the record to a
+            // later epoch meanwhile.
             let again = try await self.link.bucket(isFresh: true)
             guard again.settings.rounds(of: self.rules).epoch == rounds.epoch else { return true }
             guard profile.points?.target?.epoch == rounds.epoch else {
@@ -183,7 +198,12 @@ final class RecoveryRounds: Sendable {
 
     // MARK: - Epochs
 
-    /// Reconciles the bucket's record with a target that is in another epoch than the record says.
+    /// Handles a target whose epoch (the numbered stage of replication from which it accepts writes) differs from the
+    /// epoch in the source bucket's record.
+    ///
+    /// If the replication is new, or a change of epoch was interrupted, the next epoch is begun. If the target is
+    /// ahead, replication starts over, provided that the target's operator allows it. Otherwise the target may have
+    /// lost data, so a resync is requested before the next epoch begins.
     private func catchUp(with profile: TargetProfile, from bucket: BucketRecord) async throws {
         guard let points = profile.points else {
             throw RemoteError(.sourceInvalid, "the target has no recovery points")
@@ -368,8 +388,10 @@ final class RecoveryRounds: Sendable {
         }
     }
 
-    /// Whether the bucket is unchanged since the newest recovery point, by a list of its pending replications and a
-    /// probe of the target.
+    /// Whether the bucket is unchanged since the newest recovery point.
+    ///
+    /// This is true if a fresh probe shows that the target's newest point belongs to the bucket's current epoch, and no
+    /// pending replication shows that its key may have changed since that point.
     private func isUnchanged(_ bucket: BucketRecord) async throws -> Bool {
         let profile = try await self.link.store(after: self.link.time.now).profile
         guard profile.points?.newestTicket == bucket.settings.rounds(of: self.rules).epoch.ticket else { return false }
@@ -378,7 +400,8 @@ final class RecoveryRounds: Sendable {
         #endif
         do { return try await self.firstPending(where: \.isUnconfirmed) == nil } catch {
             guard (error as? ClusterError)?.undecodable != nil else { throw error }
-            // A damaged record counts as a change, so that the round goes on, and the changes of other keys are sent.
+            // A record cannot be decoded, so the bucket is reported as changed instead of throwing. The work on the
+            // next recovery point then goes on, and the changes of the other keys are still sent.
             return false
         }
     }
@@ -412,7 +435,10 @@ final class RecoveryRounds: Sendable {
         }
     }
 
-    /// Makes each key of the target that may differ equal to the snapshot, in one pass (rule POINT-6).
+    /// Makes the target equal to the snapshot at every key where the two may differ (rule POINT-6).
+    ///
+    /// The function makes one pass over the bucket's pending replications, and handles the keys whose oldest pending
+    /// change is not newer than the snapshot.
     private func confirm(_ snapshot: Snapshot, in epoch: Epoch) async throws {
         try await self.forEachPage { entries in
             let due = entries.filter {
@@ -432,8 +458,8 @@ final class RecoveryRounds: Sendable {
                 }
             }
             for result in results { try (result ?? .failure(ClusterError(.cancelled))).get() }
-            // The count of failures is reset, because these keys are confirmed now, and a round that makes progress is
-            // not given up.
+            // If this page had a key that was only waiting to be confirmed, that key is done now, so the round has made
+            // progress. The count of consecutive failures is then reset, so that the round is not given up.
             if due.contains(where: {
                 $0.pending.generation <= snapshot.generation && $0.pending.confirms && $0.pending.since == nil
                     && $0.pending.edited == nil
@@ -444,8 +470,12 @@ final class RecoveryRounds: Sendable {
         }
     }
 
-    /// Asks the target to take the recovery point, or to renew its time, if the round is still in the phase that
-    /// `bucket` shows.
+    /// Asks the target to take a recovery point that shows the source bucket as of `time`, and records the point at the
+    /// source.
+    ///
+    /// If nothing has changed since the last point, the target only updates that point's time. Nothing is done if the
+    /// work on the point has advanced since the record `bucket` was read, or if the target is suspected of having lost
+    /// objects.
     private func takePoint(of bucket: BucketRecord, at time: HybridTime, answering request: UInt64) async throws {
         let epoch = bucket.settings.rounds(of: self.rules).epoch
         assert(epoch.isOdd, "The target takes a point only in an epoch that has a goal.")
@@ -463,9 +493,10 @@ final class RecoveryRounds: Sendable {
         point.age = self.link.wallTime.microseconds.elapsed(since: time.microseconds)
         try await self.perform(point)
         try await self.edit(in: epoch) { state, record in
-            // If the state has no snapshot to confirm (`goal`) and is not resting, another sender has closed this epoch
-            // meanwhile. The point is then not recorded, because recording it would put the source into the resting
-            // phase of an epoch that the target may already have left.
+            // Record the new recovery point only if the stored state still has a snapshot that the target is being made
+            // equal to (`goal`), or is idle after a finished point (`isResting`). Otherwise another sender has ended
+            // this round meanwhile, and recording the point would make the source stop sending and wait in an epoch
+            // that the target may already have left.
             guard state.goal != nil || state.isResting else { return }
             record.removeRound()
             state.rest(at: time, answering: request)
@@ -473,7 +504,10 @@ final class RecoveryRounds: Sendable {
         self.state.withLock { $0.obstacle = nil }
     }
 
-    /// Ends the open round without a recovery point, so that changes are sent again (rule POINT-8).
+    /// Abandons the current attempt at a recovery point (a round), and deletes its snapshot (rule POINT-8).
+    ///
+    /// Changes newer than the snapshot, which are held back during a round, can then be replicated again. The next
+    /// round starts only after a pause.
     private func giveUp(_ bucket: BucketRecord, because reason: String?) async throws {
         let pause = min(self.link.interval * Self.retryIntervals, .seconds(self.rules.pointSeconds))
         self.state.withLock { state in

@@ -24,10 +24,12 @@ extension SnapshotRegistry {
         }
     }
 
-    /// Lets a source that was restored from a backup replicate again, and first keeps the bucket's current state in a
-    /// snapshot (rule POINT-9).
+    /// Lets this target bucket accept replication again from a source that was restored from a backup (rule POINT-9).
     ///
-    /// - Returns: that snapshot.
+    /// The restored source may overwrite newer data here. So the bucket's current state is first saved in a protected
+    /// snapshot, and its newest recovery point is pinned.
+    ///
+    /// - Returns: the snapshot of the bucket's current state.
     package func acceptAgain(_ name: BucketName) async throws(ClusterError) -> Snapshot {
         let bucket = try await self.metadata.writableBucket(name)
         let reference = BucketReference(name, id: bucket.id)
@@ -48,9 +50,10 @@ extension SnapshotRegistry {
         return present
     }
 
-    /// Stops accepting remote copies.
+    /// Makes a bucket stop accepting the objects that another cluster replicates into it.
     ///
-    /// A bucket with recovery points stays closed to clients, and keeps its points as before.
+    /// If the bucket has recovery points, clients still cannot write to it afterwards, and the points are retained for
+    /// as long as the revoked source's settings had specified.
     package func revokeSource(of name: BucketName) async throws(ClusterError) {
         try await self.buckets.edit(name.reference) { record in
             if let source = record.settings.acceptedSource {
@@ -84,7 +87,8 @@ extension SnapshotRegistry {
         )
     }
 
-    /// The target's stored state, as it is used to judge a source's request.
+    /// Returns the stored replication state of a target bucket, with its interval between recovery points replaced by
+    /// the interval in the source's request.
     private func target(_ stored: consuming PointTarget, for request: RoundRequest) -> PointTarget {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.recoveredSourceAccepted) { stored.mayRebind = true }
@@ -99,9 +103,10 @@ extension SnapshotRegistry {
         record: BucketRecord
     ) async throws(ClusterError) {
         let name = bucket.name
-        // An odd epoch is begun only if all nodes answer, because all of them are needed below to rule out late writes
-        // of the previous epoch. Without that, no point could be taken in the new epoch, and beginning it would only
-        // make the target refuse the transfers in progress.
+        // In an epoch with an odd number, the source makes this bucket equal to one snapshot, which then becomes a
+        // recovery point. Such an epoch is begun only if all nodes answer, because all of them are needed below to rule
+        // out late writes of the previous epoch. Without that, no point could be taken in the new epoch, and beginning
+        // it would only make the target refuse the transfers in progress.
         if request.epoch.isOdd {
             try await self.buckets.checkAllNodesAnswer(for: record, name: name)
         }
@@ -131,9 +136,10 @@ extension SnapshotRegistry {
                     "\(name) has an import, a rollback or its own target, and so gets no points"
                 )
         }
-        // When a source is attached or attached again, or an odd epoch begins, the code below makes sure that no
-        // earlier write can still take effect. An even epoch needs no such step, because a late write of the preceding
-        // odd epoch does no harm in it.
+        // A new source is attached only if the bucket has no objects (`isBound`). If a source is attached again, or an
+        // odd epoch begins, in which the source makes this bucket equal to one snapshot, the code waits until no
+        // earlier write can still take effect. An even epoch, in which changes are sent freely, needs no such wait: a
+        // late write of the preceding odd epoch does no harm in it.
         var isBound = true
         if target.state == .binding {
             isBound = try await self.buckets.hasNoObject(begun)

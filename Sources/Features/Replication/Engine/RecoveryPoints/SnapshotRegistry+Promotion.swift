@@ -107,8 +107,9 @@ extension SnapshotRegistry {
     /// client's write is never refused on the basis of an outdated cached record.
     private func open(_ bucket: BucketReference, from closed: BucketRecord) async throws(ClusterError) {
         let opened = try await self.buckets.edit(bucket) { record in
-            // If the stored settings differ from those that were read, another promotion or rollback has begun, and the
-            // bucket stays closed.
+            // If the recovery point settings have changed since the caller read `closed`, or writes are frozen, another
+            // promotion or a rollback has begun. The edit is then refused, so the bucket goes on rejecting writes of
+            // clients.
             guard record.settings[.pointTarget] == closed.settings[.pointTarget], record.freeze == nil else {
                 return false
             }
@@ -120,8 +121,10 @@ extension SnapshotRegistry {
         }
     }
 
-    /// Restores the keys at which a node that was down during the promotion holds a late write of the source (rule
-    /// POINT-11).
+    /// Completes a promotion by undoing replicated writes that its rollback may have missed (rule POINT-11).
+    ///
+    /// A node that was down during the promotion may hold a write that the source sent after the chosen recovery point.
+    /// Each key that was last changed between that point and the promotion is restored to the point.
     ///
     /// - Throws: `snapshotUnavailable` while a node is down.
     func settlePromotion(of name: BucketName) async throws(ClusterError) {
@@ -193,8 +196,10 @@ extension SnapshotRegistry {
 }
 
 extension BucketRecord {
-    /// Whether the bucket was promoted and is not settled yet, so a node that was down may still hold a late write of
-    /// the source.
+    /// Whether the bucket was promoted, but still has to be checked for late writes of its former replication source.
+    ///
+    /// A node that was down during the promotion may hold such a write. `settlePromotion(of:)` restores the affected
+    /// keys once all nodes are up.
     var needsSettling: Bool {
         self.settings.pointTarget.map { $0.state == .promoted && $0.heldPoint != nil } ?? false
     }
@@ -210,7 +215,9 @@ extension BucketRecord {
             bound ?? PointTarget(of: .unstored, epoch: Epoch(incarnation: 0, number: 0), seconds: 0, since: now)
         if let point {
             guard let index = self.snapshots.firstIndex(where: { $0.generation == point }) else { return false }
-            // Changing the counter makes a concurrent deletion of the recovery point fail.
+            // A deletion of a snapshot fails if the snapshot's `jobStarts` changes while the deletion is in progress.
+            // Incrementing it therefore keeps a concurrent deletion from removing the recovery point that the promotion
+            // needs.
             self.snapshots[index].jobStarts &+= 1
         }
         var promotion =
@@ -218,7 +225,8 @@ extension BucketRecord {
             ?? PointTarget.Promotion(user: self.settings.acceptedSource?.user ?? "", generation: self.generation + 1)
         promotion.point = point
         target.promotion = promotion
-        // A target without recovery points counts as promoted at once, because its clients may already be writing.
+        // A target bucket without recovery points (`bound` is nil) skips the state `promoting`, in which writes of
+        // clients are refused. Such a bucket was never closed to clients, so they may already be writing to it.
         target.state = bound == nil ? .promoted : .promoting
         self.settings.pointTarget = target
         self.settings[.acceptedSource] = nil
