@@ -201,7 +201,7 @@ extension FaultInjector {
         self.log.record("the disk of \(member.name) is full")
         // A paused node notices it later.
         guard !self.plan.has(.pauses) else { return }
-        await self.sleep(microseconds: 1_200_000)
+        await self.waitForMeasurement(on: member, until: end)
         let before = member.storedRecords
         guard self.simulator.nanoseconds < end else { return }
         await self.simulator.sleep(nanoseconds: end - self.simulator.nanoseconds - 1)
@@ -211,6 +211,19 @@ extension FaultInjector {
         guard added > 0 else { return }
         self.state.withLock {
             $0.violations.append(Violation(.reserveUsed, "\(member.name) has stored \(added) versions on a full disk"))
+        }
+    }
+
+    /// Waits until a node has had the time to measure its free space, but not beyond `end`, in virtual nanoseconds.
+    ///
+    /// A node measures once a second. The measurement waits for a disk that hangs, so the disk has to answer for that
+    /// long.
+    private func waitForMeasurement(on member: Member, until end: UInt64) async {
+        guard self.plan.has(.stalledDisks) else { return await self.sleep(microseconds: 1_200_000) }
+        var answeredSteps = 0
+        while answeredSteps < 13, self.simulator.nanoseconds < end {
+            await self.sleep(microseconds: 100_000)
+            answeredSteps = member.faultyDisk.isHanging ? 0 : answeredSteps + 1
         }
     }
 }
