@@ -65,11 +65,11 @@ package final class JobControl: WritingJob {
 
     /// Throws unless `isAllowed` returns true for the current permissions of the user who started the job.
     ///
-    /// That user can choose a policy that is slow to evaluate. So checks that evaluate a policy run one at a time,
-    /// outside the batch of metadata operations, and are followed by a pause for their cost. A slow policy thus delays
-    /// only that user's own job.
+    /// That user can choose a policy that is slow to evaluate, which must not delay other users. So a job evaluates one
+    /// policy check at a time, and then sleeps to make up for the processor time used. Meanwhile the task gives up its
+    /// slot in `MetadataClient.inBatches`, because other jobs, deletions and repair share those slots.
     ///
-    /// - Throws: ``JobProblem/accessDenied``; `cancelled` if the job has to stop.
+    /// - Throws: ``JobProblem/accessDenied``; `cancelled` if a policy applies and the job has to stop.
     func require(_ isAllowed: (any JobPermissions) -> Bool) async throws {
         guard self.permissions.hasPolicy else {
             guard isAllowed(self.permissions) else { throw JobProblem.accessDenied }

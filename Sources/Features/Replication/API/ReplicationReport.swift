@@ -57,11 +57,14 @@ package struct ReplicationReport: Hashable, Sendable, Codable {
     package var doubted: UInt64?
     /// When an operator has last released the held deletions, in seconds since 1970.
     package var released: UInt64?
-    /// Whether a check has just confirmed that the target is up to date.
+    /// Whether a request to verify the replication has confirmed that the target is up to date.
     ///
     /// Without recovery points this means that no key waits to be sent, and that the target is still the store that
-    /// received the earlier objects. With recovery points it means that the target has a point with every write made
-    /// before the request numbered ``PointReport/request``, and is not suspected of having lost objects.
+    /// received the earlier objects.
+    ///
+    /// With recovery points, the first call asks for a new point and returns a number in `points.request`, with which
+    /// the caller polls. The field is true once the target has a point with every write made before that first call,
+    /// unless the target is suspected of having lost objects.
     package var verified = false
     /// The name of the node that sends this bucket.
     package var sender: String?

@@ -32,7 +32,10 @@ final class BucketReplicator: Sendable {
     /// since the failure.
     fileprivate enum Lane { case small, large, failed, changed }
 
-    /// What the sender has learned from listing the pending replications that have never failed.
+    /// A summary of one listing of the pending replications that have never failed.
+    ///
+    /// `began` is when the listing started, and `count` has the totals for the backlog. `order` has the times of the
+    /// unsent writes, from which `countFailed()` decides which deletions must wait.
     private struct WaitingList {
         let began: MonotonicInstant
         var order: DeletionOrder
