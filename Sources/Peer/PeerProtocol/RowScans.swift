@@ -26,7 +26,8 @@ package struct RowPages: AsyncSequence, AsyncIteratorProtocol, Sendable {
         guard !self.hasEnded else { return nil }
         try Task.checkCancellation()
         let page = try await self.storage.scan(ScanRequest(self.subject, after: self.position, limit: self.pageRows))
-        assert(page.next == nil || page.next != self.position, "Each page moves the scan forward.")
+        // A scrub returns the empty position for as long as it is still reading rows, and keeps its own place.
+        assert(page.next?.isEmpty != false || page.next != self.position, "Each page moves the scan forward.")
         self.position = page.next
         self.hasEnded = page.next == nil
         return page
