@@ -78,6 +78,15 @@ struct GrowthTests {
         }
     }
 
+    @Test("A scrub of many pages of rows ends, although its position stays empty meanwhile")
+    func longScrub() throws {
+        try TestCluster.run(1) { cluster in
+            for number in 0..<3_100 { try await cluster[0].put(object("\(number)"), content(5)) }
+            #expect(await cluster[0].maintenance.antiEntropy.scrub().postponed == 0)
+            #expect(cluster.nodes[0].storage.rowsScrubbed != nil)
+        }
+    }
+
     @Test("Rows are scrubbed after a crash and daily, not after a clean stop", arguments: [true, false])
     func scrub(isClean: Bool) throws {
         try TestCluster.run(1) { cluster in
