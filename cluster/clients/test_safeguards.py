@@ -49,7 +49,7 @@ def test_the_name_of_a_remote_in_use_goes_to_no_other_store_unasked(node):
     assert call(node, "PUT", "/settings", settings)[0] == 409
     refusal = node.command("remote", "delete", remote, check=False)
     assert refusal.returncode == 2 and "--yes" in refusal.stderr
-    needs_confirmation(node, "DELETE", f"/remotes/{remote}", saying="the move of target is open")
+    needs_confirmation(node, "DELETE", f"/remotes/{remote}", saying="the import of target is open")
 
 
 def test_a_new_identity_replaces_none(node):

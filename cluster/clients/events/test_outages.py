@@ -43,7 +43,7 @@ def test_a_dead_receiver_blocks_neither_a_busy_key_nor_another_receiver(feed, tm
         assert [event.object["size"] for event in healthy.events()] == list(range(400))
     letters = [json.loads(line)["size"] for line in feed.command("list", "--json").stdout.splitlines()]
     assert letters[:144] == list(range(144))
-    wait_until(lambda: f"events resend {feed.bucket}" in json.dumps(feed.cluster.status()), "there is no warning")
+    wait_until(lambda: f"webhook resend {feed.bucket}" in json.dumps(feed.cluster.status()), "there is no warning")
     wait_until(lambda: feed.cluster.total("triolet_dead_letters", bucket=feed.bucket), "there is no metric")
 
     feed.receiver.kill()

@@ -165,7 +165,7 @@ def test_what_sees_only_our_keys_waits_for_the_finish(move, new):
 
 def test_only_a_new_move_without_versions_can_be_live(move):
     move.run()
-    assert "begun without --live" in move.command(move.source, "--live", "--yes", status=1)
+    assert "has not begun live" in move.command(move.source, "--live", "--yes", status=1)
     move.keep_versions("Suspended")
     assert "without versions" in move.command(move.source, "versioned", "--live", "--yes", status=1)
 

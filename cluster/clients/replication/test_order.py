@@ -239,7 +239,7 @@ def test_a_remote_that_gets_another_key_sends_nothing(pair, first):
     pair.start()
     assert pair.settle() == {}
     add_remote(first, pair.link.origin, pair.key, name=pair.remote)
-    wait_until(lambda: "takes no replicas" in (pair.status().error or ""), "the root key is accepted")
+    wait_until(lambda: "takes no remote copies" in (pair.status().error or ""), "the root key is accepted")
     pair.put("a")
     assert pair.header("a") == "PENDING" and pair.replicas() == {}
 
@@ -251,7 +251,7 @@ def test_locks_are_dropped_only_after_a_confirmation(pair):
     pair.put("a", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=end)
     assert pair.settle() == {"a": "Refused"}
     assert "--yes" in pair.start(check=False)
-    assert "replicas have no locks" in pair.start("--yes")
+    assert "remote copies have no locks" in pair.start("--yes")
     wait_until(lambda: pair.replicas() == {"a": "1"}, "the object is not sent")
 
 

@@ -90,7 +90,8 @@ def test_accept_may_be_repeated_and_takes_nothing_away(second):
     bucket, _ = target(second, "--object-lock")
     assert accept(second, bucket) is None
     assert (
-        f"{bucket} takes replicas from source-of-{bucket}, and has object lock" in second.command("replication").stdout
+        f"{bucket} takes remote copies from source-of-{bucket}, and has object lock"
+        in second.command("replication").stdout
     )
     assert "revoke" in second.command("replication", "accept", bucket, "--user", "other", check=False).stderr
     rule = second.s3(1).get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"][0]
