@@ -48,6 +48,8 @@ def test_a_killed_node_is_seen_and_replaced(tabs, fresh_cluster):
     tab.click("Jobs")
     tab.click("Scrub n3")
     wait_until(lambda: '"passes":0' not in cluster.admin(3, "/v1/repairs/scrub"), "no scrub")
+    # The page asks each node for its repairs, and would log a 503 for the one that is killed next.
+    tab.page.close()
     cluster.kill(2)
     assert s3.get_object(Bucket="data", Key="b")["Body"].read() == content(1, 9 << 20)
 
