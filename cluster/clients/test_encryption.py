@@ -114,6 +114,28 @@ def test_copies_move_bytes_only_to_or_from_plain(cluster, source, size):
         assert not body or read(other, "plain", "target", target, Range="bytes=4001-") == body[4001:]
 
 
+@pytest.mark.parametrize("way", ["c", "c s3", "c d", "c d s3", "s3 c", "plain c", "c s3 d"])
+def test_the_etag_of_parts_follows_from_the_bytes_after_any_customer_keys(cluster, way):
+    s3, body, (mode, *later) = cluster.s3(1), content(3, 6 * MIB), way.split()
+    digests = [hashlib.md5(part) for part in (body[: 5 * MIB], body[5 * MIB :])]
+    etag = f'"{hashlib.md5(b"".join(digest.digest() for digest in digests)).hexdigest()}-2"'
+    source = {"Bucket": "plain", "CopySource": "plain/way"}
+    assert (write(s3, "plain", "way", body, mode)["ETag"] == etag) == (mode != "c")
+    for target in later:
+        copied = s3.copy_object(**source, Key="way", **MODES[mode][2], **MODES[target][0])
+        assert moved(copied) == (len(body) if mode == "plain" else 0)
+        mode = target
+    for target in "plain", "s3":
+        copied = s3.copy_object(**source, Key="end", **MODES[mode][2], **MODES[target][0])
+        assert copied["CopyObjectResult"]["ETag"] == etag
+        upload = {"Key": "joined", "UploadId": s3.create_multipart_upload(Bucket="plain", Key="joined")["UploadId"]}
+        part = s3.upload_part_copy(
+            Bucket="plain", **upload, PartNumber=1, CopySource="plain/end", CopySourceRange=f"bytes=0-{5 * MIB - 1}"
+        )
+        assert part["CopyPartResult"]["ETag"] == f'"{digests[0].hexdigest()}"'
+        s3.abort_multipart_upload(Bucket="plain", **upload)
+
+
 @pytest.mark.parametrize("target", ["plain", "s3", "d"])
 @pytest.mark.parametrize("source", ["plain", "s3", "c"])
 def test_part_copies_beside_uploaded_parts_give_the_right_bytes(cluster, source, target):

@@ -13,7 +13,7 @@ import Wire
 package struct ContentKey: Sendable {
     let key: SymmetricKey
     /// The key as a version stores it.
-    package let wrapped: WrappedKey
+    package private(set) var wrapped: WrappedKey
     /// Set if a customer's key wraps it.
     let customer: CustomerKey?
 
@@ -39,7 +39,9 @@ package struct ContentKey: Sendable {
 
     /// The same key under another wrapping key.
     package func rewrapped(by wrapper: WrappingKey) -> ContentKey {
-        ContentKey(self.key, wrappedBy: wrapper)
+        var key = ContentKey(self.key, wrappedBy: wrapper)
+        key.wrapped.hidesPartETags = self.wrapped.hidesPartETags
+        return key
     }
 
     // MARK: Data keys
@@ -89,5 +91,21 @@ package struct ContentKey: Sendable {
     /// The inverse of ``etag(forMD5:)``.
     package func md5(ofETag etag: String) -> String {
         self.customer?.permute(etag, isInverse: true) ?? etag
+    }
+
+    /// The ETag of a part for its MD5: encrypted if the content was first stored under a customer's key.
+    ///
+    /// The content key encrypts it, and not the customer's key. Copies by reference share the list of parts, and so
+    /// can decrypt its ETags under any later key.
+    package func partETag(forMD5 md5: String) -> String { self.permuted(part: md5, isInverse: false) }
+
+    /// The inverse of ``partETag(forMD5:)``.
+    package func md5(ofPartETag etag: String) -> String { self.permuted(part: etag, isInverse: true) }
+
+    private func permuted(part digits: String, isInverse: Bool) -> String {
+        guard self.wrapped.hidesPartETags, let bytes = Hexadecimal.bytes(digits), bytes.count == 16 else {
+            return digits
+        }
+        return Hexadecimal.text(SymmetricKey(from: self.key, for: "part etag").permute(bytes, isInverse: isInverse))
     }
 }

@@ -23,7 +23,26 @@ extension ObjectCopier {
         let new = old.rewrapped(by: try await keyring.wrapper(for: wanted))
         content.encryption?.key = new.wrapped
         content.etag = new.etag(forMD5: old.md5(ofETag: content.etag))
+        guard plan.version.isMultipart, wrapped.kind == .customer, new.wrapped.kind != .customer else { return content }
+        let parts: PartList?
+        do throws(ClusterError) { parts = try await self.manifests.parts(of: plan.version) } catch {
+            if error.code == .dataUnavailable { return nil }
+            throw error
+        }
+        content.etag = Self.etag(of: plan.version, parts: parts?.mappingETags(old.md5(ofPartETag:)))
         return content
+    }
+
+    /// The ETag of a copy of an object with parts; `parts` have the ETags from which it follows.
+    ///
+    /// Empty content has no list of parts, and the ETags of its parts are known without one.
+    static func etag(of source: Version, parts: PartList?) -> String {
+        let emptyMD5 = "d41d8cd98f00b204e9800998ecf8427e"
+        let count = source.size == 0 ? UInt16(source.etag.split(separator: "-").last ?? "") ?? 0 : 0
+        let etags =
+            parts.map { list in (0..<list.count).map { list[$0].etag } }
+            ?? Array(repeating: emptyMD5, count: Int(count))
+        return etags.isEmpty ? source.etag : UploadAssembly.etag(of: etags) ?? source.etag
     }
 
     /// All bytes of the source, as clients read them.

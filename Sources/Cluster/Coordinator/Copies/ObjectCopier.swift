@@ -149,9 +149,10 @@ package final class ObjectCopier: Sendable {
         into draft: VersionDraft
     ) async throws(ClusterError) -> CopyOutcome<CopiedContent> {
         let keyring = self.metadata.keyring
+        var old: ContentKey?
         if let source = plan.version.encryption, !source.isPartial {
             // A wrong customer's key is refused before anything is written.
-            _ = try keyring.unwrap(source.key, with: plan.request.sourceKey)
+            old = try keyring.unwrap(source.key, with: plan.request.sourceKey)
         }
         let key = try await keyring.newKey(plan.request.encryption, in: plan.target.bucket)
         try await self.revalidateBucket(plan)
@@ -163,6 +164,11 @@ package final class ObjectCopier: Sendable {
         var parts = try await self.manifests.parts(of: plan.version)
         // The target keeps the source's parts, but the extents describe the old stored bytes.
         parts?.extents = []
+        let changesETags = [old, key].contains { $0?.wrapped.hidesPartETags == true }
+        if changesETags {
+            let keys = PartCopier.Keys(source: old, target: key)
+            parts = parts?.mappingETags { keys.etag(ofSource: $0, isOfPart: true) }
+        }
 
         let size = content.size
         let chunks = Int((size + UInt64(Limit.chunkBytes) - 1) / UInt64(Limit.chunkBytes))
@@ -179,7 +185,9 @@ package final class ObjectCopier: Sendable {
         stored.checksums = content.checksums
         stored.parts = content.parts
         // The ETag of an object with parts is not the MD5 that was just computed.
-        if plan.version.isMultipart { stored.etag = content.etag }
+        if plan.version.isMultipart {
+            stored.etag = changesETags ? Self.etag(of: plan.version, parts: parts) : content.etag
+        }
         return .copied(CopiedContent(content: stored, bytesMoved: size))
     }
 

@@ -15,10 +15,10 @@ extension PartCopier {
         /// Nil if the part is to be unencrypted.
         var target: ContentKey?
 
-        /// The ETag of a part that has the same bytes as one with this ETag in the source.
-        func etag(ofSource etag: String) -> String {
-            let md5 = self.source?.md5(ofETag: etag) ?? etag
-            return self.target?.etag(forMD5: md5) ?? md5
+        /// The ETag of a part that has the same bytes as the source, or as a part of it, with this ETag.
+        func etag(ofSource etag: String, isOfPart: Bool) -> String {
+            let md5 = self.source.map { isOfPart ? $0.md5(ofPartETag: etag) : $0.md5(ofETag: etag) } ?? etag
+            return self.target?.partETag(forMD5: md5) ?? md5
         }
     }
 

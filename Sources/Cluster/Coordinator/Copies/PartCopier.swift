@@ -198,7 +198,7 @@ final class PartCopier: Sendable {
         }
         guard let content = try await self.manifests.content(of: plan.version) else { return .sourceGone }
         let (covering, extents) = try await self.chunks(of: content, plan: plan)
-        digests.etag = digests.etag.map(plan.keys.etag(ofSource:))
+        digests.etag = digests.etag.map { plan.keys.etag(ofSource: $0, isOfPart: plan.version.isMultipart) }
         // Completing the upload may add one run at each end of the part.
         let keepsChunks =
             extents != nil && plan.size > 0 && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
@@ -242,7 +242,7 @@ final class PartCopier: Sendable {
                 return .sourceGone
             }
             digests = read
-            digests.etag = read.etag.map { plan.keys.target?.etag(forMD5: $0) ?? $0 }
+            digests.etag = read.etag.map { plan.keys.target?.partETag(forMD5: $0) ?? $0 }
         }
         var part = Self.part(sharing: chunks, of: lender, digests: digests, plan: plan)
         part.extents = extents

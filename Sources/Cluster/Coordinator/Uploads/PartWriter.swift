@@ -163,7 +163,7 @@ final class PartWriter: Sendable {
                 throw ClusterError(.internalError)
             }
             return StoredContent(
-                etag: key?.etag(forMD5: stored.etag) ?? stored.etag,
+                etag: key?.partETag(forMD5: stored.etag) ?? stored.etag,
                 size: stored.bytes,
                 segments: segments,
                 extents: dataKey?.extent(of: stored.bytes).map { [$0] } ?? [],

@@ -45,7 +45,8 @@ package struct AuthenticationTag: Hashable, Sendable, BinaryRecord {
 
 /// The content key of a version or an upload, wrapped by a cluster key or by a customer's key.
 ///
-///     kind u8 (bit 7: with a label) | id of the cluster key u64 | wrapped bytes | label
+///     kind u8 (bit 7: with a label; bit 6: `hidesPartETags != (kind == .customer)`)
+///     | id of the cluster key u64 | wrapped bytes | label
 ///
 /// Source: docs/protocol/encryption.md.
 package struct WrappedKey: Hashable, Sendable, BinaryRecord {
@@ -60,6 +61,7 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
     }
 
     private static let labelFlag: UInt8 = 0x80
+    private static let partsFlag: UInt8 = 0x40
 
     package let kind: Kind
     /// The ``KeyVersion/id`` of the cluster key; 0 for a customer's key.
@@ -67,8 +69,11 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
     package let bytes: WrappedBytes
     /// Empty unless the kind is SSE-KMS.
     package var label = KeyLabel()
+    /// Whether the content key encrypts the ETags of parts, because a customer's key has wrapped it first.
+    package var hidesPartETags: Bool
 
     package init(_ kind: Kind, keyID: UInt64, bytes: WrappedBytes, label: KeyLabel = KeyLabel()) {
+        self.hidesPartETags = kind == .customer
         self.kind = kind
         self.keyID = keyID
         self.bytes = bytes
@@ -77,7 +82,8 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let tag: UInt8 = try reader.read()
-        guard let kind = Kind(rawValue: tag & ~Self.labelFlag) else { throw .unknownTag(tag) }
+        guard let kind = Kind(rawValue: tag & ~(Self.labelFlag | Self.partsFlag)) else { throw .unknownTag(tag) }
+        self.hidesPartETags = (kind == .customer) == (tag & Self.partsFlag == 0)
         self.kind = kind
         self.keyID = try reader.read()
         self.bytes = try WrappedBytes(from: &reader)
@@ -87,7 +93,8 @@ package struct WrappedKey: Hashable, Sendable, BinaryRecord {
     }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.kind.rawValue | (self.label.isEmpty ? 0 : Self.labelFlag))
+        let parts = self.hidesPartETags == (self.kind == .customer) ? 0 : Self.partsFlag
+        writer.write(self.kind.rawValue | parts | (self.label.isEmpty ? 0 : Self.labelFlag))
         writer.write(self.keyID)
         self.bytes.encode(into: &writer)
         if !self.label.isEmpty { self.label.encode(into: &writer) }

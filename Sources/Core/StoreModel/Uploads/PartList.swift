@@ -79,6 +79,15 @@ package struct PartList: Hashable, Sendable, BinaryRecord {
         self.bytes = writer.bytes
     }
 
+    /// The same parts, without extents, with the ETags that `transform` makes of theirs; nil if one is invalid.
+    package func mappingETags(_ transform: (String) -> String) -> PartList? {
+        PartList(
+            (0..<self.count).map { self[$0] }.map {
+                Part(number: $0.number, size: $0.size, etag: transform($0.etag), checksum: $0.checksum, crc64: $0.crc64)
+            }
+        )
+    }
+
     package init(from reader: inout ByteReader) throws(RecordError) {
         let count = Int(try reader.read(UInt32.self))
         guard count > 0 else { throw .invalid("empty list of parts") }
