@@ -221,6 +221,7 @@ def visit_versions(s3):
 
 
 def visit_lists(s3):
+    s3.list_object_annotations(**BUCKET, Key="source", AnnotationPrefix="a")
     for key in "a/open", "open":
         s3.create_multipart_upload(**BUCKET, Key=key, ChecksumAlgorithm="CRC32")
     query = BUCKET | {"Prefix": "", "Delimiter": "/", "EncodingType": "url"}

@@ -13,6 +13,21 @@ extension ObjectOperations {
         return .xml(TagSet.document(summary.tags), headers: Self.headers(summary))
     }
 
+    /// Lists the annotations of an object, of which no object here has any.
+    func annotations(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+        let summary = try await self.openedObject(request, permission: .read).summary
+        let document = XMLWriter.document("ListObjectAnnotationsOutput") { writer in
+            writer.element("Annotations") { _ in }
+            writer.element("Bucket", request.bucket.text)
+            writer.element("Key") { $0.text(request.object.key.bytes) }
+            writer.element("AnnotationPrefix", ifPresent: request.target["annotation-prefix"].map(XMLWriter.printable))
+            writer.element("AnnotationCount", "0")
+        }
+        var headers = ResponseHeaders()
+        if let version = summary.name { headers.add(name: "x-amz-object-version-id", value: version.description) }
+        return .xml(document, headers: headers)
+    }
+
     func setObjectTagging(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let body = try await request.wholeBody(bytesMax: Self.taggingBytesMax)
         let tags = try TagSet.read(document: body, of: .object)

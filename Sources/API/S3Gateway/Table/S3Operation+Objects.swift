@@ -8,7 +8,7 @@ extension S3Operation {
     static let ofObjects: [S3Operation] = [
         .getObject, .putObject, .headObject, .copyObject, .deleteObject, .deleteObjects,
         .postObject, .renameObject, .getObjectAttributes, .getObjectAcl, .putObjectAcl,
-        .getObjectTagging, .putObjectTagging, .deleteObjectTagging,
+        .getObjectTagging, .putObjectTagging, .deleteObjectTagging, .listObjectAnnotations,
     ]
 
     package static let getObject = S3Operation(
@@ -120,6 +120,16 @@ extension S3Operation {
         traits: [.refusesMarker]
     ) { gateway, request, _ throws(S3Error) in
         try await gateway.objects.deleteObjectTagging(request)
+    }
+
+    /// Clients ask for this list before they copy an object in parts.
+    static let listObjectAnnotations = S3Operation(
+        "ListObjectAnnotations", route: .object(.GET, "annotation"),
+        parameters: ["annotation-prefix", "max-annotation-results", "continuation-token"],
+        action: "s3:ListObjectAnnotations", versionAction: "s3:ListObjectVersionAnnotations",
+        authority: .object(.read), effect: .none
+    ) { gateway, request, _ throws(S3Error) in
+        try await gateway.objects.annotations(request)
     }
 
     /// The parameters of a read that replace headers of its response.
