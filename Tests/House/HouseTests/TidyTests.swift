@@ -137,7 +137,8 @@ struct TidyTests {
             guard names.contains(where: file.text.lowercased().has) else { continue }
             for (index, line) in file.lines.enumerated() {
                 let code = line.range(of: "//").map { String(line[..<$0.lowerBound]) } ?? line
-                for name in names where code.lowercased().contains(name) {
+                // Records say which of their values were written for MinIO, so only string literals count.
+                for name in names where code.drop(while: { $0 != "\"" }).lowercased().contains(name) {
                     Issue.record("\(file.path):\(index + 1): \(name)")
                 }
             }

@@ -144,3 +144,30 @@ def test_secrets_are_encrypted_and_survive_an_export(feed, tmp_path):
         other.s3(1).put_object(Bucket=feed.bucket, Key="k")
         (event,) = feed.wait_for(1)
         assert Webhook(feed.secret).verify(event.body, event.headers) and token in event.headers["authorization"]
+
+
+def test_a_webhook_in_the_format_of_minio_gets_the_metadata_of_the_time_of_its_event(cluster, feed, tmp_path):
+    with Receiver(tmp_path) as other:
+        other.add_to(cluster, "--format", "minio")
+        subscribe(
+            feed.s3,
+            feed.bucket,
+            feed.receiver.rule(),
+            other.rule(["s3:ObjectCreated:*", "s3:ObjectRemoved:*"], prefix="*/b"),
+        )
+        other.kill()
+        feed.put("b")
+        feed.put("a/b c", Body=b"x", ContentType="text/plain", Metadata={"order-id": "17"})
+        feed.s3.delete_object(Bucket=feed.bucket, Key="a/b c")
+        other.start()
+        wait_until(lambda: len(other.events()) == 2, "the events do not arrive")
+        written, deleted = other.events()
+        assert (written.name, deleted.name) == ("s3:ObjectCreated:Put", "s3:ObjectRemoved:Delete")
+        assert written.object["userMetadata"] == {"content-type": "text/plain", "X-Amz-Meta-Order-Id": "17"}
+        assert deleted.object == {"key": "a%2Fb+c", "sequencer": deleted.sequencer}
+        assert not any("userMetadata" in event.object for event in feed.wait_for(3))
+        assert (
+            "remove its rules"
+            in cluster.command("webhook", "set", other.name, "--format", "amazon", check=False).stderr
+        )
+        cluster.command("webhook", "delete", other.name, "--yes")

@@ -75,11 +75,11 @@ package final class FeedContext: Sendable, BinaryRecord {
         var effect = effect
         if effect.type == .put, self.isCopy { effect.type = .copy }
         if effect.type == .put, self.sender.isForm { effect.type = .post }
-        let subscribers = self.recipients.compactMap {
-            $0.types.includes(effect.type) ? $0.id : nil
-        }
-        guard !subscribers.isEmpty else { return nil }
-        return PendingChange(ChangeEvent(effect, at: self.time, by: self.sender), for: subscribers)
+        let recipients = self.recipients.filter { $0.types.includes(effect.type) }
+        guard !recipients.isEmpty else { return nil }
+        if !recipients.contains(where: { $0.types.contains(.ofMinIO) }) { effect.metadata = nil }
+        effect.shortenMetadata()
+        return PendingChange(ChangeEvent(effect, at: self.time, by: self.sender), for: recipients.map(\.id))
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {

@@ -50,8 +50,40 @@ package struct NotificationRule: Hashable, Sendable, BinaryRecord {
         self.types = types
     }
 
+    /// Whether the filter has `*` or `?`, and the rule MinIO's format, in which those are wildcards.
+    package var hasWildcards: Bool {
+        self.types.contains(.ofMinIO) && [self.prefix, self.suffix].contains { $0.contains(where: "*?".utf8.contains) }
+    }
+
+    /// Whether the filter selects a key.
+    ///
+    /// - Complexity: O(length of the filter × length of the key) if it ``hasWildcards``.
     package func covers(_ key: ObjectKey) -> Bool {
-        key.bytes.starts(with: self.prefix) && key.bytes.reversed().starts(with: self.suffix.reversed())
+        guard !self.hasWildcards else {
+            return Self.matches(self.prefix + [UInt8(ascii: "*")] + self.suffix, key.bytes)
+        }
+        // In MinIO no byte of a key belongs to both prefix and suffix.
+        guard !self.types.contains(.ofMinIO) || key.bytes.count >= self.prefix.count + self.suffix.count else {
+            return false
+        }
+        return key.bytes.starts(with: self.prefix) && key.bytes.reversed().starts(with: self.suffix.reversed())
+    }
+
+    /// Whether a pattern, in which `*` stands for any bytes and `?` for one, matches a whole key.
+    private static func matches(_ pattern: [UInt8], _ key: [UInt8]) -> Bool {
+        // Element n says whether the pattern so far matches the first n bytes of the key.
+        var matched = [true] + Array(repeating: false, count: key.count)
+        for symbol in pattern {
+            if symbol == UInt8(ascii: "*") {
+                for end in key.indices where matched[end] { matched[end + 1] = true }
+                continue
+            }
+            for end in key.indices.reversed() {
+                matched[end + 1] = matched[end] && (symbol == key[end] || symbol == UInt8(ascii: "?"))
+            }
+            matched[0] = false
+        }
+        return matched[key.count]
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {

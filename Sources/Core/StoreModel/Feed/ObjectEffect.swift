@@ -24,10 +24,24 @@ package enum EventType: UInt8, CaseIterable, Hashable, Sendable, BinaryRecord {
         case .expiryMarker: "LifecycleExpiration:DeleteMarkerCreated"
         }
     }
+
+    /// The name that MinIO has for the event, without `s3:`.
+    package var nameInMinIO: String {
+        switch self {
+        case .tagging: "ObjectCreated:PutTagging"
+        case .tagDeletion: "ObjectCreated:DeleteTagging"
+        case .expiry: Self.deletion.name
+        case .expiryMarker: Self.deleteMarker.name
+        default: self.name
+        }
+    }
 }
 
 /// A set of event types: a u16 in which the number of each type selects a bit.
 package struct EventTypes: OptionSet, Hashable, Sendable {
+    /// No type, but the mark of a subscription in MinIO's format, whose events keep the metadata of their objects.
+    package static let ofMinIO = EventTypes(rawValue: 1)
+
     package let rawValue: UInt16
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
@@ -41,7 +55,7 @@ package struct EventTypes: OptionSet, Hashable, Sendable {
 
 /// One effect of a change on one version.
 ///
-///     type u8 | version id? (absent for the null version) | size u64 | ETag text
+///     type u8 | version id? (absent for the null version) | size u64 | ETag text | metadata?
 package struct ObjectEffect: Hashable, Sendable, BinaryRecord {
     package var type: EventType
     package let version: VersionName
@@ -49,6 +63,8 @@ package struct ObjectEffect: Hashable, Sendable, BinaryRecord {
     package private(set) var size: UInt64 = 0
     /// Empty for deletions and delete markers.
     package private(set) var etag = ""
+    /// Nil for deletions and delete markers, and unless a subscription in MinIO's format gets the event.
+    package var metadata: ObjectMetadata?
 
     package init(_ type: EventType, version: VersionName) {
         self.type = type
@@ -59,6 +75,16 @@ package struct ObjectEffect: Hashable, Sendable, BinaryRecord {
         self.init(type, version: version.name)
         self.size = version.size
         self.etag = version.etag
+        self.metadata = version.isMarker ? nil : version.metadata
+    }
+
+    /// Drops the headers of an object whose metadata exceeds 4 KiB, so that a key's waiting events fit into its record.
+    ///
+    /// The user's own metadata stays, since S3 bounds it.
+    package mutating func shortenMetadata() {
+        guard let metadata = self.metadata, metadata.encoded.count > 4 << 10 else { return }
+        self.metadata = ObjectMetadata()
+        self.metadata?.user = metadata.user
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -66,6 +92,7 @@ package struct ObjectEffect: Hashable, Sendable, BinaryRecord {
         self.version = try reader.readOptional(VersionID.init(from:)).map { .id($0) } ?? .null
         self.size = try reader.read()
         self.etag = try reader.readString(limit: Version.etagBytes)
+        self.metadata = try reader.readOptional()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -74,5 +101,6 @@ package struct ObjectEffect: Hashable, Sendable, BinaryRecord {
         if case .id(let id) = self.version { id.encode(into: &writer) }
         writer.write(self.size)
         writer.writeString(self.etag)
+        writer.writeOptional(self.metadata)
     }
 }

@@ -1,7 +1,7 @@
 /// A receiver of events that an administrator has named.
 ///
 ///     url text | CA certificates text | token | signing secret: a text and an optional encrypted secret each
-///     | buckets: u32 count, a text each | retry seconds u32 | bound of dead letters u32
+///     | buckets: u32 count, a text each | retry seconds u32 | bound of dead letters u32 | MinIO's format u8
 package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     package let url: String
     /// The certificates to trust, as PEM; empty for those of the system.
@@ -16,6 +16,8 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
     package var retrySeconds: UInt32 = 3_600
     /// The bound of the dead letters of each subscription.
     package var deadLettersMax: UInt32 = 100_000
+    /// Whether the receiver was written for MinIO, and so gets MinIO's records, names of events and filters.
+    package var isOfMinIO = false
 
     package init(url: String, buckets: [String], token: String = "", signingSecret: String = "") {
         self.url = url
@@ -48,6 +50,7 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
         self.buckets = try reader.readTexts()
         self.retrySeconds = try reader.read()
         self.deadLettersMax = try reader.read()
+        self.isOfMinIO = try reader.readBool()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -58,5 +61,6 @@ package struct WebhookRecord: Hashable, Sendable, BinaryRecord, SecretHolder {
         writer.writeTexts(self.buckets)
         writer.write(self.retrySeconds)
         writer.write(self.deadLettersMax)
+        writer.write(self.isOfMinIO)
     }
 }

@@ -45,8 +45,10 @@ extension EventsFeature {
             authority: .bucketOwner,
             effect: .none
         ) { gateway, request, _ throws(S3Error) in
+            let body = try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
             let rules = try NotificationRules(
-                document: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
+                document: body,
+                ofMinIO: try await gateway.buckets.webhooksOfMinIO(among: self.feed.webhooks, for: request)
             )
             try await gateway.buckets.checkWebhooks(of: rules, among: self.feed.webhooks, for: request)
             try await gateway.buckets.setDocument(
@@ -66,6 +68,19 @@ extension BucketOperations {
         try await self.withS3Errors(request.subject) { () throws(ClusterError) in
             try await webhooks.read().sortedByName.filter { $0.value.allows(request.bucket) }.map(\.key)
         }
+    }
+
+    /// The names of the webhooks that have MinIO's format; a deleted one keeps the format of the bucket's rules.
+    fileprivate func webhooksOfMinIO(among webhooks: WebhookDirectory, for request: GatewayRequest)
+        async throws(S3Error) -> Set<String>
+    {
+        let present = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
+            try await webhooks.read()
+        }
+        let settings = try await self.bucket(request).settings
+        let rules = (try? settings.notificationRules())?.rules ?? []
+        let deleted = rules.filter { present[$0.webhook] == nil && $0.types.contains(.ofMinIO) }
+        return Set(present.filter(\.value.isOfMinIO).keys).union(deleted.map(\.webhook))
     }
 
     /// Refuses a new subscription to a webhook that does not allow the bucket.

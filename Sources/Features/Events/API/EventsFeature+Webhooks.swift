@@ -47,6 +47,17 @@ extension EventsFeature {
             document.signingSecret = WebhookFormat.signingSecret(ofKey: Array(SecretFile.random(33).text.utf8))
         }
         let webhook = try WebhookRecord(checking: document, changing: old)
+        // A rule has the format of its webhook from the time at which it was stored.
+        if old?.isOfMinIO != webhook.isOfMinIO,
+            let other = try await self.subscriptions(to: name).first(where: {
+                $0.rules.first?.types.contains(.ofMinIO) != webhook.isOfMinIO
+            })
+        {
+            throw AdminError(
+                .conflict,
+                "\(other.bucket) subscribes to \(name) in the other format: remove its rules first"
+            )
+        }
         try AdminError.require(
             (try? self.feed.webhooks.connector?(webhook)) != nil,
             "CA certificates (valid: certificates as PEM)"
@@ -85,11 +96,15 @@ extension EventsFeature {
     /// webhook.
     func use(ofWebhook name: String) async throws -> String? {
         guard try await self.store.servers().webhooks[name] != nil else { return nil }
-        return try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all).map(
-            SubscriptionReport.init
-        ).first { $0.webhook == name }.map {
+        return try await self.subscriptions(to: name).first.map {
             "\($0.bucket) subscribes to it, and its events would wait for the next webhook"
                 + " of this name: remove its rules first"
+        }
+    }
+
+    private func subscriptions(to webhook: String) async throws -> [Subscription] {
+        try await self.store.metadata.listing().buckets(keeping: [.notification]).flatMap(Subscription.all).filter {
+            $0.webhook == webhook
         }
     }
 
@@ -140,6 +155,7 @@ extension EventsFeature {
 extension WebhookDocument {
     package init(name: String, _ webhook: WebhookRecord) {
         self.init(name: name, url: webhook.url)
+        self.format = webhook.isOfMinIO ? .minio : .amazon
         self.buckets = webhook.buckets
         self.token = webhook.token.text.revealed
         self.signingSecret = webhook.signingSecret.text.revealed
@@ -171,6 +187,7 @@ extension WebhookRecord {
             token: token,
             signingSecret: document.signingSecret ?? old?.signingSecret.text.revealed ?? ofToken
         )
+        self.isOfMinIO = document.format.map { $0 == .minio } ?? (old?.isOfMinIO == true)
         self.caCertificates = document.caCertificates ?? old?.caCertificates ?? ""
         self.retrySeconds = document.retrySeconds.map(UInt32.init(clamping:)) ?? (old ?? self).retrySeconds
         self.deadLettersMax = document.deadLettersMax.map(UInt32.init(clamping:)) ?? (old ?? self).deadLettersMax

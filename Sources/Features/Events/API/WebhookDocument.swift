@@ -4,7 +4,14 @@ import AdminAPI
 ///
 /// If the webhook exists, an absent field keeps its value.
 package struct WebhookDocument: Sendable, Codable, AuditedBody, CustomReflectable {
+    /// The store for which a receiver was written, whose records and filters it gets.
+    package enum Format: String, Sendable, Codable, CaseIterable {
+        case amazon, minio
+    }
+
     package var name: String
+    /// The format of its events; `amazon` by default.
+    package var format: Format?
     /// The URL of the receiver.
     ///
     /// Lists omit its query string, which may contain a secret.

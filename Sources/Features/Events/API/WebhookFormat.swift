@@ -13,13 +13,15 @@ package struct WebhookFormat: Sendable {
     /// For an event that no client has caused, Amazon sends this text as the principal and as the source address.
     private static let service = "s3.amazonaws.com"
 
-    private let region: String
+    let region: String
+    private let isOfMinIO: Bool
     private let authorization: SecretText?
     private let key: AuthenticationKey?
 
     package init(of webhook: WebhookRecord, region: String) {
         let token = webhook.token.text.revealed
         self.region = region
+        self.isOfMinIO = webhook.isOfMinIO
         // As in MinIO, a token that contains a space is the whole header value, so "Bearer" is not put before it.
         self.authorization = token.isEmpty ? nil : SecretText(token.contains(" ") ? token : "Bearer " + token)
         self.key = Self.key(in: webhook.signingSecret.text.revealed).map(AuthenticationKey.init)
@@ -37,7 +39,8 @@ package struct WebhookFormat: Sendable {
 
     /// Returns the headers and the JSON body that deliver an event; `seconds` is the time of this attempt, since 1970.
     package func request(for message: EventMessage, at seconds: UInt64) -> (headers: [HeaderField], body: [UInt8]) {
-        self.request(self.body(of: message), id: message.id.description, at: seconds)
+        let body = self.isOfMinIO ? self.minIOBody(of: message) : self.body(of: message)
+        return self.request(body, id: message.id.description, at: seconds)
     }
 
     /// The POST of S3's test message, with an empty list of records for the receivers that expect that field.
@@ -107,9 +110,11 @@ package struct WebhookFormat: Sendable {
     }
 
     /// Encodes a key as S3 does in events: percent-encoded except for slashes, with `+` for a space.
-    package static func formEncoded(_ key: ObjectKey) -> String {
+    ///
+    /// MinIO encodes slashes, too.
+    package static func formEncoded(_ key: ObjectKey, escapingSlash: Bool = false) -> String {
         key.bytes.split(separator: 0x20, omittingEmptySubsequences: false).map {
-            PercentEncoding.encode($0, escapingSlash: false)
+            PercentEncoding.encode($0, escapingSlash: escapingSlash)
         }.joined(separator: "+")
     }
 }

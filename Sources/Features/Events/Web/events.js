@@ -32,6 +32,12 @@ async function edit(old) {
     await dialog(old ? `Change ${old.name}` : "Add a webhook", [
         !old && field("Name", { name: "name", required: true }),
         field("URL", { name: "url", required: !old, hint: old ? optional : "As the nodes reach it." }),
+        field("Format", {
+            name: "format",
+            value: old?.format,
+            options: [["amazon", "Amazon S3"], ["minio", "MinIO"]],
+            hint: "The store for which the receiver was written.",
+        }),
         choices("Buckets that may subscribe", existing, old?.buckets),
         field("Other buckets", {
             name: "buckets",

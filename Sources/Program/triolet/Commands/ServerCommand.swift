@@ -53,6 +53,7 @@ extension MinIOOptions {
             var webhook = WebhookDocument(name: name, url: url)
             webhook.buckets = ["*"]
             webhook.token = token
+            webhook.format = .minio
             do throws(AdminError) {
                 configuration.fixedWebhooks[name] = try WebhookRecord(checking: webhook)
             } catch {

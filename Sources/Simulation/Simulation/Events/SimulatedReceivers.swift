@@ -33,11 +33,14 @@ final class SimulatedReceivers: Sendable {
 
     init(_ simulator: Simulator) { self.simulator = simulator }
 
-    /// Rules that send all events to these webhooks.
+    /// Rules that send all events to these webhooks; the events of the first one keep their objects' metadata.
     static func rules(_ webhooks: [String]) -> [UInt8] {
         NotificationRules(
             webhooks.map {
-                NotificationRule(webhook: $0, types: EventTypes(of: EventType.allCases))
+                NotificationRule(
+                    webhook: $0,
+                    types: EventTypes(of: EventType.allCases).union($0 == webhooks.first ? .ofMinIO : [])
+                )
             }
         ).encoded
     }

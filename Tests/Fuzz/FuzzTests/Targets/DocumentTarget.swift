@@ -53,9 +53,15 @@ enum DocumentTarget {
         case "CORSConfiguration":
             try Self.checkAgain(bytes, read: CORSRules.init(parsing:), write: \.document)
         case "NotificationConfiguration":
-            try Self.checkAgain(bytes, read: NotificationRules.init(document:), write: \.document)
-            if let rules = try? NotificationRules(document: bytes) {
-                _ = try NotificationRules(decoding: rules.encoded)
+            for ofMinIO: Set<String> in [[], ["app", "hook", "a"]] {
+                try Self.checkAgain(
+                    bytes,
+                    read: { try NotificationRules(document: $0, ofMinIO: ofMinIO) },
+                    write: \.document
+                )
+                if let rules = try? NotificationRules(document: bytes, ofMinIO: ofMinIO) {
+                    _ = try NotificationRules(decoding: rules.encoded)
+                }
             }
         case "ReplicationConfiguration":
             var rules = ReplicationSettings(

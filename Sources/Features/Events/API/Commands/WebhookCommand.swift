@@ -48,6 +48,9 @@ struct WebhookCommand: NounCommand {
         @Option(help: "A bucket that may subscribe, or 'logs-*', or '*'. Repeat it for all of them.") var bucket:
             [String] = []
 
+        @Option(help: "The store for which the receiver was written. Default: amazon.") var format:
+            WebhookDocument.Format?
+
         @Option(help: "File whose first line is the bearer token that the receiver expects.") var bearerFile: String?
 
         @Flag(help: "Send no bearer token any more. A new URL needs this or --bearer-file.") var noBearer = false
@@ -66,6 +69,7 @@ struct WebhookCommand: NounCommand {
         func run() async throws {
             var webhook = WebhookDocument(name: self.name, url: self.url)
             webhook.buckets = self.bucket.isEmpty ? nil : self.bucket.map(BucketArgument.name)
+            webhook.format = self.format
             webhook.token = try self.bearerFile.map(ArgumentFile.secret)
             if self.noBearer {
                 guard webhook.token == nil else {
@@ -110,3 +114,5 @@ struct WebhookCommand: NounCommand {
 extension WebhookDocument {
     fileprivate var bucketText: String { (self.buckets ?? []).joined(separator: ", ") }
 }
+
+extension WebhookDocument.Format: ExpressibleByArgument {}
