@@ -32,6 +32,8 @@ package struct KeyReport: Hashable, Sendable, Codable {
     package var created: Double?
     /// From this time on the key is refused, in seconds since 1970.
     package var expires: UInt64?
+    /// Whether the key is refused, since `mc admin` or an import has disabled it.
+    package var disabled: Bool?
     /// The JSON text of the policy that narrows the key.
     package var policy: String?
     /// Bucket grants of the user; null in lists.

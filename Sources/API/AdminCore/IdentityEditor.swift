@@ -48,8 +48,8 @@ extension AdminError {
 }
 
 extension StoredPolicy {
-    package init(checking text: String, isWidened: Bool) throws(AdminError) {
-        self.init(text, isWidened: isWidened)
+    package init(checking text: String, isOfMinIO: Bool) throws(AdminError) {
+        self.init(text, isOfMinIO: isOfMinIO)
         do throws(S3Error) { try self.check() } catch {
             throw AdminError(.invalid, "invalid policy: \(error.message)")
         }

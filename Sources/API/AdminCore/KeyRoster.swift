@@ -28,6 +28,7 @@ package struct KeyRoster {
     ///
     /// A user may occur twice.
     package let users: [KeyReport.User]
+    private let issuers: [String]
 
     package init(_ settings: Settings, _ record: AccessKeysRecord) {
         self.settings = settings
@@ -43,6 +44,7 @@ package struct KeyRoster {
         // Keys of the settings take precedence, as in the gateway.
         let others = record.keys.filter { !known.contains($0.id) }.map(KeyReport.init)
         self.keys = [root] + filed + others
+        self.issuers = record.identities.issuers.sortedByName.map(\.key)
         self.users = settings.users.map(\.user) + [root.user] + record.users.map(KeyReport.User.init)
     }
 
@@ -89,17 +91,25 @@ package struct KeyRoster {
     }
 
     /// Validates a new key; `generated` is the default of its id and secret.
+    ///
+    /// With `isOfMinIO` the key may belong to root, and may have the names and secrets that MinIO takes.
     package func newKey(
         _ request: KeyRequest,
         generated: (accessKey: String, secretKey: Secret),
-        allowsRoot: Bool = false
+        isOfMinIO: Bool = false
     ) throws(AdminError) -> AccessKey {
         guard (request.accessKey == nil) == (request.secretKey == nil) else {
             throw AdminError(.invalid, "access_key and secret_key need each other")
         }
         let id = request.accessKey ?? generated.accessKey
         let secret = request.secretKey ?? generated.secretKey.text
-        guard AccessKey.isID(id), AccessKey.isSecret(secret) else {
+        guard !isOfMinIO || AccessKey.isID(id) && AccessKey.isSecret(secret) else {
+            throw AdminError(
+                .invalid,
+                "invalid key (access key: 3 to 128 printable bytes without a comma; secret key: 8 to 128)"
+            )
+        }
+        guard isOfMinIO || AccessKey.isPlainID(id) && AccessKey.isPlainSecret(secret) else {
             throw AdminError(
                 .invalid,
                 "invalid key (access key: 3 to 128 letters, digits, dots, hyphens and underscores;"
@@ -107,13 +117,14 @@ package struct KeyRoster {
             )
         }
         guard AccessKey.isLabel(request.name ?? "") else {
-            throw AdminError(.invalid, "invalid name (expected 1 to 64 bytes)")
+            throw AdminError(.invalid, "invalid name (expected 1 to \(Limit.userNameBytes) bytes)")
         }
         if let key = self.keys.first(where: { $0.id == id }) { throw Self.taken(key) }
         return AccessKey(
             id: id,
             secret: SecretText(secret),
-            user: allowsRoot && request.user == KeyUser.root.name ? .root : try self.newUser(request, of: id),
+            user: isOfMinIO && request.user == KeyUser.root.name
+                ? .root : try self.newUser(request, of: id, isOfMinIO: isOfMinIO),
             label: request.name ?? ""
         )
     }
@@ -128,7 +139,7 @@ package struct KeyRoster {
         return AdminError(.conflict, "the access key \(key.id) already exists: \(reason)")
     }
 
-    private func newUser(_ request: KeyRequest, of id: String) throws(AdminError) -> KeyUser {
+    private func newUser(_ request: KeyRequest, of id: String, isOfMinIO: Bool) throws(AdminError) -> KeyUser {
         let name = request.user ?? request.name ?? id
         guard name != "root" else {
             throw AdminError(.invalid, "the key of the root user is the setting root.access_key")
@@ -136,23 +147,30 @@ package struct KeyRoster {
         guard request.user != nil || !self.hasUser(named: name) else {
             throw AdminError(.conflict, "the user \(name) already exists (pass user for a further key of this user)")
         }
-        return try self.user(named: name)
+        return try self.user(named: name, isOfMinIO: isOfMinIO)
     }
 
     package func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }
 
     /// Returns the user that has this name, or a new user if the name is unknown.
     ///
-    /// The result is never root.
-    package func user(named name: String) throws(AdminError) -> KeyUser {
+    /// The result is never root. With `isOfMinIO` a new user may have any name that MinIO takes.
+    package func user(named name: String, isOfMinIO: Bool = false) throws(AdminError) -> KeyUser {
         guard name != "root" else {
             throw AdminError(.invalid, "no policy, group or status applies to root")
         }
         if let user = self.users.first(where: { $0.name == name }) {
+            guard user.name.hasSameBytes(as: name) else {
+                throw AdminError(.conflict, "the user \(name) exists in another Unicode normalization")
+            }
             return KeyUser(id: user.id, name: user.name, account: user.account)
         }
-        guard Self.isNewName(name) else {
-            throw AdminError(.invalid, "invalid user name (expected 1 to 64 letters, digits and +=,.@_-)")
+        guard isOfMinIO ? Self.isFreeFormName(name) : Self.isNewName(name) else {
+            let valid = isOfMinIO ? Self.freeFormNames : "1 to 64 letters, digits and +=,.@_-"
+            throw AdminError(.invalid, "invalid user name (expected \(valid))")
+        }
+        if let issuer = self.issuers.first(where: { Self.isName(name, ofIssuer: $0) }) {
+            throw AdminError(.conflict, "names that begin with \(issuer): are those of that issuer's web identities")
         }
         let made = KeyUser.identity(of: name)
         if let other = self.users.first(where: { $0.id == made.id || $0.account == made.account }) {
@@ -161,11 +179,27 @@ package struct KeyRoster {
         return KeyUser(id: made.id, name: name, account: made.account)
     }
 
-    /// Whether a name is valid for a new user, another identity, a remote or a webhook.
+    /// Whether a web identity of an issuer could have this name.
+    package static func isName(_ name: String, ofIssuer issuer: String) -> Bool {
+        name.utf8.starts(with: "\(issuer):".utf8)
+    }
+
+    /// The names for which ``isFreeFormName(_:)`` holds, for errors.
+    package static let freeFormNames = "1 to 128 printable bytes, without a comma or a space at either end"
+
+    /// Whether a name is valid for a group, a policy, or a user from MinIO.
+    ///
+    /// It has no comma, because MinIO's clients and the claims of tokens separate names by commas.
+    package static func isFreeFormName(_ name: String) -> Bool {
+        KeyUser.isPrintableName(name) && !name.utf8.contains(UInt8(ascii: ","))
+            && !["anonymous", ".", ".."].contains(name)
+    }
+
+    /// Whether a name is valid for a new user, an issuer, a role, a remote or a webhook.
     ///
     /// Source: AWS Identity and Access Management, CreateUser.
     package static func isNewName(_ name: String) -> Bool {
-        KeyUser.isName(name) && name != "anonymous" && name != "." && name != ".."
+        (1...Limit.plainNameBytes).contains(name.utf8.count) && !["anonymous", ".", ".."].contains(name)
             && name.utf8.allSatisfy { byte in
                 switch byte {
                 case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: true
@@ -188,6 +222,7 @@ extension KeyReport {
             created: Double(key.created.microseconds) / 1e6
         )
         self.expires = key.expiry
+        self.disabled = key.isDisabled ? true : nil
         self.policy = key.policy?.text
     }
 }

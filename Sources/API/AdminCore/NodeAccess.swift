@@ -64,10 +64,10 @@ package struct NodeAccess: Sendable {
         var key = try roster.newKey(
             request,
             generated: (AccessKey.randomID(), SecretFile.random(40)),
-            allowsRoot: isOfMinIO
+            isOfMinIO: isOfMinIO
         )
         key.expiry = request.expires
-        key.policy = try request.policy.map { try StoredPolicy(checking: $0, isWidened: isOfMinIO) }
+        key.policy = try request.policy.map { try StoredPolicy(checking: $0, isOfMinIO: isOfMinIO) }
         let now = self.store.metadata.environment.time.wallMicroseconds / 1_000_000
         guard key.expiry.map({ now < $0 && $0 <= UInt32.max }) ?? true else {
             throw AdminError(.invalid, "invalid expiry (valid: in the future, and before 2106)")

@@ -72,7 +72,8 @@ package struct AccessKeysChange: RegisterChange {
         for (name, user) in new.identities.users {
             let before = old.identities.users[name] ?? UserRecord(user.user)
             let last = max(before.epoch, user.epoch)
-            new.identities.users[name]?.epoch = user.isDisabled == before.isDisabled ? last : epoch(after: last)
+            let isSame = user.isDisabled == before.isDisabled && user.isOfMinIO == before.isOfMinIO
+            new.identities.users[name]?.epoch = isSame ? last : epoch(after: last)
         }
         for (name, role) in new.identities.roles {
             let before = old.identities.roles[name]
@@ -88,9 +89,9 @@ package struct AccessKeysChange: RegisterChange {
 
 extension AccessKeysRecord {
     fileprivate func checkUniqueness() throws(AccessKeysChange.Refusal) {
-        for (key, next) in zip(self.keys, self.keys.dropFirst()) where key.id == next.id {
-            throw .idTaken(key.id)
-        }
+        // Ids that differ only in their Unicode normalization count as equal, as they do in the gateway's tables.
+        var ids: Set<String> = []
+        for key in self.keys where !ids.insert(key.id).inserted { throw .idTaken(key.id) }
         guard self.keys.count <= Limit.accessKeys else { throw .tooManyKeys }
         // Users of the users file may share an account, and each must be able to get a record.
         let ofKeys = self.keys.map(\.user).filter { $0 != .root }

@@ -165,10 +165,14 @@ package enum Limit {
     ///
     /// Source: AWS Identity and Access Management, AccessKey.
     package static let accessKeyBytes = 128
-    /// Longest name of a user and longest label of an access key, in bytes.
+    /// Longest name of a user, a group or a policy, and longest label of an access key, in bytes.
+    ///
+    /// A user from MinIO has the id of its key as its name.
+    package static let userNameBytes = accessKeyBytes
+    /// Longest name of an issuer, a role, a remote or a webhook, and of a user in release 0.2.0, in bytes.
     ///
     /// Source: AWS Identity and Access Management, CreateUser.
-    package static let userNameBytes = 64
+    package static let plainNameBytes = 64
     /// Jobs that the cluster remembers, active ones included: 30 KB each at most, 3.9 MB in all.
     package static let jobs = 128
 

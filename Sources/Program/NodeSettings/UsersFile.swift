@@ -70,7 +70,10 @@ package struct UsersFile: Hashable, Sendable {
         func check(_ isValid: Bool, _ error: String) throws(SecretFile.Refused) {
             if !isValid { throw .init(description: "\(path): user \(user.name): \(error)") }
         }
-        try check(KeyUser.isName(user.name), "invalid name (expected 1 to 64 bytes without control characters)")
+        try check(
+            KeyUser.isName(user.name) && user.name.utf8.count <= Limit.plainNameBytes,
+            "invalid name (expected 1 to 64 bytes without control characters)"
+        )
         let made = KeyUser.identity(of: user.name)
         let id = user.id ?? made.id
         try check(

@@ -9,23 +9,45 @@ struct AccessKeyTests {
         AccessKey(id: id, secret: SecretText("12345678"), user: Self.user)
     }
 
-    @Test("The id of an access key has 3 to 128 letters, digits, dots, hyphens and underscores")
+    @Test("The plain id of an access key has 3 to 128 letters, digits, dots, hyphens and underscores")
     func ids() {
-        #expect(AccessKey.isID("A.b") && AccessKey.isID("0-_"))
-        #expect(AccessKey.isID(String(repeating: "A", count: 128)))
-        #expect(!AccessKey.isID(String(repeating: "A", count: 129)))
+        #expect(AccessKey.isPlainID("A.b") && AccessKey.isPlainID("0-_"))
+        #expect(AccessKey.isPlainID(String(repeating: "A", count: 128)))
+        #expect(!AccessKey.isPlainID(String(repeating: "A", count: 129)))
         for text in ["", "ab", "a b", "a/b", "abä", "abc\n", "a:b"] {
-            #expect(!AccessKey.isID(text), "\(text.debugDescription)")
+            #expect(!AccessKey.isPlainID(text), "\(text.debugDescription)")
         }
     }
 
-    @Test("A secret has 8 to 128 printable ASCII characters and no space")
+    @Test("A plain secret has 8 to 128 printable ASCII characters and no space")
     func secrets() {
-        #expect(AccessKey.isSecret("!~/+=abc"))
-        #expect(AccessKey.isSecret(String(repeating: "s", count: 128)))
-        #expect(!AccessKey.isSecret(String(repeating: "s", count: 129)))
+        #expect(AccessKey.isPlainSecret("!~/+=abc"))
+        #expect(AccessKey.isPlainSecret(String(repeating: "s", count: 128)))
+        #expect(!AccessKey.isPlainSecret(String(repeating: "s", count: 129)))
         for text in ["1234567", "1234 5678", "1234567\t", "1234567\u{7F}", "1234567ä"] {
-            #expect(!AccessKey.isSecret(text), "\(text.debugDescription)")
+            #expect(!AccessKey.isPlainSecret(text), "\(text.debugDescription)")
+        }
+    }
+
+    @Test("A key has the ids and secrets that MinIO takes, and release 0.2.0 never has to read those")
+    func ofMinIO() throws {
+        let keys =
+            ["a b", "a/b", "abä", "a:b", "ann@example.org"].map(Self.key) + [
+                AccessKey(id: "abc", secret: SecretText("four words to say"), user: Self.user),
+                AccessKey(
+                    id: "abc",
+                    secret: SecretText("12345678"),
+                    user: Self.user,
+                    label: String(repeating: "a", count: 65)
+                ),
+            ]
+        for key in keys {
+            let record = AccessKeysRecord([key])
+            #expect(try record.format == .second && AccessKeysRecord(decoding: record.encoded) == record)
+        }
+        #expect(AccessKeysRecord([Self.key("abc")]).format == .first)
+        for text in ["ab", "a,b", " abc", "abc ", "abc\n", "abc\u{85}", "abc\u{FFFF}"] {
+            #expect(!AccessKey.isID(text), "\(text.debugDescription)")
         }
     }
 

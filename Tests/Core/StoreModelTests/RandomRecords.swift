@@ -86,16 +86,21 @@ extension SplitMix64 {
         guard self.flip() else { return record }
         for index in record.keys.indices where self.flip() {
             record.keys[index].expiry = self.number(0...UInt64.max)
-            record.keys[index].policy = StoredPolicy("{}", isWidened: self.flip())
+            record.keys[index].policy = StoredPolicy("{}", isOfMinIO: self.flip())
+            record.keys[index].isDisabled = self.flip()
         }
         var group = GroupRecord()
         group.members = ["alice"]
+        group.isDisabled = self.flip()
         var role = RoleRecord(trust: RoleTrust(issuer: "i", audience: "a", conditions: ["sub=s"]))
+        role.trust.passedClaims = self.flip() ? ["groups"] : []
         role.epoch = self.number(0...UInt64.max)
         record.identities.policies = ["p": StoredPolicy("{}"), "q": StoredPolicy("")]
         record.identities.users["alice"] = UserRecord(KeyUser(id: "id", name: "alice", account: "012345678901"))
         record.identities.groups["g"] = group
         record.identities.issuers["i"] = IssuerRecord(url: "https://i")
+        record.identities.users["alice"]?.isOfMinIO = self.flip()
+        record.identities.issuers["i"]?.discoveryURL = self.flip() ? "http://j" : ""
         record.identities.roles["r"] = role
         return record
     }

@@ -21,11 +21,13 @@ import { bytes, number, time } from "./format.js";
 /** The settings of common clients for an access key; without `secret` the user has to fill it in. */
 export function clientSettings(accessKey, secret = "YOUR_SECRET_KEY") {
     const { endpoint, region } = session;
+    // An access key from MinIO may have any characters.
+    const word = /^[\w.@-]+$/.test(accessKey) ? accessKey : `'${accessKey.replaceAll("'", "'\\''")}'`;
     return [
         copyable(
             "aws-cli",
             [
-                `export AWS_ACCESS_KEY_ID=${accessKey}`,
+                `export AWS_ACCESS_KEY_ID=${word}`,
                 `export AWS_SECRET_ACCESS_KEY=${secret}`,
                 `export AWS_REGION=${region}`,
                 `export AWS_DEFAULT_REGION=${region}`,

@@ -127,6 +127,7 @@ export async function keys(page) {
             h("code", null, key.id),
             " ",
             key.policy && badge("narrowed"),
+            key.disabled && badge("disabled"),
             key.expires && muted(key.expires * 1000 < Date.now() ? "Expired " : "Expires ", time(key.expires)),
         ],
         name(key.name),

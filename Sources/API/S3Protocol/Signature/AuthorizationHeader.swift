@@ -49,8 +49,13 @@ struct CredentialField {
     static func parse(_ text: String) -> CredentialField? { text.withBytes { CredentialField($0) } }
 
     init?(_ text: TextSlice) {
-        var rest = text
-        let accessKey = rest.removePrefix(before: "/")
+        // The scope is the last four fields, since an access key from MinIO may have slashes.
+        var accessKey = text
+        for _ in 0..<4 {
+            guard let slash = accessKey.lastIndex(where: { $0 == UInt8(ascii: "/") }) else { return nil }
+            accessKey = accessKey[0..<slash]
+        }
+        var rest = text[accessKey.count + 1..<text.count]
         let date = rest.removePrefix(before: "/")
         let region = rest.removePrefix(before: "/")
         let service = rest.removePrefix(before: "/")

@@ -134,7 +134,8 @@ package final class SignatureClaim: Sendable {
     /// Tries the non-standard forms that some clients sign, each once.
     ///
     /// git-annex omits the port in `host`. curl 7.88 signs path and query unnormalised; newer versions send
-    /// `x-amz-content-sha256` and do not need this.
+    /// `x-amz-content-sha256` and do not need this. `mc admin`, which names no region, leaves the values of a repeated
+    /// parameter unsorted.
     private func verifiedOtherwise(
         _ request: SignableRequest,
         _ payload: PayloadHash,
@@ -157,7 +158,7 @@ package final class SignatureClaim: Sendable {
             let canonical = CanonicalRequest(portless, signedHeaders: self.signedHeaders, payload: payload)
             if let verified = self.verified(canonical, key, body) { return verified }
         }
-        guard self.mayCoverBody, let sent = request.sentTarget else { return nil }
+        guard self.mayCoverBody || self.scope.region.isEmpty, let sent = request.sentTarget else { return nil }
         let canonical = CanonicalRequest(request, signedHeaders: self.signedHeaders, payload: payload, sentTarget: sent)
         return self.verified(canonical, key, body)
     }

@@ -33,6 +33,14 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
         (1...Limit.userNameBytes).contains(text.utf8.count) && text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
     }
 
+    /// A name that every response can carry unchanged, and that has no space at either end.
+    package static func isPrintableName(_ text: String) -> Bool {
+        Self.isName(text) && text.utf8.first != 0x20 && text.utf8.last != 0x20
+            && text.unicodeScalars.allSatisfy {
+                !(0x80...0x9F).contains($0.value) && !(0xFFFD...0xFFFF).contains($0.value)
+            }
+    }
+
     package static func isAccount(_ text: String) -> Bool {
         text.utf8.count == 12 && text.utf8.allSatisfy { (0x30...0x39).contains($0) }
     }
@@ -59,7 +67,7 @@ package struct KeyUser: Hashable, Sendable, BinaryRecord {
 ///     id text | secret text | user | label text | created u64
 ///     | encrypted secret, if the secret is empty
 ///
-/// ``AccessKeysRecord`` stores the expiry and the policy.
+/// ``AccessKeysRecord`` stores the expiry, the policy and the status.
 package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// The access key id in requests.
     package let id: String
@@ -75,6 +83,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     package var expiry: UInt64?
     /// The key may do only what both this policy and the permissions of its user allow.
     package var policy: StoredPolicy?
+    package var isDisabled = false
 
     package var secretLabel: String { self.id }
 
@@ -96,8 +105,24 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
         self.created = created
     }
 
-    /// 3 to 128 letters, digits, dots, hyphens and underscores.
+    /// A ``KeyUser/isPrintableName(_:)`` of at least 3 bytes, without the comma that separates the fields of a
+    /// signature.
     package static func isID(_ text: String) -> Bool {
+        text.utf8.count >= 3 && KeyUser.isPrintableName(text) && !text.utf8.contains(UInt8(ascii: ","))
+    }
+
+    /// 8 to 128 bytes without control characters.
+    package static func isSecret(_ text: String) -> Bool { text.utf8.count >= 8 && KeyUser.isName(text) }
+
+    /// Whether release 0.2.0 reads the key.
+    var isOfFirstFormat: Bool {
+        Self.isPlainID(self.id) && (self.secret.revealed.isEmpty || Self.isPlainSecret(self.secret.revealed))
+            && max(self.label.utf8.count, self.user.name.utf8.count) <= Limit.plainNameBytes && self.expiry == nil
+            && self.policy == nil && !self.isDisabled && self.user != .root
+    }
+
+    /// 3 to 128 letters, digits, dots, hyphens and underscores, which need no escaping in any client.
+    package static func isPlainID(_ text: String) -> Bool {
         (3...Limit.accessKeyBytes).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in
                 switch byte {
@@ -107,8 +132,8 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
             }
     }
 
-    /// 8 to 128 printable characters.
-    package static func isSecret(_ text: String) -> Bool {
+    /// 8 to 128 printable ASCII characters without spaces.
+    package static func isPlainSecret(_ text: String) -> Bool {
         (8...Limit.accessKeyBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
 

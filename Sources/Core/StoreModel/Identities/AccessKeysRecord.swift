@@ -1,7 +1,7 @@
 /// The record of the register `access keys`: all keys and identities created at runtime.
 ///
 ///     version u8 = 1 or 5 | keys: u32 count, each, in the order of their ids
-///     | in version 5: for each key an optional expiry u64 and an optional policy | identities
+///     | in version 5: for each key an optional expiry u64, an optional policy, disabled u8 | identities
 ///     | imported names: u32 count, each: remote text | u32 count, a text each
 ///
 /// Version 1 is written as long as it can express the record, since release 0.2.0 reads only that. Source:
@@ -9,7 +9,7 @@
 package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     /// Sorted by id, without duplicates; at most ``Limit/accessKeys``.
     package var keys: [AccessKey] {
-        didSet { self.keys.sort { $0.id < $1.id } }
+        didSet { self.keys.sort { ExactText($0.id) < ExactText($1.id) } }
     }
     package var identities = Identities()
     /// The users and keys that were imported from each remote, by the name of that remote.
@@ -19,7 +19,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
 
     /// - Precondition: at most ``Limit/accessKeys`` keys with distinct ids.
     package init(_ keys: [AccessKey] = []) {
-        self.keys = keys.sorted { $0.id < $1.id }
+        self.keys = keys.sorted { ExactText($0.id) < ExactText($1.id) }
         precondition(keys.count <= Limit.accessKeys, "Access keys are bounded.")
         precondition(Self.areOrdered(self.keys), "Key ids are distinct.")
     }
@@ -32,7 +32,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     /// The oldest cluster format whose nodes read the record.
     package var format: ClusterFormat {
         self.identities == Identities() && self.imports.isEmpty
-            && self.keys.allSatisfy { $0.expiry == nil && $0.policy == nil && $0.user != .root } ? .first : .second
+            && self.keys.allSatisfy(\.isOfFirstFormat) ? .first : .second
     }
 
     private var version: UInt8 { self.format == .first ? 1 : 5 }
@@ -43,7 +43,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     }
 
     private static func areOrdered(_ keys: [AccessKey]) -> Bool {
-        zip(keys, keys.dropFirst()).allSatisfy { $0.id < $1.id }
+        zip(keys, keys.dropFirst()).allSatisfy { ExactText($0.id) < ExactText($1.id) }
     }
 
     package init(from reader: inout ByteReader) throws(RecordError) {
@@ -54,6 +54,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         for index in keys.indices where version == 5 {
             keys[index].expiry = try reader.readOptional()
             keys[index].policy = try reader.readOptional(StoredPolicy.init(from:))
+            keys[index].isDisabled = try reader.readBool()
         }
         self.keys = keys
         if version == 5 {
@@ -73,6 +74,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         for key in self.keys {
             writer.writeOptional(key.expiry)
             writer.writeOptional(key.policy)
+            writer.write(key.isDisabled)
         }
         self.identities.encode(into: &writer)
         writer.writeTable(self.imports)

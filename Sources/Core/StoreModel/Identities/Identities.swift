@@ -44,12 +44,12 @@ package struct StoredPolicy: Hashable, Sendable, BinaryRecord {
     ]
 
     package let text: String
-    /// Whether it was written for MinIO, which gives some actions and resources a wider meaning.
-    package let isWidened: Bool
+    /// Whether it was written for MinIO, which gives actions, resources and conditions another meaning.
+    package let isOfMinIO: Bool
 
-    package init(_ text: String, isWidened: Bool = false) {
+    package init(_ text: String, isOfMinIO: Bool = false) {
         self.text = text
-        self.isWidened = isWidened
+        self.isOfMinIO = isOfMinIO
     }
 
     private init(allowing actions: String) {
@@ -61,12 +61,12 @@ package struct StoredPolicy: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.text = try reader.readText()
-        self.isWidened = try reader.readBool()
+        self.isOfMinIO = try reader.readBool()
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.writeString(self.text)
-        writer.write(self.isWidened)
+        writer.write(self.isOfMinIO)
     }
 }
 
@@ -77,7 +77,11 @@ package struct UserRecord: Hashable, Sendable, BinaryRecord {
     package var isDisabled = false
     /// Whether the user may create buckets without an Allow of a policy.
     package var createsBuckets = true
-    /// Sessions are bound to this number, which grows whenever the user is disabled or enabled.
+    /// Whether the user has come from MinIO, by `mc admin` or an import.
+    ///
+    /// Built-in policies and the policies of its sessions then have MinIO's meaning, and its writes set no grants.
+    package var isOfMinIO = false
+    /// Sessions are bound to this number, which grows whenever ``isDisabled`` or ``isOfMinIO`` changes.
     package var epoch: UInt64 = 0
 
     package init(_ user: KeyUser) { self.user = user }
@@ -87,6 +91,7 @@ package struct UserRecord: Hashable, Sendable, BinaryRecord {
         self.policies = try reader.readTexts()
         self.isDisabled = try reader.readBool()
         self.createsBuckets = try reader.readBool()
+        self.isOfMinIO = try reader.readBool()
         self.epoch = try reader.read()
     }
 
@@ -95,6 +100,7 @@ package struct UserRecord: Hashable, Sendable, BinaryRecord {
         writer.writeTexts(self.policies)
         writer.write(self.isDisabled)
         writer.write(self.createsBuckets)
+        writer.write(self.isOfMinIO)
         writer.write(self.epoch)
     }
 }
@@ -104,16 +110,20 @@ package struct GroupRecord: Hashable, Sendable, BinaryRecord {
     /// The names of users, each of which has a ``UserRecord``.
     package var members: [String] = []
     package var policies: [String] = []
+    /// Whether the group's policies do not count, neither in an Allow nor in a Deny.
+    package var isDisabled = false
 
     package init() {}
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.members = try reader.readTexts()
         self.policies = try reader.readTexts()
+        self.isDisabled = try reader.readBool()
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.writeTexts(self.members)
         writer.writeTexts(self.policies)
+        writer.write(self.isDisabled)
     }
 }

@@ -48,6 +48,8 @@ package struct RoleTrust: Hashable, Sendable, BinaryRecord {
     package var conditions: [String]
     /// Unless it is empty, a session gets only those policies of the role that this claim names.
     package var policyClaim = ""
+    /// The claims whose values a session keeps, and which its policies may use as `jwt:CLAIM`.
+    package var passedClaims: [String] = []
 
     package init(issuer: String, audience: String, conditions: [String]) {
         self.issuer = issuer
@@ -60,6 +62,7 @@ package struct RoleTrust: Hashable, Sendable, BinaryRecord {
         self.audience = try reader.readText()
         self.conditions = try reader.readTexts()
         self.policyClaim = try reader.readText()
+        self.passedClaims = try reader.readTexts()
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -67,13 +70,18 @@ package struct RoleTrust: Hashable, Sendable, BinaryRecord {
         writer.writeString(self.audience)
         writer.writeTexts(self.conditions)
         writer.writeString(self.policyClaim)
+        writer.writeTexts(self.passedClaims)
     }
 }
 
 /// An issuer of OpenID Connect tokens.
 package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     /// The exact value of the claim `iss`.
+    ///
+    /// It and ``discoveryURL`` have plain HTTP on another machine only if an administrator has allowed that.
     package let url: String
+    /// The address under which nodes reach what the issuer publishes under ``url``; empty if that is the same.
+    package var discoveryURL = ""
     /// A PEM file on every node with the CA certificates to trust; empty for those of the system.
     package var caFile = ""
     /// A file on every node with a token of this issuer, which Kubernetes demands; or empty.
@@ -90,6 +98,7 @@ package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.url = try reader.readText()
+        self.discoveryURL = try reader.readText()
         self.caFile = try reader.readText()
         self.tokenFile = try reader.readText()
         self.scopes = try reader.readTexts()
@@ -99,6 +108,7 @@ package struct IssuerRecord: Hashable, Sendable, BinaryRecord, SingleSecretHolde
 
     package func encode(into writer: inout ByteWriter) {
         writer.writeString(self.url)
+        writer.writeString(self.discoveryURL)
         writer.writeString(self.caFile)
         writer.writeString(self.tokenFile)
         writer.writeTexts(self.scopes)

@@ -80,7 +80,7 @@ extension ReplicationFeature {
             throw AdminError(.invalid, "root writes no remote copies: name another user, or none")
         }
         let known = present.map { roster.user($0.user).name }.flatMap { $0.isEmpty ? nil : $0 }
-        let name = requested ?? known ?? String("source-of-\(bucket)".prefix(Limit.userNameBytes))
+        let name = requested ?? known ?? String("source-of-\(bucket)".prefix(Limit.plainNameBytes))
         let user = try roster.user(named: name)
         guard present?.user ?? user.id == user.id else {
             throw AdminError(

@@ -193,7 +193,7 @@ enum KeyText {
                 [
                     key.id, key.name.isEmpty ? "-" : key.name, key.user.name, self.source(key),
                     Terminal.time(key.created),
-                    Terminal.time(key.expires.map { Double($0) }),
+                    key.disabled == true ? "disabled" : Terminal.time(key.expires.map { Double($0) }),
                 ]
             }
     }
@@ -205,6 +205,7 @@ enum KeyText {
             "id:       \(key.user.id)",
             "from:     \(self.source(key)), created \(Terminal.time(key.created))",
         ]
+        if key.disabled == true { lines.append("status:   disabled") }
         if let expires = key.expires { lines.append("expires:  \(Terminal.time(Double(expires)))") }
         if let policy = key.policy { lines.append("at most:  \(policy)") }
         if key.source == .root {
