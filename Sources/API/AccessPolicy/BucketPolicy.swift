@@ -13,6 +13,22 @@ package struct BucketPolicy: Hashable, Sendable {
         case silent
     }
 
+    /// Why a request needs its action, where that matters to a policy for MinIO.
+    package enum Purpose: Hashable, Sendable {
+        /// The request gives other users access by an ACL.
+        case grant
+        /// The request copies an object with its tags.
+        case copyOfTags
+        /// The request renames an object that has grants, which the new name keeps.
+        case moveOfGrants
+        /// The request deletes a setting of a bucket, for which S3 has the action of its put.
+        case deletionOfSetting
+        /// The request lists versions, and only this one of `MinIOQuestion.listsOfVersions` may allow it.
+        ///
+        /// `IdentityRules` tries both actions.
+        case listOfVersions(as: String)
+    }
+
     /// The request that a policy is evaluated for.
     package struct DecisionRequest: Sendable {
         /// The sender; nil for a request without a signature.
@@ -26,6 +42,7 @@ package struct BucketPolicy: Hashable, Sendable {
         /// The ARN of the bucket or object: `arn:aws:s3:::photos/cat.jpg`.
         let resource: String
         package var context: PolicyContext
+        package var purpose: Purpose?
 
         package init(
             principal: Principal?,
@@ -83,6 +100,33 @@ package struct BucketPolicy: Hashable, Sendable {
         var conditions: [PolicyCondition]
         /// The statement's `Sid`, which may be empty.
         package var id = ""
+        /// Whether the statement has the meaning that it has in MinIO; see ``MinIOQuestion``.
+        package var isOfMinIO = false
+        /// Whether the statement matches requests to STS whatever its resources are, since clients make up roles.
+        var bindsAllRoles = false
+
+        /// Whether the statement matches a request that asks for `action`, in lower case, on `resource`.
+        func matches(
+            _ request: DecisionRequest,
+            action: [Wildcard.Element],
+            on resource: [Wildcard.Element],
+            _ budget: inout PolicyBudget
+        ) -> Bool {
+            let isDenying = !self.isAllowing
+            let context = request.context
+            return budget.spend(16 + 8 * self.principals.names.count)
+                && self.principals.contains(request.principal, isDenying: isDenying)
+                && self.actions.contains(action, in: context, isDenying: isDenying, budget: &budget)
+                && (self.bindsAllRoles && request.action.hasPrefix("sts:")
+                    || self.resources.contains(
+                        resource,
+                        in: context,
+                        isDenying: isDenying,
+                        isFinalSlashOptional: self.isOfMinIO,
+                        budget: &budget
+                    ))
+                && self.conditions.allSatisfy { $0.holds(for: request, isDenying: isDenying, &budget) }
+        }
     }
 
     /// The value of `Action` or `Resource`.
@@ -97,19 +141,28 @@ package struct BucketPolicy: Hashable, Sendable {
         ///
         /// A pattern whose variable has no value in the request matches nothing. S3 does not define whether the
         /// negation of that pattern matches; here the negation matches only in a `Deny` statement.
+        ///
+        /// With `isFinalSlashOptional` a pattern without wildcards also matches its own text followed by a slash.
         func contains(
             _ text: [Wildcard.Element],
             in context: PolicyContext,
             isDenying: Bool,
+            isFinalSlashOptional: Bool = false,
             budget: inout PolicyBudget
         ) -> Bool {
             var isUndefined = false
             for pattern in self.patterns {
-                guard let elements = pattern.elements(in: context, &budget) else {
+                guard let elements = pattern.elements(in: context, matchRefuses: isDenying && !self.isNegated, &budget)
+                else {
                     isUndefined = true
                     continue
                 }
                 if Wildcard.matches(elements, text, &budget) { return !self.isNegated }
+                if isFinalSlashOptional, text.last == .exactly("/"), elements.last != text.last,
+                    elements[...] == text.dropLast()
+                {
+                    return !self.isNegated
+                }
             }
             return self.isNegated && (isDenying || !isUndefined)
         }
@@ -131,6 +184,9 @@ package struct BucketPolicy: Hashable, Sendable {
         _ budget: inout PolicyBudget
     ) -> Decision {
         if Self.denies(request, by: statements, budget: &budget) { return .denied }
+        let ofMinIO =
+            statements.contains(where: \.isOfMinIO) ? MinIOQuestion(request).decision(of: statements, &budget) : .silent
+        if ofMinIO != .silent { return budget.isExceeded ? .denied : ofMinIO }
         let isAllowed = Self.matches(request, statements: statements.lazy.filter(\.isAllowing), budget: &budget)
         return budget.isExceeded ? .denied : isAllowed ? .allowed : .silent
     }
@@ -147,7 +203,7 @@ package struct BucketPolicy: Hashable, Sendable {
         } || budget.isExceeded
     }
 
-    /// Whether one of the statements matches the request.
+    /// Whether one of the statements that have Amazon's meaning matches the request.
     private static func matches(
         _ request: DecisionRequest,
         statements: some Sequence<Statement>,
@@ -155,18 +211,16 @@ package struct BucketPolicy: Hashable, Sendable {
     ) -> Bool {
         let action = Wildcard.characters(request.action.lowercased())
         let resource = Wildcard.characters(request.resource)
-        let context = request.context
         return budget.spend(resource.count)
-            && statements.contains { statement in
-                let isDenying = !statement.isAllowing
-                return budget.spend(16 + 8 * statement.principals.names.count)
-                    && statement.principals.contains(request.principal, isDenying: isDenying)
-                    && statement.actions.contains(action, in: context, isDenying: isDenying, budget: &budget)
-                    && statement.resources.contains(resource, in: context, isDenying: isDenying, budget: &budget)
-                    && statement.conditions.allSatisfy {
-                        $0.holds(for: request, isDenying: isDenying, &budget)
-                    }
-            }
+            && statements.contains { !$0.isOfMinIO && $0.matches(request, action: action, on: resource, &budget) }
+    }
+
+    package var hasStatementsOfMinIO: Bool { self.statements.contains(where: \.isOfMinIO) }
+
+    /// Whether the statements for MinIO allow a request.
+    package func allowsAsInMinIO(_ request: DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
+        self.hasStatementsOfMinIO && MinIOQuestion(request).decision(of: self.statements, &budget) == .allowed
+            && self.decision(on: request, &budget) == .allowed
     }
 
     /// Whether a decision may depend on tags: those of the object, or those that the request sets.

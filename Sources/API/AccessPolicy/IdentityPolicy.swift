@@ -8,12 +8,19 @@ package final class IdentityPolicy: Sendable {
     /// The root user is exempt from policies, but its sessions and service accounts are not, so they need a policy that
     /// allows their requests.
     package static let ofRoot = IdentityPolicy(.readWrite, origin: "the permissions of root")
+    /// The same with the meaning that it has in MinIO.
+    package static let ofRootInMinIO = IdentityPolicy(
+        StoredPolicy(ofRoot.stored.text, isOfMinIO: true),
+        origin: ofRoot.origin
+    )
 
     /// Names the policy in explanations: `the policy readonly`.
     package let origin: String
     package let stored: StoredPolicy
     package let parsed: BucketPolicy
     let conditionKeys: Set<PolicyConditionKey>
+    /// Whether a statement has the meaning that it has in MinIO.
+    package let hasStatementsOfMinIO: Bool
 
     /// Parses a stored policy.
     ///
@@ -23,6 +30,7 @@ package final class IdentityPolicy: Sendable {
         self.stored = stored
         self.parsed = (try? stored.parsed()) ?? .denial
         self.conditionKeys = Set(self.parsed.statements.flatMap(\.conditions).map(\.key))
+        self.hasStatementsOfMinIO = stored.isOfMinIO
     }
 
     /// Combines the statements of several policies into one policy.
@@ -32,10 +40,11 @@ package final class IdentityPolicy: Sendable {
         self.origin = origin
         self.stored = StoredPolicy(
             policies.map(\.stored.text).joined(separator: "\n"),
-            isWidened: policies.allSatisfy(\.stored.isWidened)
+            isOfMinIO: policies.allSatisfy(\.stored.isOfMinIO)
         )
         self.parsed = BucketPolicy(statements: policies.flatMap(\.parsed.statements))
         self.conditionKeys = Set(policies.flatMap(\.conditionKeys))
+        self.hasStatementsOfMinIO = policies.contains(where: \.hasStatementsOfMinIO)
     }
 }
 
@@ -44,7 +53,7 @@ extension StoredPolicy {
     package func check() throws(S3Error) { _ = try self.parsed() }
 
     fileprivate func parsed() throws(S3Error) -> BucketPolicy {
-        try BucketPolicy(parsing: Array(self.text.utf8), of: .identity(isWidened: self.isWidened))
+        try BucketPolicy(parsing: Array(self.text.utf8), of: .identity(isOfMinIO: self.isOfMinIO))
     }
 }
 
@@ -64,6 +73,9 @@ package struct IdentityRules: Sendable {
     ///
     /// See `UserRecord.createsBuckets`.
     package var createsBuckets: Bool
+    /// Whether the sender has come from MinIO; see `UserRecord.isOfMinIO`.
+    package var isOfMinIO = false
+    package var attributes = SenderAttributes()
 
     package init(policies: [IdentityPolicy] = [], boundaries: [IdentityPolicy] = [], createsBuckets: Bool = true) {
         self.policies = policies
@@ -72,6 +84,14 @@ package struct IdentityRules: Sendable {
     }
 
     package var hasPolicy: Bool { !self.policies.isEmpty || !self.boundaries.isEmpty }
+
+    /// Whether the sender's own statements for MinIO allow a request, within the boundaries.
+    package func allowsAsInMinIO(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool {
+        guard self.policies.contains(where: \.hasStatementsOfMinIO) else { return false }
+        let statements = self.policies.lazy.flatMap { $0.parsed.statements }
+        return MinIOQuestion(request).decision(of: statements, &budget) == .allowed
+            && self.decision(on: request, &budget) == .allowed
+    }
 
     package func hasCondition(on matches: (PolicyConditionKey) -> Bool) -> Bool {
         self.policies.contains { $0.conditionKeys.contains(where: matches) }
@@ -82,11 +102,11 @@ package struct IdentityRules: Sendable {
         self.boundaries.allSatisfy { boundary in
             guard boundary.parsed.decision(on: request, &budget) == .allowed else { return false }
             // If the request also sets tags, the boundary must allow `s3:PutObjectTagging` as well, because a tag can
-            // give other users access to the object. A policy that is interpreted as in MinIO (`isWidened`) does not
+            // give other users access to the object. A policy that is interpreted as in MinIO (`isOfMinIO`) does not
             // need this second Allow.
             var tagging = request
             tagging.action = "s3:PutObjectTagging"
-            return !request.furtherActions.contains(tagging.action) || boundary.stored.isWidened
+            return !request.furtherActions.contains(tagging.action) || boundary.stored.isOfMinIO
                 || boundary.parsed.decision(on: tagging, &budget) == .allowed
         }
     }
@@ -98,6 +118,17 @@ package struct IdentityRules: Sendable {
     package func decision(on request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget)
         -> BucketPolicy.Decision
     {
+        if request.action == "s3:ListBucketVersions", request.purpose == nil,
+            self.boundaries.contains(where: \.hasStatementsOfMinIO)
+        {
+            // MinIO needs one and the same action in the user's policies and in the boundary.
+            let decisions = MinIOQuestion.listsOfVersions.map { action in
+                var request = request
+                request.purpose = .listOfVersions(as: action)
+                return self.decision(on: request, &budget)
+            }
+            return budget.isExceeded ? .denied : [.allowed, .silent].first(where: decisions.contains) ?? .denied
+        }
         guard self.isWithinBoundaries(request, &budget) else { return .denied }
         guard !self.policies.isEmpty else { return .silent }
         return BucketPolicy.decision(of: self.policies.lazy.flatMap { $0.parsed.statements }, on: request, &budget)
@@ -105,11 +136,18 @@ package struct IdentityRules: Sendable {
 
     /// Whether a Deny statement matches the request.
     ///
-    /// Callers use this for actions that need no Allow.
-    package func hasDenial(of request: BucketPolicy.DecisionRequest) -> Bool {
+    /// Callers use this for actions that need no Allow. Only the statements for which `counts` returns true are asked.
+    package func hasDenial(
+        of request: BucketPolicy.DecisionRequest,
+        among counts: (BucketPolicy.Statement) -> Bool = { _ in true }
+    ) -> Bool {
         var budget = PolicyBudget()
         return (self.policies + self.boundaries).contains {
-            $0.parsed.decision(on: request, &budget) == .denied
+            BucketPolicy.decision(
+                of: $0.parsed.statements.filter(counts),
+                on: request,
+                &budget
+            ) == .denied
         }
     }
 }

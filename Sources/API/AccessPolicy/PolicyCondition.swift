@@ -19,6 +19,7 @@ struct PolicyCondition: Hashable, Sendable {
     let comparison: PolicyOperator
     let key: PolicyConditionKey
     let values: [Value]
+    private let isOfMinIO: Bool
 
     /// Whether the condition holds for a request.
     ///
@@ -31,8 +32,14 @@ struct PolicyCondition: Hashable, Sendable {
     /// before the value has been read.
     func holds(for request: BucketPolicy.DecisionRequest, isDenying: Bool, _ budget: inout PolicyBudget) -> Bool {
         guard budget.spend(256 + 4 * self.key.name.utf8.count) else { return false }
+        if request.context.isWithheld(self.key.name) { return isDenying }
+        let found = self.key.applies(to: request.actionName) ? request.context.values(of: self.key.name) : nil
+        // An absent claim allows nothing, not even under a negated operator. MinIO's `aws:groups` of a local user is no
+        // claim.
+        let isClaim = self.key.name != PolicyConditionKey.groups || request.context.sender.claims != nil
+        if found == nil, !isDenying, isClaim, PolicyConditionKey.claim(in: self.key.name) != nil { return false }
+        if self.isOfMinIO { return self.holdsAsInMinIO(for: request, isDenying: isDenying, &budget) }
         if request.context.isPending(self.key) { return !isDenying }
-        let found = self.key.applies(to: request.actionName) ? request.context[self.key.name] : nil
         if self.comparison.kind == .null {
             return budget.spend(8 * self.values.count) && self.values.contains(.bool(found == nil))
         }
@@ -45,7 +52,7 @@ struct PolicyCondition: Hashable, Sendable {
             }
         }
         func holds(_ text: String) -> Bool {
-            let results = self.matches(text, context: request.context, budget: &budget)
+            let results = self.matches(text, context: request.context, isDenying: isDenying, budget: &budget)
             if results.contains(true) { return !self.comparison.isNegated }
             return self.comparison.isNegated && (isDenying || !results.contains(nil))
         }
@@ -56,7 +63,7 @@ struct PolicyCondition: Hashable, Sendable {
     /// Returns, for each value of the condition, whether the text matches that value.
     ///
     /// An entry is nil if the value contains a variable that is undefined in this request.
-    private func matches(_ text: String, context: PolicyContext, budget: inout PolicyBudget) -> [Bool?] {
+    func matches(_ text: String, context: PolicyContext, isDenying: Bool, budget: inout PolicyBudget) -> [Bool?] {
         guard budget.spend(8 * (text.utf8.count + self.values.count)) else { return [] }
         switch self.comparison.kind {
         case .number(let order):
@@ -88,15 +95,19 @@ struct PolicyCondition: Hashable, Sendable {
         case .string, .stringIgnoringCase, .stringLike, .arn:
             let ignoresCase = self.comparison.kind == .stringIgnoringCase
             let found = Wildcard.characters(ignoresCase ? text.lowercased() : text)
+            let matchRefuses = isDenying && !self.comparison.isNegated
             return self.values.map { value in
-                guard case .pattern(let pattern) = value, let elements = pattern.elements(in: context, &budget) else {
+                guard case .pattern(let pattern) = value,
+                    let elements = pattern.elements(in: context, matchRefuses: matchRefuses, &budget)
+                else {
                     return nil
                 }
                 if self.comparison.kind == .arn {
                     return Self.matchesARN(found, pattern: elements, budget: &budget)
                 }
                 guard ignoresCase else { return Wildcard.matches(elements, found, &budget) }
-                return budget.spend(32 * elements.count) && elements.flatMap(\.lowercased) == found
+                return budget.spend(32 * elements.count)
+                    && Wildcard.matches(elements.flatMap(\.lowercased), found, &budget)
             }
         }
     }
@@ -146,21 +157,38 @@ struct PolicyCondition: Hashable, Sendable {
 extension PolicyCondition {
     /// Parses a condition from its operator's name, its key and its values.
     ///
+    /// The keys of the services for which `isAbsent` returns true are valid, and no request has a value for them.
+    ///
     /// - Throws: `MalformedPolicy` if S3 rejects the condition, or if its result here could differ from that of S3.
-    init(_ name: String, _ key: String, _ values: [String], hasVariables: Bool) throws(S3Error) {
-        guard let comparison = PolicyOperator(name) else {
+    init(
+        _ name: String,
+        _ key: String,
+        _ values: [String],
+        in dialect: PolicyDialect,
+        isAbsent: (_ service: Substring) -> Bool
+    ) throws(S3Error) {
+        let isBinary = dialect.isOfMinIO && name == "BinaryEquals"
+        guard let comparison = PolicyOperator(isBinary ? "StringEquals" : name) else {
             throw .malformedPolicy("Invalid Condition type : \(name) (valid: \(PolicyOperator.valid))")
         }
-        guard let known = PolicyConditionKey(key) else {
+        let absent =
+            key.contains(":") && isAbsent(key.lowercased().prefix { $0 != ":" })
+            ? PolicyConditionKey(ofAllActions: "absent:") : nil
+        guard let known = PolicyConditionKey(key, in: dialect) ?? absent else {
             throw .malformedPolicy(
                 "Policy has an invalid condition key: \"\(key)\" (valid: " + "\(PolicyConditionKey.valid(like: key)))"
             )
         }
         self.comparison = comparison
         self.key = known
+        self.isOfMinIO = dialect.isOfMinIO
         var parsed: [Value] = []
-        for value in values {
-            parsed.append(try Value(value, of: known, for: comparison.kind, name, hasVariables: hasVariables))
+        for var value in values {
+            if isBinary {
+                guard let bytes = Base64.bytes(value) else { throw .malformedPolicy("BinaryEquals needs Base64") }
+                value = String(decoding: bytes, as: UTF8.self)
+            }
+            parsed.append(try Value(value, of: known, for: comparison.kind, name, in: dialect))
         }
         self.values = parsed
     }
@@ -171,9 +199,16 @@ extension PolicyCondition {
         return Double(text)
     }
 
-    /// Parses a date in ISO 8601 and UTC, or in seconds since 1970.
-    fileprivate static func date(_ text: String) -> CalendarTime? {
+    /// Parses a date in ISO 8601 and UTC, or in seconds since 1970; with `allowsOffset` also one like `…+02:00`.
+    fileprivate static func date(_ text: String, allowsOffset: Bool = false) -> CalendarTime? {
         guard text.isASCII else { return nil }
+        let zone = text.suffix(6).split(separator: ":")
+        if allowsOffset, text.contains("T"), zone.count == 2, let sign = zone[0].first, "+-".contains(sign),
+            let hours = UInt8(zone[0].dropFirst()), let minutes = UInt8(zone[1])
+        {
+            let offset = (sign == "+" ? 60 : -60) * (60 * Int64(hours) + Int64(minutes))
+            return CalendarTime(iso8601: text.dropLast(6) + "Z").map { CalendarTime(seconds: $0.seconds - offset) }
+        }
         return CalendarTime(iso8601: text) ?? Int64(text).map(CalendarTime.init(seconds:))
     }
 }
@@ -184,7 +219,7 @@ extension PolicyCondition.Value {
         of key: PolicyConditionKey,
         for kind: PolicyOperator.Kind,
         _ name: String,
-        hasVariables: Bool
+        in dialect: PolicyDialect
     ) throws(S3Error) {
         let value: Self?
         let valid: String
@@ -196,7 +231,7 @@ extension PolicyCondition.Value {
             let pattern = try PolicyPattern(
                 key.normalized(text),
                 hasWildcards: kind == .stringLike || kind == .arn,
-                hasVariables: hasVariables
+                in: dialect
             )
             value = isRight ? .pattern(pattern) : nil
         case .number:
@@ -204,7 +239,8 @@ extension PolicyCondition.Value {
             value = PolicyCondition.number(text).map(Self.number)
         case .date:
             valid = "a date such as 2026-01-31T12:00:00Z, or seconds since 1970"
-            value = PolicyCondition.date(text).map(Self.date)
+            // Release 0.2.0 reads the policies of buckets, and knows no offsets.
+            value = PolicyCondition.date(text, allowsOffset: dialect.isOfIdentity || dialect.isOfMinIO).map(Self.date)
         case .bool, .null:
             valid = "true, false"
             value = Bool(text.lowercased()).map(Self.bool)

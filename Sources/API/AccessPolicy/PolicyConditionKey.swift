@@ -24,6 +24,19 @@ package struct PolicyConditionKey: Hashable, Sendable {
     package static let keyID = "s3:" + EncryptionHeaders.keyID
     package static let customerAlgorithm = "s3:" + EncryptionHeaders.customer + "algorithm"
 
+    /// The prefix of the condition keys for the claims of a web identity's token.
+    private static let claimPrefix = "jwt:"
+    /// MinIO's key for the claim `groups`; it has no value for a local user, not even for one in a group.
+    static let groups = "aws:groups"
+    /// Stands for `aws:principaltype` in a policy for MinIO, which has other values for it than S3.
+    static let minIOType = "minio:principaltype"
+    /// The keys that MinIO has, or fills differently, each with the key that has its values here.
+    private static let ofMinIO = [
+        "aws:userid": "aws:username", "ldap:username": "aws:username", "ldap:user": "ldap:user",
+        "aws:groups": Self.groups, "ldap:groups": Self.groups, "jwt:groups": Self.groups,
+        "aws:principaltype": Self.minIOType,
+    ]
+
     /// The condition key's name in lower case.
     package let name: String
     /// The actions whose requests may have the key, in lower case and without `s3:`.
@@ -37,17 +50,54 @@ package struct PolicyConditionKey: Hashable, Sendable {
     /// may have to be deferred.
     package let dependsOnTags: Bool
 
+    /// The tag that the key names, as the policy spells it; nil for other keys.
+    private(set) var tagName: String?
+
+    /// Whether an identity policy may have a condition key.
+    package static func isKnown(_ name: String) -> Bool {
+        Self(name, in: PolicyDialect(hasVariables: true, isOfIdentity: true)) != nil
+    }
+
     /// Looks up a condition key by its name; returns nil for an unknown key.
-    package init?(_ name: String) {
-        let name = name.lowercased()
-        let family = Self.family(of: name)
-        guard let actions = Self.actions[family], !family.hasSuffix("/") || name != family else { return nil }
+    init?(_ spelling: String, in dialect: PolicyDialect) {
+        let name = spelling.lowercased()
+        if dialect.isOfMinIO, let own = Self.ofMinIO[name] {
+            self.init(ofAllActions: own)
+        } else if dialect.isOfIdentity,
+            name == "sts:durationseconds" || name != Self.groups && Self.claim(in: name) != nil
+        {
+            self.init(ofAllActions: name)
+        } else {
+            let family = Self.family(of: name)
+            guard let actions = Self.actions[family], !family.hasSuffix("/") || name != family else { return nil }
+            self.init(name: name, actions: actions)
+            if family.hasSuffix("/") { self.tagName = String(spelling.drop { $0 != "/" }.dropFirst()) }
+        }
+    }
+
+    /// A key that any request may have; `name` is in lower case.
+    init(ofAllActions name: String) { self.init(name: name, actions: []) }
+
+    private init(name: String, actions: Set<String>) {
         self.name = name
         self.actions = actions
-        self.dependsOnTags = family.hasPrefix("s3:") && family.contains("objecttag")
+        self.dependsOnTags = !actions.isEmpty && Self.family(of: name).contains("objecttag")
+    }
+
+    /// The claim of a token for which a key in lower case stands; nil for other keys.
+    static func claim(in name: String) -> String? {
+        if name == Self.groups { return "groups" }
+        guard name.hasPrefix(Self.claimPrefix), name != Self.claimPrefix else { return nil }
+        return String(name.dropFirst(Self.claimPrefix.count))
     }
 
     var isMultivalued: Bool { self.name == Self.requestTagKeys }
+
+    /// Whether the key describes an object, whose properties need not be in the headers of a request.
+    var describesObject: Bool {
+        self.dependsOnTags || self.isOfACL || self.isOfEncryption
+            || ["s3:x-amz-storage-class", "s3:x-amz-website-redirect-location"].contains(self.name)
+    }
 
     /// Whether requests for an action may have the key; `action` in lower case, without `s3:`.
     func applies(to action: String) -> Bool {

@@ -1,3 +1,4 @@
+package import S3Protocol
 package import StoreModel
 
 /// Request context of a policy evaluation: the values of condition keys.
@@ -16,7 +17,41 @@ package struct PolicyContext: Hashable, Sendable {
         case tags, acl, storageClass, websiteRedirect, encryption, lock
     }
 
+    /// The parts of a request that MinIO takes as they were sent, where S3 judges their effect.
+    package struct Sent: Hashable, Sendable {
+        let headers: [HeaderField]
+        let tags: [Tag]
+        let hasMaxKeys: Bool
+
+        package init(headers: [HeaderField], tags: [Tag], hasMaxKeys: Bool) {
+            self.headers = headers
+            self.tags = tags
+            self.hasMaxKeys = hasMaxKeys
+        }
+    }
+
+    /// Nil if the action has no request of its own, as in a job.
+    package var sent: Sent?
+    package var sender = SenderAttributes()
+    private(set) var existingTags: [Tag] = []
+    private(set) var requestTags: [Tag] = []
+
     package init() {}
+
+    /// The values of a key in lower case, also of one that ``sender`` has; nil if the request has none.
+    func values(of key: String) -> [String]? {
+        if let values = self.values[ExactText(key)] { return values }
+        if key == PolicyConditionKey.minIOType { return [self.sender.minIOType.rawValue] }
+        guard let claim = PolicyConditionKey.claim(in: key) else { return nil }
+        let values = self.values[ExactText("jwt:" + claim)] ?? self.sender.claims?[claim] ?? []
+        return values.isEmpty ? nil : values
+    }
+
+    /// Whether the key is a claim that the sender's token may have, but that its role does not pass on.
+    func isWithheld(_ key: String) -> Bool {
+        guard let claims = self.sender.claims, let claim = PolicyConditionKey.claim(in: key) else { return false }
+        return claims[claim] == nil
+    }
 
     /// Whether the value of the key is not known yet.
     package func isPending(_ key: PolicyConditionKey) -> Bool {
@@ -47,6 +82,7 @@ package struct PolicyContext: Hashable, Sendable {
 
     /// Adds the tags that the object has.
     package mutating func add(existingTags tags: [Tag]) {
+        self.existingTags += tags
         self.add(tags, prefix: PolicyConditionKey.existingTag)
     }
 
@@ -55,6 +91,7 @@ package struct PolicyContext: Hashable, Sendable {
         self.values = self.values.filter {
             !$0.key.text.utf8.starts(with: PolicyConditionKey.requestTag.utf8)
         }
+        self.requestTags = tags
         self[PolicyConditionKey.requestTagKeys] = tags.isEmpty ? nil : tags.map(\.key)
         self.add(tags, prefix: PolicyConditionKey.requestTag)
     }

@@ -2,20 +2,49 @@ import S3Protocol
 
 /// The elements in which a policy of an identity differs from that of a bucket.
 ///
+/// Such a policy may also name other services, and resources of S3 that Triolet lacks. They match no request. What
+/// could be a misspelling of something that exists here is refused instead, because a Deny would then deny nothing.
 /// Source: docs/operate/policies.md, "The language".
 extension PolicyElements {
-    /// The other services whose actions a policy may name.
-    ///
-    /// The only such action that a request can have is `sts:AssumeRole`.
-    private static let otherServices = ["admin:", "iam:", "kms:", "sts:"]
+    /// The actions that requests have besides those of ``PolicyAction``.
+    private static let furtherActions = Self.texts(
+        of: """
+            s3:ListAllMyBuckets s3:CreateSnapshot s3:ListSnapshots s3:DeleteSnapshot s3:DeleteBucketCors
+            sts:AssumeRole sts:AssumeRoleWithWebIdentity
+            """
+    )
 
-    /// The actions that only identity policies may name: actions on the whole service, on snapshots, and MinIO's own
-    /// actions.
-    private static let furtherActions = [
-        "ListAllMyBuckets", "CreateSnapshot", "ListSnapshots", "DeleteSnapshot", "ForceDeleteBucket", "HeadBucket",
-        "ListenBucketNotification", "ListenNotification", "DeleteBucketCors", "PutObjectFanOut",
-        "ResetBucketReplicationState",
-    ].map { Wildcard.characters("s3:" + $0.lowercased()) }
+    /// The actions of MinIO, and those of Amazon on an account, that no request here has.
+    private static let absentActions = Self.texts(
+        of: """
+            s3:ForceDeleteBucket s3:HeadBucket s3:ListenBucketNotification s3:ListenNotification s3:PutObjectFanOut
+            s3:ResetBucketReplicationState s3:PauseReplication s3:GetAccountPublicAccessBlock
+            s3:PutAccountPublicAccessBlock s3:CreateJob s3:DescribeJob s3:ListJobs s3:UpdateJobPriority
+            s3:UpdateJobStatus s3:GetJobTagging s3:PutJobTagging s3:DeleteJobTagging s3:GetDataAccess
+            """
+    )
+
+    /// The words in the names of Amazon's many actions on resources that Triolet lacks.
+    private static let absentSubjects = ["accesspoint", "accessgrant", "storagelens"]
+
+    /// The types of resources that an ARN of S3 with a region or an account names.
+    private static let absentResources = ["accesspoint", "access-grants", "job", "storage-lens", "async-request"]
+
+    /// The services whose condition keys a statement for all actions may have; any other prefix may be a misspelling.
+    private static let commonServices: Set<Substring> = [
+        "ec2", "iam", "kms", "dynamodb", "glue", "lambda", "rds", "sns", "sqs",
+    ]
+
+    private static func texts(of names: String) -> [[Wildcard.Element]] {
+        names.split(whereSeparator: \.isWhitespace).map { Wildcard.characters($0.lowercased()) }
+    }
+
+    /// Whether a pattern in lower case matches an action that a request to Triolet can have.
+    private static func matchesOwnAction(_ pattern: String) -> Bool {
+        let elements = Wildcard.elements(pattern)
+        return !PolicyAction.matching(pattern).isEmpty
+            || Self.furtherActions.contains { Wildcard.matches(elements, $0) }
+    }
 
     /// Rejects a `Principal` in an identity policy, except `*`.
     ///
@@ -30,70 +59,91 @@ extension PolicyElements {
             let pattern = text.lowercased()
             let elements = Wildcard.elements(pattern)
             guard
-                Self.otherServices.contains(where: pattern.hasPrefix) || !PolicyAction.matching(pattern).isEmpty
-                    || Self.furtherActions.contains(where: { Wildcard.matches(elements, $0) })
+                Self.matchesOwnAction(pattern) || Self.otherService(in: pattern) != nil
+                    || Self.absentActions.contains(where: { Wildcard.matches(elements, $0) })
+                    || pattern.hasPrefix("s3:") && Self.absentSubjects.contains(where: { pattern.contains($0) })
             else {
                 throw .malformedPolicy("Policy has invalid action: \"\(text)\" (valid: s3:*, s3:GetObject, s3:List*)")
             }
-            return try PolicyPattern(pattern, hasVariables: false)
+            return PolicyPattern(action: pattern)
         }
     }
 
-    /// Parses the `Resource` or `NotResource` element of a statement in an identity policy.
-    ///
-    /// If the statement's `Action` names only actions of services other than S3, the element is not parsed or
-    /// validated, and the result matches every resource.
-    func identityResources(
-        for actions: BucketPolicy.PatternSet,
-        hasVariables: Bool
-    ) throws(S3Error) -> BucketPolicy.PatternSet {
-        let isForeign = actions.patterns.allSatisfy {
-            Self.otherServices.contains(where: $0.text.hasPrefix)
-        }
-        if isForeign, !actions.isNegated { return .everything }
-        return try self.patterns("Resource") { text throws(S3Error) in
-            guard text == "*" || text.hasPrefix("arn:aws:s3:::") else {
-                throw .malformedPolicy(
-                    "Policy has invalid resource: \"\(text)\" (valid: arn:aws:s3:::BUCKET, "
-                        + "arn:aws:s3:::BUCKET/*, *)"
-                )
-            }
-            guard hasVariables || !text.contains("${") else {
-                throw .malformedPolicy("A variable needs \"Version\": \"2012-10-17\".")
-            }
-            return try PolicyPattern(text, hasVariables: hasVariables)
-        }
+    /// The service of an action in lower case; nil for S3, and for a text that is no action.
+    private static func otherService(in action: String) -> Substring? {
+        let parts = action.split(separator: ":", omittingEmptySubsequences: false)
+        return parts.count == 2 && !parts[1].isEmpty && Self.isOtherService(parts[0]) ? parts[0] : nil
     }
-}
 
-extension BucketPolicy.Statement {
-    /// Pairs of actions for which a MinIO policy that allows or denies the first action also allows or denies the
-    /// second one.
-    private static let includedInMinIO: KeyValuePairs = [
-        "s3:getobject": "s3:getobjectversion",
-        "s3:deleteobject": "s3:deleteobjectversion",
-        "s3:listbucket": "s3:listbucketversions",
-        "s3:getobjecttagging": "s3:getobjectversiontagging",
-        "s3:putobjecttagging": "s3:putobjectversiontagging",
-        "s3:deleteobjecttagging": "s3:deleteobjectversiontagging",
-    ]
+    private static func isOtherService(_ name: Substring) -> Bool {
+        !name.isEmpty && name != "s3"
+            && name.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }
+    }
 
-    /// Widens an Allow or a Deny to the meaning that it has in MinIO.
+    /// Parses the resources and the conditions of a statement in an identity policy.
     ///
-    /// In MinIO an action also covers old versions, and `BUCKET/*` also names the bucket itself.
-    mutating func widenAsMinIO(hasVariables: Bool) throws(S3Error) {
-        let patterns = self.actions.patterns.map { Wildcard.elements($0.text) }
-        for (action, included) in Self.includedInMinIO
-        where patterns.contains(where: { Wildcard.matches($0, Wildcard.characters(action)) }) {
-            self.actions.patterns.append(try PolicyPattern(included, hasVariables: false))
+    /// If the statement can match no request, whatever else it says, they are not validated. `bindsAllRoles` is true
+    /// for a Deny that names an action of STS or the ARN of a role.
+    func identityScope(
+        of actions: BucketPolicy.PatternSet,
+        isAllowing: Bool,
+        in dialect: PolicyDialect
+    ) throws(S3Error) -> (resources: BucketPolicy.PatternSet, conditions: [PolicyCondition], bindsAllRoles: Bool) {
+        let own = actions.patterns.map(\.text).filter(Self.matchesOwnAction)
+        let namesRole = self["Resource"]?.texts?.contains(where: Self.mayNameRole)
+        let reachesS3 = actions.isNegated || own.contains { !$0.hasPrefix("sts:") }
+        let namesSTS = !actions.isNegated && own.contains { $0.hasPrefix("sts:") }
+        let bindsAllRoles = !isAllowing && (namesSTS || namesRole == true && reachesS3)
+        var resources = BucketPolicy.PatternSet.nothing
+        if reachesS3 {
+            resources = try self.patterns("Resource") { text throws(S3Error) in
+                try Self.resource(text, isRefusing: isAllowing == (self["NotResource"] != nil), in: dialect)
+            }
         }
-        for text in self.resources.patterns.map(\.text) where text.hasSuffix("/*") {
-            let bucket = text.dropLast(2)
-            // `BUCKET/*` is extended to the bucket itself only if the text before `/*` has no slash, no `?`, and no `*`
-            // except at its end. Otherwise the shortened pattern could match objects that the original pattern does not
-            // match.
-            guard !bucket.contains(where: "/?".contains), !bucket.dropLast().contains("*") else { continue }
-            self.resources.patterns.append(try PolicyPattern(String(bucket), hasVariables: hasVariables))
+        guard resources != .nothing || bindsAllRoles else { return (.nothing, [], false) }
+        let named = actions.patterns.map { Self.otherService(in: $0.text) }
+        let coversAllServices = actions.isNegated || own.contains("*")
+        let conditions = try self.conditions(in: dialect) { service in
+            Self.isOtherService(service) && !["aws", "sts", "ldap"].contains(service)
+                && (named.contains(service) || coversAllServices && Self.commonServices.contains(service))
         }
+        return (resources, conditions, bindsAllRoles)
+    }
+
+    /// Whether a resource is an ARN of IAM that may be that of a role.
+    private static func mayNameRole(_ text: String) -> Bool {
+        let parts = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+        guard parts.count > 3, parts[2] == "iam", let name = parts.last else { return false }
+        let fixed = name.prefix { !"*?".contains($0) }
+        return fixed.hasPrefix("role/") || fixed != name && "role/".hasPrefix(fixed)
+    }
+
+    /// Parses one resource; nil if it names nothing that Triolet has.
+    ///
+    /// `isRefusing` is true if a match of the resource can only refuse a request.
+    private static func resource(_ text: String, isRefusing: Bool, in dialect: PolicyDialect) throws(S3Error)
+        -> PolicyPattern?
+    {
+        let prefix = "arn:aws:s3:::"
+        let parts = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
+        let isOwn = zip(parts.prefix(5), ["arn", "aws", "s3", "", ""]).allSatisfy {
+            Wildcard.matches(Wildcard.elements($0), Wildcard.characters($1))
+        }
+        if parts.count > 2, parts[0] == "arn", Self.isOtherService(parts[2]) { return nil }
+        if parts.count == 6, !text.hasPrefix(prefix), parts[2] == "s3", !isOwn || !isRefusing,
+            Self.absentResources.contains(where: parts[5].hasPrefix)
+        {
+            return nil
+        }
+        // An ARN with fewer parts is valid if its last wildcard covers the rest.
+        guard isOwn, parts.count == 6 || text.hasSuffix("*") else {
+            throw .malformedPolicy(
+                "Policy has invalid resource: \"\(text)\" (valid: \(prefix)BUCKET, \(prefix)BUCKET/*, *)"
+            )
+        }
+        guard dialect.hasVariables || !text.contains("${") else {
+            throw .malformedPolicy("A variable needs \"Version\": \"2012-10-17\".")
+        }
+        return try PolicyPattern(parts.count == 6 ? prefix + parts[5] : "*", in: dialect)
     }
 }

@@ -31,6 +31,15 @@ struct PolicyElements {
         return elements
     }
 
+    /// The same elements under the names in `valid` that differ from theirs only in case, as MinIO reads them.
+    func respelled(as valid: [String]) -> PolicyElements {
+        var elements = self
+        elements.values = Dictionary(
+            self.values.map { name, value in (valid.first { $0.lowercased() == name.lowercased() } ?? name, value) }
+        ) { _, _ in .repeated }
+        return elements
+    }
+
     /// Rejects unknown and repeated elements.
     func check(valid: [String]) throws(S3Error) {
         for (name, value) in self.values.sorted(by: { ExactText($0.key) < ExactText($1.key) }) {
@@ -74,14 +83,14 @@ struct PolicyElements {
                     "Policy has invalid action: \"\(text)\" (valid: *, s3:*, s3:GetObject, " + "s3:List*)"
                 )
             }
-            return try PolicyPattern(pattern, hasVariables: false)
+            return PolicyPattern(action: pattern)
         }
     }
 
     /// Parses the resources of a statement in a bucket policy.
     ///
     /// - Throws: `MalformedPolicy`, also for resources of other buckets.
-    func resources(of bucket: String, hasVariables: Bool) throws(S3Error) -> BucketPolicy.PatternSet {
+    func resources(of bucket: String, in dialect: PolicyDialect) throws(S3Error) -> BucketPolicy.PatternSet {
         let own = "arn:aws:s3:::\(bucket)"
         return try self.patterns("Resource") { text throws(S3Error) in
             let name = String(text.prefix { $0 != "/" })
@@ -94,13 +103,14 @@ struct PolicyElements {
                     "Policy has invalid resource: \"\(text)\" (valid: \(own), \(own)/KEY, " + "\(own)/*, *)"
                 )
             }
-            return try PolicyPattern(text, hasVariables: hasVariables)
+            return try PolicyPattern(text, in: dialect)
         }
     }
 
+    /// Parses `Action`, `Resource` or their negation; a text for which `pattern` returns nil is left out.
     func patterns(
         _ name: String,
-        _ pattern: (String) throws(S3Error) -> PolicyPattern
+        _ pattern: (String) throws(S3Error) -> PolicyPattern?
     ) throws(S3Error) -> BucketPolicy.PatternSet {
         let (value, isNegated) = try self.either(name)
         guard let texts = value.texts else {
@@ -109,10 +119,13 @@ struct PolicyElements {
                     + "a list of strings that is not empty)"
             )
         }
-        return .init(patterns: try texts.map(pattern), isNegated: isNegated)
+        return .init(patterns: try texts.map(pattern).compactMap(\.self), isNegated: isNegated)
     }
 
-    func conditions(hasVariables: Bool) throws(S3Error) -> [PolicyCondition] {
+    /// Parses `Condition`; the keys of the services for which `isAbsent` returns true never have a value.
+    func conditions(in dialect: PolicyDialect, isAbsent: (_ service: Substring) -> Bool = { _ in false })
+        throws(S3Error) -> [PolicyCondition]
+    {
         guard let value = self.values["Condition"] else { return [] }
         var conditions: [PolicyCondition] = []
         for (name, keys) in try Self.members(value, name: "Condition") {
@@ -127,7 +140,7 @@ struct PolicyElements {
                             + "false, or a list of them that is not empty)"
                     )
                 }
-                conditions.append(try PolicyCondition(name, key, values, hasVariables: hasVariables))
+                conditions.append(try PolicyCondition(name, key, values, in: dialect, isAbsent: isAbsent))
             }
         }
         return conditions

@@ -17,26 +17,49 @@ package struct PolicyPattern: Hashable, Sendable {
     /// Parses the text of a pattern.
     ///
     /// - Throws: `MalformedPolicy` for an unknown variable.
-    init(_ text: String, hasWildcards: Bool = true, hasVariables: Bool) throws(S3Error) {
+    init(_ text: String, hasWildcards: Bool = true, in dialect: PolicyDialect) throws(S3Error) {
         self.text = text
         var rest = text[...]
         func elements(_ text: Substring) -> Part {
             .elements(hasWildcards ? Wildcard.elements(text) : Wildcard.characters(text))
         }
-        while hasVariables, let start = rest.firstRange(of: "${") {
+        while dialect.hasVariables, let start = rest.firstRange(of: "${") {
             guard let end = rest[start.upperBound...].firstIndex(of: "}") else {
+                if dialect.isOfMinIO { break }
                 throw Self.malformed(rest[start.lowerBound...])
             }
+            let name = rest[start.upperBound..<end]
+            if dialect.isOfMinIO, !Self.isVariableOfMinIO(name) {
+                self.parts.append(elements(rest[..<start.upperBound]))
+                rest = rest[start.upperBound...]
+                continue
+            }
             self.parts.append(elements(rest[..<start.lowerBound]))
-            self.parts.append(try Self.variable(rest[start.upperBound..<end]))
+            self.parts.append(try Self.variable(name, in: dialect))
             rest = rest[end...].dropFirst()
         }
         self.parts.append(elements(rest))
     }
 
+    /// A pattern of actions, which has no variables.
+    init(action text: String) {
+        self.text = text
+        self.parts = [.elements(Wildcard.elements(text))]
+    }
+
+    /// Whether `${name}` is a variable in a policy for MinIO, in which any other text of that form is literal.
+    private static func isVariableOfMinIO(_ name: Substring) -> Bool {
+        name.hasPrefix("jwt:") && name.count > 4 && !name.contains(",")
+            || [
+                "aws:username", "aws:userid", "aws:groups", "aws:principaltype", "aws:SourceIp", "aws:Referer",
+                "aws:UserAgent", "aws:SecureTransport", "aws:CurrentTime", "aws:EpochTime", "ldap:user",
+                "ldap:username", "ldap:groups",
+            ].contains(name)
+    }
+
     /// Parses the text inside `${…}`: a key such as `aws:username`, a key with a default such as `aws:username,
     /// 'none'`, or one of the escaped characters `*`, `?` and `$`.
-    private static func variable(_ text: Substring) throws(S3Error) -> Part {
+    private static func variable(_ text: Substring, in dialect: PolicyDialect) throws(S3Error) -> Part {
         if let scalar = text.unicodeScalars.first, ["*", "?", "$"].contains(text) {
             return .elements([.exactly(scalar)])
         }
@@ -49,7 +72,7 @@ package struct PolicyPattern: Hashable, Sendable {
             name = text[..<separator.lowerBound]
             fallback = String(text[separator.upperBound...].dropLast())
         }
-        guard name.lowercased().hasPrefix("aws:"), let key = PolicyConditionKey(String(name)) else {
+        guard !name.lowercased().hasPrefix("s3:"), let key = PolicyConditionKey(String(name), in: dialect) else {
             throw Self.malformed("${\(text)}")
         }
         return .variable(key.name, fallback: fallback)
@@ -59,7 +82,8 @@ package struct PolicyPattern: Hashable, Sendable {
         S3Error(
             .malformedPolicy,
             "invalid variable \"\(variable)\" (valid: ${aws:username}, ${aws:username, 'default'}, "
-                + "the same with \(PolicyConditionKey.valid(like: "aws:")), and ${*}, ${?}, ${$})"
+                + "the same with \(PolicyConditionKey.valid(like: "aws:")), ${*}, ${?}, ${$}, "
+                + "and for a role ${jwt:CLAIM})"
         )
     }
 
@@ -68,8 +92,12 @@ package struct PolicyPattern: Hashable, Sendable {
 
     /// Returns the pattern with its variables replaced by their values.
     ///
-    /// The result is nil if a variable has no value in the request, or if the budget is exceeded.
-    func elements(in context: PolicyContext, _ budget: inout PolicyBudget) -> [Wildcard.Element]? {
+    /// A value is never a wildcard. The name of a user and the value of a claim also never span folders: if one has a
+    /// slash, it counts only where `matchRefuses`. That is true if a match can only refuse the request, as in the
+    /// `Resource` of a Deny.
+    ///
+    /// The result is nil if a variable has no usable value in the request, or if the budget is exceeded.
+    func elements(in context: PolicyContext, matchRefuses: Bool, _ budget: inout PolicyBudget) -> [Wildcard.Element]? {
         guard budget.spend(8) else { return nil }
         if self.parts.count == 1, case .elements(let all) = self.parts[0] { return all }
         var elements: [Wildcard.Element] = []
@@ -79,9 +107,16 @@ package struct PolicyPattern: Hashable, Sendable {
                 guard budget.spend(16 + some.count) else { return nil }
                 elements += some
             case .variable(let name, let fallback):
-                guard budget.spend(128), let value = context[name]?.first ?? fallback,
-                    budget.spend(4 * value.utf8.count)
-                else { return nil }
+                guard budget.spend(128) else { return nil }
+                let values = context.values(of: name) ?? []
+                if values.count > 1 || context.isWithheld(name) {
+                    guard matchRefuses else { return nil }
+                    elements.append(.any)
+                    continue
+                }
+                guard let value = values.first ?? fallback, budget.spend(4 * value.utf8.count) else { return nil }
+                let isName = name == "aws:username" || PolicyConditionKey.claim(in: name) != nil
+                if isName, !matchRefuses, !values.isEmpty, value.utf8.contains(UInt8(ascii: "/")) { return nil }
                 elements += Wildcard.characters(value)
             }
         }

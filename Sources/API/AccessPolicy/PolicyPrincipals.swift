@@ -7,6 +7,8 @@ import StoreModel
 struct PolicyPrincipals: Hashable, Sendable {
     enum Name: Hashable, Sendable {
         case everyone
+        /// The senders of requests without a signature, which are the only ones that a bucket's policy in MinIO judges.
+        case anonymous
         /// All users of an account.
         case account(String)
         /// A user, by name or canonical id.
@@ -54,14 +56,14 @@ struct PolicyPrincipals: Hashable, Sendable {
 
     /// Whether the element includes an unlimited set of users.
     var isPublic: Bool {
-        self.names.contains(.everyone) || self.names.contains(.federated)
+        self.names.contains(.everyone) || self.names.contains(.anonymous) || self.names.contains(.federated)
     }
 }
 
 extension PolicyPrincipals.Name {
     fileprivate func matches(_ principal: BucketPolicy.Principal?) -> Bool {
         if self == .everyone { return true }
-        guard let principal else { return false }
+        guard let principal else { return self == .anonymous }
         return switch self {
         case .everyone: true
         case .account(let account): account == principal.account
@@ -73,7 +75,7 @@ extension PolicyPrincipals.Name {
             principal.role?.hasSameBytes(as: name) == true
                 && (account == KeyUser.root.account || account == principal.account)
                 && session?.hasSameBytes(as: principal.name) != false
-        case .absent, .federated: false
+        case .anonymous, .absent, .federated: false
         }
     }
 

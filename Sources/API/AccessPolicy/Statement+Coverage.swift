@@ -12,7 +12,8 @@ extension BucketPolicy.Statement {
             self.matchesApartFromObjects(request, &budget)
             && (self.resources.isNegated
                 || self.resources.patterns.contains { pattern in
-                    guard let elements = pattern.elements(in: request.context, &budget) else { return false }
+                    guard let elements = pattern.elements(in: request.context, matchRefuses: !self.isAllowing, &budget)
+                    else { return false }
                     let fixed = elements.prefix { $0 != .any && $0 != .one }
                     return fixed.starts(with: start) || fixed.count < elements.count && start.starts(with: fixed)
                 })
@@ -25,7 +26,8 @@ extension BucketPolicy.Statement {
         return self.matchesApartFromObjects(request, &budget) && self.conditions.allSatisfy(\.key.actions.isEmpty)
             && !self.resources.isNegated
             && self.resources.patterns.contains { pattern in
-                guard let elements = pattern.elements(in: request.context, &budget) else { return false }
+                guard let elements = pattern.elements(in: request.context, matchRefuses: !self.isAllowing, &budget)
+                else { return false }
                 return elements.last == .any && Wildcard.matches(elements, start, &budget)
             } && !budget.isExceeded
     }
@@ -37,8 +39,16 @@ extension BucketPolicy.Statement {
     private func matchesApartFromObjects(_ request: BucketPolicy.DecisionRequest, _ budget: inout PolicyBudget) -> Bool
     {
         let action = Wildcard.characters(request.action.lowercased())
-        return self.principals.contains(request.principal, isDenying: !self.isAllowing)
-            && self.actions.contains(action, in: request.context, isDenying: !self.isAllowing, budget: &budget)
+        let namesAction = self.actions.contains(
+            action,
+            in: request.context,
+            isDenying: !self.isAllowing,
+            budget: &budget
+        )
+        let hasAction =
+            self.isOfMinIO
+            ? MinIOQuestion(request).concerns(self.actions, &budget) || namesAction && !self.isAllowing : namesAction
+        return hasAction && self.principals.contains(request.principal, isDenying: !self.isAllowing)
             && self.conditions.allSatisfy {
                 !$0.key.actions.isEmpty || $0.holds(for: request, isDenying: !self.isAllowing, &budget)
             }

@@ -197,7 +197,11 @@ package final class AccessControl: StoreClient {
 
     /// The ACL of the object that the request creates.
     func newObjectAccess(_ request: GatewayRequest) async throws(S3Error) -> ACL {
-        let headers = try AccessHeaders.read(request.headers)
+        var headers = try AccessHeaders.read(request.headers)
+        if let asked = headers, !asked.isOnlyForOwners, request.withholdsGrant("s3:PutObjectAcl", in: .init(.putObject))
+        {
+            headers = nil
+        }
         var list = ACL(owner: request.sender.recordID)
         let bucket: BucketSummary
         if let access = request.access {
@@ -228,7 +232,11 @@ package final class AccessControl: StoreClient {
         if !list.grants.isEmpty, isByPolicy || request.access?.rules.boundaries.isEmpty == false {
             // With a grant the sender could give itself, or the public, what its policy withholds.
             try request.authorize(
-                .init(name: "s3:PutObjectAcl", authority: isByPolicy ? .bucketOwner : .authenticatedUsers),
+                .init(
+                    name: "s3:PutObjectAcl",
+                    authority: isByPolicy ? .bucketOwner : .authenticatedUsers,
+                    purpose: .grant
+                ),
                 key: request.resource.key,
                 context: request.authorization.context
             )
@@ -325,5 +333,25 @@ package final class AccessControl: StoreClient {
         guard list.isBlocked(by: settings), ObjectOwnership(of: settings) != .enforced else { return }
         let message = "The object would have a public ACL, and the bucket blocks those."
         throw ClusterError(.preconditionFailed, cause: S3Error(.accessDenied, message))
+    }
+}
+
+extension AccessHeaders {
+    /// Whether the ACL is a canned one that gives access only to the owners of the object and of its bucket.
+    fileprivate var isOnlyForOwners: Bool {
+        ["private", "bucket-owner-read", "bucket-owner-full-control"].contains { self == .canned($0) }
+    }
+}
+
+extension GatewayRequest {
+    /// See ``BucketAccess/withholdsGrant(_:in:of:key:context:)``.
+    func withholdsGrant(_ grant: String, in action: Authorizer.Action) -> Bool {
+        self.access?.withholdsGrant(
+            grant,
+            in: action,
+            of: self.sender.user,
+            key: self.resource.key,
+            context: self.authorization.context
+        ) == true
     }
 }

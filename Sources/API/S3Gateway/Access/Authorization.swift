@@ -41,7 +41,7 @@ package struct Authorization: Sendable {
     let sender: String
     let hasSignature: Bool
     package var verdict: Verdict
-    /// Whether the sender may list the bucket, and so may learn which keys exist.
+    /// Whether the sender may learn that the key is absent: it may list the bucket, or a policy for MinIO lets it read.
     ///
     /// False unless the action is one on an existing object.
     var mayList: Bool

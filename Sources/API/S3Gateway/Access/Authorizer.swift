@@ -1,4 +1,5 @@
 package import AccessPolicy
+import NIOHTTP1
 import ObjectStore
 package import S3Protocol
 package import StoreModel
@@ -29,6 +30,7 @@ package enum Authorizer {
         let authority: S3Operation.Authority
         /// Further actions that it includes, and for which a policy may deny it.
         var further: [String] = []
+        var purpose: BucketPolicy.Purpose?
     }
 
     /// What an action is performed on.
@@ -112,7 +114,11 @@ package enum Authorizer {
         authorization.context = context
         let decision = access.decision(on: request, of: identity)
         if case .object = action.authority {
-            authorization.mayList = Self.mayList(key, as: identity, in: access, context: context)
+            // MinIO tells a user that a key is absent if the user may read it, and not if it may only list.
+            let mayLearnByList = !access.isOfMinIO || decision == .allowed || access.isOwned(by: identity)
+            authorization.mayList =
+                mayLearnByList && Self.mayList(key, as: identity, in: access, context: context)
+                || !action.name.hasSuffix("Attributes") && access.allowsAsInMinIO(request)
             if access.dependsOnTags {
                 // Decisions that depend on tags are made when the object is known. Without an object there are no tags.
                 guard !access.deniesRegardlessOfTags(request) else { throw access.denial }
@@ -178,6 +184,14 @@ extension Authorizer.Action {
     /// The action of an operation, for a request that names a version or not.
     package init(_ operation: S3Operation, hasVersion: Bool = false, also further: [String] = []) {
         self.init(name: operation.action(hasVersion: hasVersion), authority: operation.authority, further: further)
+        if operation.route.method == .DELETE, operation.route.resource == .bucket { self.purpose = .deletionOfSetting }
+    }
+
+    /// Reading the tags of an object in order to copy them with it.
+    package static func copyOfTags(hasVersion: Bool) -> Self {
+        var action = Self(.getObjectTagging, hasVersion: hasVersion)
+        action.purpose = .copyOfTags
+        return action
     }
 
     /// The actions that read current objects, each with the one that reads old versions.
@@ -196,7 +210,7 @@ extension Authorizer.Action {
             let pair = Self.reads.first { $0.current == name || $0.old == name }
             return pair.map { [$0.old, $0.current] } ?? [name]
         }
-        return Self(name: names[0], authority: self.authority, further: Array(names.dropFirst()))
+        return Self(name: names[0], authority: self.authority, further: Array(names.dropFirst()), purpose: self.purpose)
     }
 }
 

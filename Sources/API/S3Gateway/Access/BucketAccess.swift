@@ -23,6 +23,8 @@ package final class BucketAccess: Sendable {
     private let account: String?
     /// Whether the policy is public, and so applies only to users of the owner's account.
     private let isRestricted: Bool
+    /// Whether the request has no signature, and the bucket's policy has statements for MinIO.
+    private let isAnonymousInMinIO: Bool
     private let stepsLeft = Atomic(PolicyBudget.requestSteps)
 
     /// The users of `credentials` are read only if a policy applies.
@@ -45,6 +47,7 @@ package final class BucketAccess: Sendable {
             BucketPolicy(stored: $0, bucket: bucket.name.text)
         }
         self.dependsOnTags = self.policy?.dependsOnTags == true || rules.hasCondition(on: \.dependsOnTags)
+        self.isAnonymousInMinIO = sender == nil && self.policy?.hasStatementsOfMinIO == true
         self.isRestricted = self.block.restrictsPublicBuckets && self.policy?.isPublic == true
         self.account =
             self.policy == nil && !rules.hasPolicy
@@ -60,6 +63,7 @@ package final class BucketAccess: Sendable {
         self.block = other.block
         self.account = other.account
         self.dependsOnTags = other.dependsOnTags
+        self.isAnonymousInMinIO = other.isAnonymousInMinIO
         self.isRestricted = other.isRestricted
     }
 
@@ -111,6 +115,47 @@ package final class BucketAccess: Sendable {
                 $0.isAllowing && $0.mayMatchAnObject(request, &budget)
             }
         }
+    }
+
+    /// Whether statements for MinIO allow a request: those of the sender, or without a sender those of the bucket.
+    func allowsAsInMinIO(_ request: BucketPolicy.DecisionRequest) -> Bool {
+        if self.isAnonymousInMinIO {
+            return !self.isRestricted && self.withBudget { self.policy?.allowsAsInMinIO(request, &$0) == true }
+        }
+        return self.rules.hasPolicy && self.withBudget { self.rules.allowsAsInMinIO(request, &$0) }
+    }
+
+    /// Whether the sender has come from MinIO, or is judged by a bucket's policy that has.
+    var isOfMinIO: Bool { self.rules.isOfMinIO || self.isAnonymousInMinIO }
+
+    /// Whether a request must not change an ACL, because it is judged as in MinIO, which has no ACLs.
+    ///
+    /// That concerns a sender from MinIO, a key that a policy for MinIO narrows, and a request that such a policy
+    /// allows in the bucket of another user. A statement that allows `grant`, the action that sets the ACL, with the
+    /// meaning that it has in S3 lifts it. `action` is the action of the request itself.
+    func withholdsGrant(
+        _ grant: String,
+        in action: Authorizer.Action,
+        of user: S3User?,
+        key: ObjectKey?,
+        context: PolicyContext
+    ) -> Bool {
+        let isNarrowed = self.rules.boundaries.contains(where: \.hasStatementsOfMinIO)
+        guard self.isOfMinIO || isNarrowed || self.rules.policies.contains(where: \.hasStatementsOfMinIO) else {
+            return false
+        }
+        let granting = self.request(
+            .init(name: grant, authority: .bucketOwner, purpose: .grant),
+            of: user,
+            key: key,
+            context: context
+        )
+        guard self.decision(on: granting, of: user) != .allowed else { return false }
+        return self.isOfMinIO
+            || isNarrowed && !self.withBudget { self.rules.isWithinBoundaries(granting, &$0) }
+            || !self.isOwned(by: user)
+                && self.allowsAsInMinIO(self.request(action, of: user, key: key, context: context))
+            || self.stepsSpent > PolicyBudget.requestSteps
     }
 
     /// The decision of the sender's policies and of the bucket's: any Deny wins.
@@ -168,12 +213,14 @@ package final class BucketAccess: Sendable {
             context[PolicyConditionKey.versionID] = [version.description]
         }
         let action = self.snapshot == nil ? action : action.onSnapshot
-        return BucketPolicy.DecisionRequest(
+        var request = BucketPolicy.DecisionRequest(
             principal: user?.principal,
             action: action.name,
             furtherActions: action.further,
             resource: key.map { "\(resource)/\($0)" } ?? resource,
             context: context
         )
+        request.purpose = action.purpose
+        return request
     }
 }

@@ -34,7 +34,9 @@ extension GatewayRequest {
             context[PolicyConditionKey.copySource] = ["\(source.bucket)/\(source.key)"]
         }
         // The tags of a PutObjectTagging are in its body, and replace these later.
-        context.set(requestTags: try TagSet.read(self.headers))
+        let tags = try TagSet.read(self.headers)
+        context.set(requestTags: tags)
+        context.sent = .init(headers: self.headers, tags: tags, hasMaxKeys: !keysMax.isEmpty)
         return context
     }
 
@@ -106,7 +108,9 @@ extension PolicyContext {
         self["aws:EpochTime"] = [String(now.seconds)]
         self["aws:ViaAWSService"] = ["false"]
         self["aws:PrincipalType"] = [user.map { $0.role == nil ? "User" : "AssumedRole" } ?? "Anonymous"]
+        self.sender.minIOType = .anonymous
         guard let user else { return }
+        self.sender = user.rules.attributes
         self["aws:userid"] = [user.id]
         self["aws:username"] = [user.displayName]
         self["aws:PrincipalAccount"] = [user.account]

@@ -225,7 +225,9 @@ extension GatewayRequest {
         let old = other.access?.bucket.settings
         let kinds: [BucketDocument.Kind] = [.policy, .publicAccessBlock, .ownershipControls, .acceptedSource]
         return own?.policies.map(\.stored) == others?.policies.map(\.stored)
-            && own?.boundaries.map(\.stored) == others?.boundaries.map(\.stored) && new?.access == old?.access
+            && own?.boundaries.map(\.stored) == others?.boundaries.map(\.stored)
+            && own?.attributes == others?.attributes && own?.isOfMinIO == others?.isOfMinIO
+            && new?.access == old?.access
             && kinds.allSatisfy { new?[$0] == old?[$0] }
     }
 }

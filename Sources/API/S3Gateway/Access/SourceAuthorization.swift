@@ -81,6 +81,7 @@ final class SourceAuthorization: Sendable {
         if takesTags { action.further.append("s3:PutObjectTagging") }
         if inherited.contains(.acl), !self.reading.list(of: object).grants.isEmpty {
             action.further.append("s3:PutObjectAcl")
+            action.purpose = .moveOfGrants
         }
         for property in inherited {
             self.set(property, of: object, in: &context, bucketOwner: target.owner)
@@ -132,7 +133,7 @@ final class SourceAuthorization: Sendable {
         try Authorizer.authorize(
             self.request.sender.user,
             self.operation == .copyObject
-                ? .init(.getObjectTagging, hasVersion: self.source.version != nil)
+                ? .copyOfTags(hasVersion: self.source.version != nil)
                 : .init(.getObject, also: ["s3:GetObjectTagging"]),
             on: .bucket(self.access, key: self.source.key),
             context: self.reading.context

@@ -56,7 +56,7 @@ package struct AccessQuestion: Sendable {
         guard isOfObject == (self.key != nil) else {
             throw S3Error(.invalidArgument, "\(action.name) needs an object: s3://\(bucket)/KEY")
         }
-        for name in values.keys where PolicyConditionKey(name) == nil {
+        for name in values.keys where !PolicyConditionKey.isKnown(name) {
             throw S3Error(.invalidArgument, "unknown condition key \(name) (try aws:SourceIp)")
         }
     }
@@ -85,7 +85,7 @@ package struct AccessQuestion: Sendable {
         let credential = member == nil ? role.flatMap(index.credential) ?? index.credentials[sender] : nil
         guard let user = member?.user ?? credential?.owner else { return nil }
         if member?.isDisabled ?? credential?.status.isDisabled == true {
-            return Answer(isAllowed: false, reason: "the user's status: it is disabled")
+            return Answer(isAllowed: false, reason: "the \(member == nil ? "key" : "user")'s status: it is disabled")
         }
         if credential?.refusal(at: now) != nil {
             return Answer(isAllowed: false, reason: "the key's expiry")

@@ -26,13 +26,36 @@ extension Authorizer {
             "s3:PutBucketOwnershipControls": settings[.ownershipControls] != nil,
             "s3:PutBucketTagging": settings[.tagging] != nil,
         ]
-        let decisions = actions.filter(\.value).map(\.key).map {
-            identity.rules.decision(on: identity.request($0, on: bucket.arn, context: context), &budget)
+        let decisions = actions.filter(\.value).map(\.key).map { action in
+            var request = identity.request(action, on: bucket.arn, context: context)
+            request.purpose = action == "s3:PutBucketAcl" ? .grant : nil
+            return identity.rules.decision(on: request, &budget)
+        }
+        if settings.hasObjectLock, Self.createsAsInMinIO(bucket, by: identity, context: context) {
+            for action in ["s3:PutBucketObjectLockConfiguration", "s3:PutBucketVersioning"]
+            where identity.rules.decision(on: identity.request(action, on: bucket.arn, context: context), &budget)
+                != .allowed
+            {
+                throw S3Error(.accessDenied)
+            }
         }
         guard !decisions.contains(.denied), decisions[0] == .allowed || identity.rules.createsBuckets else {
             throw S3Error(.accessDenied)
         }
         return decisions[0] == .allowed
+    }
+
+    /// Whether a policy for MinIO allows a new bucket to a user who has come from MinIO, or needs an Allow for that.
+    ///
+    /// Such a bucket is private and belongs to root, because MinIO gives the creator of a bucket no right to it.
+    /// The result is also true if the policies take too many steps.
+    static func createsAsInMinIO(_ bucket: BucketName, by identity: S3User?, context: PolicyContext) -> Bool {
+        guard let identity, identity.rules.isOfMinIO || !identity.rules.createsBuckets else { return false }
+        var budget = PolicyBudget()
+        return identity.rules.allowsAsInMinIO(
+            identity.request("s3:CreateBucket", on: bucket.arn, context: context),
+            &budget
+        ) || budget.isExceeded
     }
 
     /// Authorizes an operation on the snapshots of a bucket, which no bucket policy can allow.

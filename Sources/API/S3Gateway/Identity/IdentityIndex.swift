@@ -24,6 +24,13 @@ package final class IdentityIndex: Sendable {
     let members: [String: (user: S3User, isDisabled: Bool)]
     private let policies: [String: IdentityPolicy]
 
+    /// The built-in policies as users from MinIO have them.
+    private static let builtInOfMinIO = Dictionary(
+        uniqueKeysWithValues: StoredPolicy.builtIn.map { name, policy in
+            (name, IdentityPolicy(StoredPolicy(policy.text, isOfMinIO: true), origin: "the policy \(name)"))
+        }
+    )
+
     /// Parses only those named policies that differ from the ones of `previous`.
     init(_ record: AccessKeysRecord, fixed: FixedCredentials, previous: IdentityIndex? = nil) {
         var policies: [String: IdentityPolicy] = [:]
@@ -45,8 +52,15 @@ package final class IdentityIndex: Sendable {
             }
             var rules = user.rules
             rules.boundaries = key.policy.map { [IdentityPolicy($0, origin: "the key's policy")] } ?? []
+            if key.user == .root {
+                // Only `mc admin` and imports from MinIO give root further keys.
+                rules.policies = [.ofRootInMinIO]
+                rules.isOfMinIO = true
+            }
+            rules.attributes.minIOType = key.user == .root ? .root : key.id == key.user.name ? .user : .derived
             user = S3User(user, rules: rules)
             status.expiry = key.expiry.map { CalendarTime(seconds: Int64(clamping: $0)) }
+            status.isDisabled = status.isDisabled || key.isDisabled
             status.generation.append(key.created.microseconds)
             credentials[key.id] = Credential(secret: SecretKey(key.secret.revealed), owner: user, status: status)
         }
@@ -72,7 +86,7 @@ package final class IdentityIndex: Sendable {
         policies: [String: IdentityPolicy]
     ) -> [String: (user: S3User, status: Credential.Status)] {
         var inherited: [String: Set<String>] = [:]
-        for group in identities.groups.values {
+        for group in identities.groups.values where !group.isDisabled {
             for member in group.members { inherited[member, default: []].formUnion(group.policies) }
         }
         let byID = Dictionary(identities.users.values.map { ($0.user.id, $0) }) { first, _ in first }
@@ -84,10 +98,11 @@ package final class IdentityIndex: Sendable {
             guard let record else { return (user, status) }
             status.isDisabled = record.isDisabled
             let names = inherited[record.user.name, default: []].union(record.policies).sorted()
-            let rules = IdentityRules(
-                policies: names.compactMap { policies[$0] },
-                createsBuckets: record.createsBuckets
-            )
+            var rules = IdentityRules(createsBuckets: record.createsBuckets)
+            rules.policies = names.compactMap { name in
+                record.isOfMinIO && identities.policies[name] == nil ? Self.builtInOfMinIO[name] : policies[name]
+            }
+            rules.isOfMinIO = record.isOfMinIO
             return (S3User(user, rules: rules), status)
         }
     }
@@ -123,7 +138,7 @@ package final class IdentityIndex: Sendable {
             $0 == "%" ? "%25" : $0 == "/" ? "%2F" : String($0)
         }
         let name = "\(role.trust.issuer):\(subject.joined())"
-        // Only the users file can have a name with a colon.
+        // The name of a user in the users file can begin like that of a web identity.
         guard self.members[name] == nil else { return nil }
         let user = S3User(
             id: Hexadecimal.text(Digest.sha256(of: Array("\(url)\n\(identity.subject)".utf8))),
@@ -132,7 +147,11 @@ package final class IdentityIndex: Sendable {
             role: AssumedRole(name: identity.role, issuerURL: url, console: role.console)
         )
         let names = role.policies.filter { identity.policies?.contains($0) ?? true }
-        let rules = IdentityRules(policies: names.compactMap { self.policies[$0] }, createsBuckets: false)
+        var rules = IdentityRules(policies: names.compactMap { self.policies[$0] }, createsBuckets: false)
+        let claims = role.trust.passedClaims.enumerated().map {
+            ($1.lowercased(), identity.claims.dropFirst($0).first ?? [])
+        }
+        rules.attributes.claims = Dictionary(claims) { first, _ in first }
         var status = Credential.Status()
         status.generation = [role.epoch]
         // No request is verified by this secret; it only binds sessions to the issuer.

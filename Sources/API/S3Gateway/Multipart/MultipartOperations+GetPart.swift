@@ -18,7 +18,7 @@ extension MultipartOperations {
                 try await self.store.openPart(number, of: name)
             }
         } catch {
-            // Only users who may list the bucket learn which uploads exist.
+            // Only users who may learn that the key is absent learn that of its upload.
             if error.code == .noSuchUpload { try request.checkMayList() }
             throw error
         }
@@ -150,7 +150,7 @@ extension GatewayRequest {
         }
     }
 
-    /// Throws unless the sender may list the keys and uploads of the bucket.
+    /// Throws unless the sender may learn whether the key and its uploads exist.
     fileprivate func checkMayList() throws(S3Error) {
         guard try self.authorizeReading("s3:GetObject", version: nil).mayList else { throw S3Error(.accessDenied) }
     }

@@ -50,6 +50,13 @@ extension AccessControl {
         }
         guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
         let version = try request.version()
+        let action = Authorizer.Action(
+            request.resource.key == nil ? .putBucketAcl : .putObjectAcl,
+            hasVersion: version != nil
+        )
+        if !list.grants.isEmpty, request.withholdsGrant(action.name, in: action) {
+            throw S3Error(.accessDenied, "A policy from MinIO allows no grants, unless it names \(action.name).")
+        }
         try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in
             guard request.resource.key == nil else {
                 _ = try await self.store.edit(request.object, version, .access(list), ifStill: opened)

@@ -64,13 +64,15 @@ package final class BucketOperations: StoreClient {
     func createBucket(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let document = try NewBucketDocument(parsing: try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes))
         try self.checkLocation(document.region)
-        var settings = try await self.newBucketSettings(request)
+        let context = try request.policyContext(version: nil).with("s3:LocationConstraint", document.region)
+        let isAsInMinIO = Authorizer.createsAsInMinIO(request.bucket, by: request.sender.user, context: context)
+        var settings = try await self.newBucketSettings(request, isPrivateToRoot: isAsInMinIO)
         settings[.tagging] = try document.tagging()
         let isByPolicy = try Authorizer.authorizeCreation(
             of: request.bucket,
             by: request.sender.user,
             with: settings,
-            context: try request.policyContext(version: nil).with("s3:LocationConstraint", document.region)
+            context: context
         )
         do throws(S3Error) {
             try await self.withS3Errors(request.subject) { [settings] () throws(ClusterError) in
@@ -90,9 +92,11 @@ package final class BucketOperations: StoreClient {
     }
 
     /// The settings of a new bucket from the headers.
-    private func newBucketSettings(_ request: GatewayRequest) async throws(S3Error) -> BucketSettings {
-        let owner = request.sender.recordID
-        let headers = try AccessHeaders.read(request.headers)
+    private func newBucketSettings(_ request: GatewayRequest, isPrivateToRoot: Bool) async throws(S3Error)
+        -> BucketSettings
+    {
+        let owner = isPrivateToRoot ? "" : request.sender.recordID
+        let headers = isPrivateToRoot ? nil : try AccessHeaders.read(request.headers)
         var settings = BucketSettings(
             access: try await self.accessControl.list(headers, owner: owner, bucketOwner: nil)
         )

@@ -126,8 +126,11 @@ extension Credential {
         }
         var rules = self.owner.rules
         if let policy = token.claims.policy {
-            rules.boundaries.append(IdentityPolicy(StoredPolicy(policy), origin: "the session's policy"))
+            rules.boundaries.append(
+                IdentityPolicy(StoredPolicy(policy, isOfMinIO: rules.isOfMinIO), origin: "the session's policy")
+            )
         }
+        rules.attributes.minIOType = self.owner.recordID.isEmpty ? .root : .derived
         return Credential(
             secret: SecretKey(signer.secret(for: token.claims)),
             owner: S3User(self.owner, rules: rules, session: (token.claims, SecretText(text))),

@@ -7,15 +7,26 @@ package struct WebIdentity: Hashable, Sendable {
     /// The longest claim `sub`, in bytes (OpenID Connect Core 1.0, section 2).
     package static let subjectBytesMax = 255
 
+    /// The most bytes of the selected policies' names and of the claims' values together, with 4 more for each.
+    package static let selectionBytesMax = 2_304
+
     package let role: String
     let subject: String
     /// The policies of the role that a claim has selected; nil for all.
     package var policies: [String]?
+    /// The values of each of the role's `passedClaims`, in their order.
+    package var claims: [[String]] = []
 
     package init(role: String, subject: String, policies: [String]? = nil) {
         self.role = role
         self.subject = subject
         self.policies = policies
+    }
+
+    /// Whether the policies and claims fit into a session token.
+    package var fitsInToken: Bool {
+        ((self.policies ?? []) + self.claims.joined()).reduce(4 * self.claims.count) { $0 + 4 + $1.utf8.count }
+            <= Self.selectionBytesMax
     }
 }
 
@@ -74,6 +85,10 @@ extension SessionClaims: BinaryRecord {
             if try reader.readBool() {
                 identity.policies = try reader.readList(limit: Limit.attachedPolicies, name)
             }
+            let limit = WebIdentity.selectionBytesMax
+            identity.claims = try reader.readList(limit: limit) { reader throws(RecordError) in
+                try reader.readList(limit: limit) { reader throws(RecordError) in try reader.readString(limit: limit) }
+            }
             self.parent = .web(identity)
         } else {
             self.parent = .key(try reader.readString(limit: Limit.accessKeyBytes), role: try reader.readOptional(name))
@@ -92,6 +107,7 @@ extension SessionClaims: BinaryRecord {
             writer.writeString(identity.role)
             writer.writeString(identity.subject)
             writer.writeOptional(identity.policies) { $0.writeList($1) { $0.writeString($1) } }
+            writer.writeList(identity.claims) { $0.writeList($1) { $0.writeString($1) } }
         case .key(let accessKey, let role):
             writer.write(false)
             writer.writeString(accessKey)

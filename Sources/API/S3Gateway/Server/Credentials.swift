@@ -96,7 +96,7 @@ package final class Credential: Sendable {
     /// The same without the expiry of a session.
     package func revocation(at now: CalendarTime) -> S3Error? {
         if self.status.isDisabled {
-            return S3Error(.invalidAccessKeyId, "The user of this access key is disabled.")
+            return S3Error(.invalidAccessKeyId, "This access key, or its user, is disabled.")
         }
         guard let expiry = self.status.expiry, expiry <= now else { return nil }
         return S3Error(.invalidAccessKeyId, "The access key has expired at \(expiry.iso8601).")

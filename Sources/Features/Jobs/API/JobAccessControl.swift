@@ -119,10 +119,11 @@ private struct UserPermissions: JobPermissions {
             return self.allows(.init(.deleteObject), key: target, in: self.target)
         }
         let name = self.definition.includesVersions ? version.name : nil
-        for operation in version.tags.isEmpty ? [S3Operation.getObject] : [.getObject, .getObjectTagging] {
+        let read = Authorizer.Action(.getObject, hasVersion: name != nil)
+        for action in version.tags.isEmpty ? [read] : [read, .copyOfTags(hasVersion: name != nil)] {
             guard
                 self.allows(
-                    .init(operation, hasVersion: name != nil),
+                    action,
                     key: key,
                     in: self.source,
                     reading: version,
@@ -154,8 +155,8 @@ private struct UserPermissions: JobPermissions {
     }
 
     func mayCompare(with object: ObjectSummary, at target: ObjectKey) -> Bool {
-        [S3Operation.getObject, .getObjectTagging].allSatisfy {
-            self.allows(.init($0), key: target, in: self.target, reading: object)
+        [Authorizer.Action(.getObject), .copyOfTags(hasVersion: false)].allSatisfy {
+            self.allows($0, key: target, in: self.target, reading: object)
         }
     }
 

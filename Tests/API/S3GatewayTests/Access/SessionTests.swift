@@ -109,12 +109,14 @@ struct SessionTests {
     @Test("The longest token can be parsed, and fits into the record of a job")
     func size() {
         func text(_ count: Int) -> String { String(repeating: "x", count: count) }
-        let name = text(Limit.userNameBytes)
-        let identity = WebIdentity(
-            role: name,
+        var identity = WebIdentity(
+            role: text(Limit.plainNameBytes),
             subject: text(WebIdentity.subjectBytesMax),
-            policies: Array(repeating: name, count: Limit.attachedPolicies)
+            policies: [text(Limit.userNameBytes)]
         )
+        identity.claims = [[], []]
+        while identity.fitsInToken { identity.claims[1].append("x") }
+        identity.claims[1].removeLast()
         let claims = SessionClaims(
             number: 1,
             issued: CalendarTime(seconds: 1),

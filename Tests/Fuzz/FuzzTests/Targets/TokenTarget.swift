@@ -47,7 +47,7 @@ enum TokenTarget {
         let user = S3User(id: "id", displayName: "u")
         let context = PolicyContext(of: user, at: CalendarTime(seconds: 0))
         let all = user.request("s3:GetObject", on: "arn:aws:s3:::b", context: context)
-        let policies = [StoredPolicy(sent), StoredPolicy(packed), StoredPolicy(sent, isWidened: true)].map {
+        let policies = [StoredPolicy(sent), StoredPolicy(packed), StoredPolicy(sent, isOfMinIO: true)].map {
             IdentityPolicy($0, origin: "").parsed
         }
         for key in ["x", "u/x", "*"] {
