@@ -22,3 +22,39 @@ package struct QuotasChange: RegisterChange {
         return .write(body: new.isEmpty ? nil : QuotasRecord(new).encoded, hasGarbage: false, true)
     }
 }
+
+/// Sets or removes the limit of bytes that `mc admin` has chosen for a bucket.
+///
+/// Invariant: the limit in force never exceeds that of an administrator, and the other limits stay.
+package struct DelegatedQuotaChange: RegisterChange {
+    package enum Outcome: Hashable, Sendable {
+        case stored
+        /// An administrator has set this lower limit, in bytes; nothing has changed.
+        case limited(to: UInt64)
+        /// There are ``Limit/quotas`` others; nothing has changed.
+        case tooMany
+    }
+
+    private let bucket: BucketName
+    private let bytes: UInt64?
+
+    /// With nil for `bytes` the administrator's limit applies again.
+    package init(of bucket: BucketName, bytes: UInt64?) {
+        self.bucket = bucket
+        self.bytes = bytes
+    }
+
+    package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
+        let subject = QuotaSubject.bucket(self.bucket)
+        let old = try (value?.body).map(QuotasRecord.init(decoding:))?.quotas.first { $0.subject == subject }
+        var bytesMax = old?.bytes
+        if let delegation = old?.delegation { bytesMax = delegation.bytesMax }
+        if let bytesMax, self.bytes.map({ $0 > bytesMax }) ?? (old?.delegation == nil) {
+            return .keep(.limited(to: bytesMax))
+        }
+        var quota = Quota(of: subject, bytes: self.bytes ?? bytesMax, objects: old?.objects)
+        if quota.bytes != bytesMax { quota.delegation = .init(bytesMax: bytesMax) }
+        assert(quota.bytes ?? .max <= bytesMax ?? .max, "An administrator's quota is never loosened.")
+        return try QuotasChange(quota).apply(to: value, ballot: ballot).map { $0 ? .stored : .tooMany }
+    }
+}

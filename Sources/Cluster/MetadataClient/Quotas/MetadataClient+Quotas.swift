@@ -1,4 +1,4 @@
-import Content
+package import Content
 package import ObjectStore
 import Register
 package import Runtime
@@ -19,6 +19,15 @@ extension MetadataClient {
     /// - Returns: false if there are ``Limit/quotas`` others.
     package func set(_ quota: Quota) async throws(ClusterError) -> Bool {
         try await self.writer.change(.quotas, QuotasChange(quota)).outcome
+    }
+
+    /// Sets the limit of bytes that `mc admin` has chosen for a bucket.
+    ///
+    /// - Precondition: no member runs release 0.2.0.
+    package func delegate(_ bytes: UInt64?, of bucket: BucketName) async throws(ClusterError)
+        -> DelegatedQuotaChange.Outcome
+    {
+        try await self.writer.change(.quotas, DelegatedQuotaChange(of: bucket, bytes: bytes)).outcome
     }
 
     /// Reads the quotas and measures the sizes of their subjects; one call at a time.

@@ -40,6 +40,16 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
     ///
     /// Stored by ``QuotasRecord``.
     package fileprivate(set) var buckets: UInt64?
+    /// Set if `mc admin` has chosen ``bytes``; stored by ``QuotasRecord``.
+    package var delegation: Delegation?
+
+    /// What remains of an administrator's quota while `mc admin` has set a lower one.
+    package struct Delegation: Hashable, Sendable {
+        /// The administrator's limit, in bytes; nil if there is none.
+        package let bytesMax: UInt64?
+
+        package init(bytesMax: UInt64?) { self.bytesMax = bytesMax }
+    }
 
     package init(of subject: QuotaSubject, bytes: UInt64? = nil, objects: UInt64? = nil, buckets: UInt64? = nil) {
         self.buckets = buckets
@@ -68,7 +78,9 @@ package struct Quota: Hashable, Sendable, BinaryRecord {
 
 /// All quotas of the cluster: the record of the register `quotas`.
 ///
-///     version u8 = 3 | quotas: u32 count, each: quota, buckets u64?
+///     version u8 = 3 or 4 | quotas: u32 count, each: quota, buckets u64?, in version 4: delegation (bytes u64?)?
+///
+/// Version 3 is written while no quota has a delegation, since release 0.2.0 reads only that.
 package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
     /// Sorted by subject, one for each; at most ``Limit/quotas``.
     package let quotas: [Quota]
@@ -80,22 +92,28 @@ package struct QuotasRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 3 else { throw .unsupportedVersion(version) }
+        guard version == 3 || version == 4 else { throw .unsupportedVersion(version) }
         self.quotas = try reader.readList(limit: Limit.quotas) { reader throws(RecordError) in
             var quota = try Quota(from: &reader)
             if try reader.readBool() { quota.buckets = try reader.read(UInt64.self) }
+            if version == 4, try reader.readBool() { quota.delegation = .init(bytesMax: try reader.readOptional()) }
             return quota
         }
         guard zip(self.quotas, self.quotas.dropFirst()).allSatisfy({ $0.subject < $1.subject }) else {
             throw .invalid("order of quotas")
         }
+        guard version == self.version else { throw .invalid("version of quotas") }
     }
 
+    private var version: UInt8 { self.quotas.contains { $0.delegation != nil } ? 4 : 3 }
+
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(3))
+        let version = self.version
+        writer.write(version)
         writer.writeList(self.quotas) { writer, quota in
             quota.encode(into: &writer)
             writer.writeOptional(quota.buckets)
+            if version == 4 { writer.writeOptional(quota.delegation) { $0.writeOptional($1.bytesMax) } }
         }
     }
 }
