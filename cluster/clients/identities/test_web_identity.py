@@ -15,7 +15,7 @@ import urllib3
 from botocore.exceptions import ClientError
 from joserfc import jwk, jwt
 from lib.cluster import code, started, wait_until
-from lib.identities import Key, allow, deny, new_policy, policy, role_arn, unique
+from lib.identities import Key, allow, deny, new_policy, policy, policy_file, role_arn, unique
 
 pytestmark = pytest.mark.filterwarnings("ignore:EdDSA")
 DENIED = "AccessDenied"
@@ -301,3 +301,67 @@ def test_forged_tokens_keep_no_valid_one_waiting(tmp_path):
                 send(f"127.0.0.{9 + number % 6}")
             time.sleep(0.5)
             assert issuer.key().token
+
+
+@pytest.mark.parametrize("meaning", [[], ["--minio"]])
+def test_policies_use_only_the_claims_that_their_role_passes_on(cluster, issuer, bucket, meaning):
+    def among(operator, value):
+        return {"Condition": {operator: {"jwt:teams": value}}}
+
+    statements = [
+        allow("s3:PutObject", bucket + "/home/${jwt:name}/*"),
+        allow("s3:PutObject", f"{bucket}/research", **among("ForAnyValue:StringEquals", "research")),
+        allow("s3:PutObject", f"{bucket}/not-guests", **among("ForAllValues:StringNotLike", "guest?")),
+        allow("s3:PutObject", f"{bucket}/open"),
+        deny("s3:PutObject", f"{bucket}/open", **among("ForAnyValue:StringEquals", "guests")),
+    ]
+    cluster.command("policy", "set", issuer.name, policy_file(cluster, *statements), *meaning)
+
+    def writable(**claims):
+        s3 = issuer.key(**claims).s3
+        keys = "home/ann/a", "home/ann/private/a", "home//a", "home/*/a", "research", "not-guests", "open"
+        return [key for key in keys if code(s3.put_object, Bucket=bucket, Key=key) is None]
+
+    issuer.set_role("--policy", issuer.name)
+    assert writable(name="ann", teams=["research"]) == []
+    issuer.set_role("--policy", issuer.name, "--pass-claim", "name", "--pass-claim", "teams")
+    assert writable(name="ann", teams=["a", "research"]) == [
+        "home/ann/a",
+        "home/ann/private/a",
+        "research",
+        "not-guests",
+        "open",
+    ]
+    assert writable(name="*", teams="guests") == writable(name=["*"], teams=[None, {}, "guests"]) == ["home/*/a"]
+    for name in "ann/private", "", None, ["ann", "bob"], {"a": "ann"}:
+        assert writable(name=name) == ["open"]
+    assert "more than" in issuer.refusal(issuer.token(teams=["a" * 100] * 30))
+    session = issuer.key(name="ann")
+    issuer.set_role("--policy", issuer.name, "--pass-claim", "teams")
+    assert code(session.s3.put_object, Bucket=bucket, Key="home/ann/a") == "InvalidToken"
+
+
+def test_an_issuer_may_have_an_inner_address(cluster, issuer):
+    inner = issuer.url
+    issuer.url = f"https://id.example.invalid/{issuer.name}-outside"
+    cluster.command("issuer", "set", issuer.name, issuer.url, "--discovery-url", inner)
+    issuer.key()
+    assert issuer.requests == [f"/{issuer.name}/.well-known/openid-configuration", f"/{issuer.name}/keys"]
+    assert "no administrator has named" in issuer.refusal(issuer.token(iss=inner))
+
+    command = "issuer", "set", issuer.name, issuer.url, "--discovery-url"
+    assert "--allow-http" in cluster.command(*command, "http://keycloak:8080", check=False).stderr
+    assert "bearer file" in cluster.command(*command, "https://other", "--bearer-file", "/token", check=False).stderr
+    cluster.command(*command, "http://keycloak:8080", "--allow-http")
+    cluster.command(*command, inner)
+    issuer.url = inner
+    assert "names the issuer" in cluster.command("issuer", "check", issuer.name, check=False).stderr
+
+
+def test_a_policy_for_minio_may_limit_the_sign_in(cluster, issuer):
+    longer = {"NumericGreaterThan": {"sts:DurationSeconds": "1800"}}
+    denial = {"Effect": "Deny", "Action": "sts:AssumeRoleWithWebIdentity", "Condition": longer}
+    cluster.command("policy", "set", issuer.name, policy_file(cluster, denial), "--minio")
+    issuer.set_role("--policy", issuer.name)
+    assert "A policy denies" in issuer.refusal(issuer.token())
+    Key.of_token(cluster, issuer.name, issuer.token(), DurationSeconds=1800)

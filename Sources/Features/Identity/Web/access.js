@@ -125,6 +125,15 @@ const KINDS = {
         cells: (issuer) => [titled(issuer), name(issuer.url)],
         fields: (issuer) => [
             field("URL", { name: "url", required: true, value: issuer.url, hint: "Exactly as in the claim iss." }),
+            field("Inner address", {
+                name: "inner",
+                value: issuer.discovery_url,
+                hint: "Optional: where the nodes reach it, if not at its URL.",
+            }),
+            checkbox("Accept plain HTTP; a machine on that path can forge tokens", {
+                name: "plain",
+                checked: issuer.allow_http,
+            }),
             field("CA file", { name: "ca", value: issuer.ca_file, hint: "Optional: a PEM file on every node." }),
             field("Token file", {
                 name: "token",
@@ -142,8 +151,10 @@ const KINDS = {
                 hint: "For the console, unless its client is public. Enter it again with each change.",
             }),
         ],
-        entry: ({ url, ca, token, scopes, secret }) => ({
+        entry: ({ url, inner, plain, ca, token, scopes, secret }) => ({
             url,
+            discovery_url: inner || undefined,
+            allow_http: plain !== undefined,
             ca_file: ca,
             token_file: token,
             scopes: split(scopes),
@@ -184,6 +195,12 @@ const KINDS = {
                 hint: "One CLAIM=PATTERN in each line. A change ends the role’s sessions.",
             }),
             choices("Policies", names(all.policies), role.policies),
+            field("Variables", {
+                name: "passed",
+                value: role.passed_claims?.join(", "),
+                hint:
+                    "Optional: what its policies may read from a token as jwt:NAME, such as preferred_username, groups",
+            }),
             field("Console", {
                 name: "console",
                 value: role.console,
@@ -197,6 +214,7 @@ const KINDS = {
             policies: chosen("Policies", values),
             console: values.console,
             policy_claim: old.policy_claim,
+            passed_claims: split(values.passed, ","),
             session_seconds: old.session_seconds,
         }),
         loss: "Its sessions and their jobs end.",
@@ -235,12 +253,15 @@ function section(page, kind, all) {
                     }),
                 style,
             );
+        const [disabling, enabling] = kind === "groups"
+            ? [loss, "Its members get its policies again."]
+            : ["Its requests are refused, and its sessions and jobs end for good.", "Its earlier sessions stay ended."];
         const toggle = () => call("PATCH", address(old), { disabled: !old.disabled });
         return row(
             labelled(old.built_in ? "Show" : "Edit", () => edit(old)),
             old.disabled === false &&
-                confirmed("Disable", "Its requests are refused, and its sessions and jobs end for good.", toggle),
-            old.disabled && confirmed("Enable", "Its earlier sessions stay ended.", toggle),
+                confirmed("Disable", disabling, toggle),
+            old.disabled && confirmed("Enable", enabling, toggle),
             !old.built_in && confirmed("Delete", loss, () => call("DELETE", address(old)), "danger"),
         );
     }

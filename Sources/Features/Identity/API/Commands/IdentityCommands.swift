@@ -37,7 +37,9 @@ struct DisableIdentity<Command: IdentityCommand>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "disable",
-            abstract: "Refuse a \(Command.kind.singular), and end its sessions and jobs for good.",
+            abstract: Command.kind == .groups
+                ? "Take a group's policies from its members, also those that deny."
+                : "Refuse a \(Command.kind.singular), and end its sessions and jobs for good.",
             example: "\(Command.noun.singular) disable \(Command.noun.example)"
         )
     }

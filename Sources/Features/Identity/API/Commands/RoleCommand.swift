@@ -27,6 +27,10 @@ struct IssuerCommand: IdentityCommand {
 
         @Argument(help: "Its name, with which the names of its identities begin.") var name: String
         @Argument(help: "Its URL, exactly as in the claim iss.") var url: String
+        @Option(help: "The address under which nodes reach it, if that is another one than its URL.") var discoveryUrl:
+            String?
+        @Flag(help: "Accept plain HTTP. A machine between nodes and issuer can then forge tokens.") var allowHttp =
+            false
         @Option(help: "A PEM file on every node with the CA certificates to trust for this issuer.") var caFile: String?
         @Option(help: "A file on every node with a token of this issuer, as Kubernetes demands.") var bearerFile:
             String?
@@ -37,6 +41,8 @@ struct IssuerCommand: IdentityCommand {
 
         func run() async throws {
             var issuer = IdentityDocument.Issuer(name: self.name, url: self.url)
+            issuer.discoveryUrl = self.discoveryUrl
+            issuer.allowHttp = self.allowHttp
             issuer.caFile = self.caFile
             issuer.tokenFile = self.bearerFile
             issuer.scopes = self.scope
@@ -100,6 +106,7 @@ struct RoleCommand: IdentityCommand {
         @Option(help: "CLAIM=PATTERN, with * and ?. Each claim must match one of its patterns.") var claim: [String]
         @Option(help: "The name of a policy; repeatable.") var policy: [String] = []
         @Option(help: "Give a session only those of the policies that this claim names.") var policyClaim: String?
+        @Option(help: "A claim that its policies may use as jwt:CLAIM; repeatable.") var passClaim: [String] = []
         @Option(help: "The longest session.") var maxSession = "12h"
         @Option(help: "The pages of the console; cluster includes the whole admin API.") var console = IdentityDocument
             .Role.Console.off
@@ -117,6 +124,7 @@ struct RoleCommand: IdentityCommand {
             )
             role.policies = self.policy
             role.policyClaim = self.policyClaim
+            role.passedClaims = self.passClaim
             role.sessionSeconds = Int(duration.components.seconds)
             role.console = self.console
             try await self.port.send(IdentityDocument(roles: [role]), to: IdentityFeature.setIdentities)

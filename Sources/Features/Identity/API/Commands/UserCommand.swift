@@ -37,6 +37,8 @@ struct UserCommand: IdentityCommand {
 
         @Argument(help: "Its name.") var name: String
         @Option(help: "With false it creates only the buckets that a policy allows.") var createsBuckets: Bool?
+        @Option(help: "With true built-in policies have MinIO's meaning for it, and its writes set no ACLs.") var minio:
+            Bool?
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -44,6 +46,7 @@ struct UserCommand: IdentityCommand {
             let isKnown = users.contains { $0.name == self.name }
             var user = IdentityDocument.User(name: self.name)
             user.createsBuckets = self.createsBuckets
+            user.minio = self.minio
             try await self.port.send(IdentityDocument(users: [user]), to: IdentityFeature.setIdentities)
             try self.port.report(isKnown ? "changed" : "created, without a key", .users, named: self.name)
         }
@@ -54,15 +57,24 @@ struct GroupCommand: IdentityCommand {
     static let configuration = CommandConfiguration(
         commandName: "group",
         abstract: "Manage groups, whose members share policies.",
-        verbs: [Add.self, ListEntries<Self>.self, ShowEntry<Self>.self, Remove.self, DeleteEntry<Self>.self]
+        verbs: [
+            Add.self, ListEntries<Self>.self, ShowEntry<Self>.self, Remove.self, DisableIdentity<Self>.self,
+            EnableIdentity<Self>.self, DeleteEntry<Self>.self,
+        ]
     )
     static let kind = IdentityKind.groups
     static let loss = "takes its policies from its members, also those that deny"
-    static let columns = ["group", "policies", "members"]
+    static let columns = ["group", "status", "policies", "members"]
 
     static func rows(in document: IdentityDocument) -> [(entry: IdentityDocument.Group, cells: [String])] {
         (document.groups ?? []).map {
-            ($0, [$0.name, ($0.policies ?? []).cell, ($0.members ?? []).cell])
+            (
+                $0,
+                [
+                    $0.name, $0.disabled == true ? "disabled" : "enabled", ($0.policies ?? []).cell,
+                    ($0.members ?? []).cell,
+                ]
+            )
         }
     }
 

@@ -71,7 +71,7 @@ struct CodeFlow: Sendable, CustomReflectable {
             throw .token("belongs to another sign-in")
         }
         let accepted = try await self.service.accept(token, as: self.role, event: &event)
-        return self.service.issue(to: accepted, seconds: seconds, policy: nil)
+        return try self.service.issue(to: accepted, seconds: seconds, policy: nil, from: nil)
     }
 
     private func parties() async throws(STSError) -> (RoleRecord, IssuerRecord, IssuerMetadata) {

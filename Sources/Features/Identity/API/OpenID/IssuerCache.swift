@@ -156,23 +156,13 @@ final class IssuerCache: Sendable {
 
     /// Reads the discovery document and the keys, without the cache.
     func discover(_ issuer: IssuerRecord) async throws(STSError) -> IssuerMetadata {
-        let base = issuer.url.hasSuffix("/") ? issuer.url : issuer.url + "/"
-        guard let url = ServerURL(base + ".well-known/openid-configuration") else {
-            throw .issuer("its URL is invalid")
-        }
+        guard let url = issuer.discoveryAddress else { throw .issuer("its URL is invalid") }
         let proof = try await self.authorization(for: issuer)
         let document = try await self.document(IssuerRequest(url: url, caFile: issuer.caFile, authorization: proof))
         guard document["issuer"]?.text == issuer.url else {
             throw .issuer("its discovery names the issuer \(document["issuer"]?.text?.prefix(200) ?? "-")")
         }
-        // An issuer on another machine may name only HTTPS addresses, so that it cannot direct requests to this
-        // machine's plain HTTP ports.
-        func address(_ name: String) -> ServerURL? {
-            document[name]?.text.flatMap({ ServerURL($0) }).flatMap {
-                $0.isSecure || url.isLoopback ? $0 : nil
-            }
-        }
-        guard let location = address("jwks_uri") else {
+        guard let location = document["jwks_uri"]?.text.flatMap(issuer.addressForNodes) else {
             throw .issuer("it has no jwks_uri with HTTPS")
         }
         guard
@@ -182,8 +172,8 @@ final class IssuerCache: Sendable {
         else { throw .issuer("its jwks_uri has no key set") }
         return IssuerMetadata(
             keys: keys,
-            authorization: address("authorization_endpoint"),
-            token: address("token_endpoint"),
+            authorization: document["authorization_endpoint"]?.text.flatMap(issuer.addressForBrowsers),
+            token: document["token_endpoint"]?.text.flatMap(issuer.addressForNodes),
             takesSecretInForm: document["token_endpoint_auth_methods_supported"]?.texts?.contains("client_secret_basic")
                 == false
         )

@@ -45,8 +45,15 @@ extension SecurityTokenService {
 
         try await self.issuers.verify(token, by: issuer)
         event.actor = "\(issuerName):\(token.subject)"
-        let (identity, role) = try Self.match(token, among: roles)
+        var (identity, role) = try Self.match(token, among: roles)
         event.target = identity.role
+        identity.claims = role.trust.passedClaims.map { token.values(of: $0).filter { !$0.isEmpty } }
+        // A value that is left out could be one that a policy denies.
+        guard identity.fitsInToken else {
+            throw .denied(
+                "The claims that the role passes to its policies have more than \(WebIdentity.selectionBytesMax) bytes."
+            )
+        }
         guard let credential = index.credential(of: identity) else {
             throw .denied("A local user has the name of this identity.")
         }
@@ -84,13 +91,23 @@ extension SecurityTokenService {
         return match
     }
 
-    func issue(to accepted: AcceptedIdentity, seconds: Int64, policy: String?) -> TemporaryKey {
-        self.keys.issue(
-            to: .web(accepted.identity),
-            as: accepted.credential,
-            seconds: accepted.role.shortened(seconds),
-            policy: policy
-        )
+    /// Issues a key, unless a policy for MinIO denies the sign-in; in S3 only the role's trust decides that.
+    func issue(
+        to accepted: AcceptedIdentity,
+        seconds: Int64,
+        policy: String?,
+        from client: (address: ClientAddress, isSecure: Bool)?
+    ) throws(STSError) -> TemporaryKey {
+        let user = accepted.credential.owner
+        let seconds = accepted.role.shortened(seconds)
+        var context = PolicyContext(of: user, at: self.keys.environment.time.calendarTime)
+        context["sts:DurationSeconds"] = [String(seconds)]
+        if let client { context.set(client.address, isSecure: client.isSecure) }
+        let request = user.request("sts:AssumeRoleWithWebIdentity", on: "*", context: context)
+        guard !user.rules.hasDenial(of: request, among: \.isOfMinIO) else {
+            throw .denied("A policy denies sts:AssumeRoleWithWebIdentity.")
+        }
+        return self.keys.issue(to: .web(accepted.identity), as: accepted.credential, seconds: seconds, policy: policy)
     }
 
     func index() async throws(STSError) -> IdentityIndex {

@@ -66,9 +66,12 @@ struct WebToken: Sendable, CustomReflectable {
     }
 
     /// The values of a claim, which is a scalar or a list; the name `a/b` selects the member `b` of the object `a`.
+    ///
+    /// The elements of a list that are no scalars are left out.
     func values(of claim: String) -> [String] {
         let value = self.claims[claim] ?? claim.split(separator: "/").reduce(self.claims) { $0?[String($1)] }
-        return value?.scalars ?? []
+        guard case .list(let list)? = value else { return value?.scalars ?? [] }
+        return list.flatMap { $0.scalars ?? [] }
     }
 
     /// The first claim that matches none of its patterns; nil if all conditions hold.

@@ -79,9 +79,9 @@ struct STSRequest: Sendable {
     }
 
     /// The validated session policy, without whitespace; nil if the request has none.
-    func policy() throws(STSError) -> String? {
+    func policy(isOfMinIO: Bool = false) throws(STSError) -> String? {
         guard let text = self["Policy"] else { return nil }
-        do throws(S3Error) { try StoredPolicy(text).check() } catch { throw STSError(error) }
+        do throws(S3Error) { try StoredPolicy(text, isOfMinIO: isOfMinIO).check() } catch { throw STSError(error) }
         guard let packed = try? JSONReader.value(of: Array(text.utf8)).encoded,
             packed.count <= SessionClaims.policyBytesMax
         else {

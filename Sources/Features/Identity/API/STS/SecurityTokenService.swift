@@ -92,7 +92,7 @@ package final class SecurityTokenService: Sendable {
         event.action = call.action.rawValue
         event.detail = call["RoleSessionName"] == nil ? "" : call.sessionName
         if call.action == .assumeRoleWithWebIdentity {
-            return try await self.assumeRole(withWebIdentity: call, event: &event)
+            return try await self.assumeRole(withWebIdentity: call, from: request.exchange, event: &event)
         }
 
         let signer: (accessKey: String, credential: Credential)
@@ -112,6 +112,7 @@ package final class SecurityTokenService: Sendable {
         guard user.session == nil else { throw .denied("A temporary key cannot call AssumeRole.") }
         var context = PolicyContext(of: user, at: request.received)
         context.set(request.exchange.client, isSecure: request.exchange.isSecure)
+        context["sts:DurationSeconds"] = [String(try call.seconds())]
         guard !user.rules.hasDenial(of: user.request("sts:AssumeRole", on: "*", context: context)) else {
             throw .denied("A policy denies sts:AssumeRole.")
         }
@@ -143,7 +144,12 @@ package final class SecurityTokenService: Sendable {
             credential = narrowed
             seconds = role.shortened(seconds)
         }
-        return self.keys.issue(to: parent, as: credential, seconds: seconds, policy: try call.policy())
+        return self.keys.issue(
+            to: parent,
+            as: credential,
+            seconds: seconds,
+            policy: try call.policy(isOfMinIO: credential.owner.rules.isOfMinIO)
+        )
     }
 
     /// Reads the identities from the cluster, bypassing the cache.
@@ -156,11 +162,17 @@ package final class SecurityTokenService: Sendable {
         }
     }
 
-    private func assumeRole(withWebIdentity call: STSRequest, event: inout AuditEvent) async throws(STSError) -> Content
+    private func assumeRole(withWebIdentity call: STSRequest, from exchange: HTTPExchange, event: inout AuditEvent)
+        async throws(STSError) -> Content
     {
         let token = try WebToken(parsing: call["WebIdentityToken"] ?? "")
         let accepted = try await self.accept(token, as: call.role, event: &event)
-        let key = self.issue(to: accepted, seconds: try call.seconds(), policy: try call.policy())
+        let key = try self.issue(
+            to: accepted,
+            seconds: try call.seconds(),
+            policy: try call.policy(),
+            from: (exchange.client, exchange.isSecure)
+        )
         event.accessKey = key.accessKey
         return { writer in
             key.write(to: &writer)
