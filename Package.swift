@@ -422,9 +422,9 @@ let package = Package(
         .target(
             name: "EventsAPI",
             dependencies: [
-                "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "Cryptography", "Encryption", "Events",
-                "HTTPServer", "MetadataClient", "ObjectStore", "OutgoingHTTP", "Runtime", "S3Gateway", "S3Protocol",
-                "StoreModel", .arguments, .nioCore, .nioHTTP1,
+                "AccessPolicy", "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "Cryptography", "Encryption",
+                "Events", "HTTPServer", "MetadataClient", "ObjectStore", "OutgoingHTTP", "Runtime", "S3Gateway",
+                "S3Protocol", "StoreModel", .arguments, .nioCore, .nioHTTP1,
             ],
             path: "Sources/Features/Events/API"
         ),

@@ -11,6 +11,7 @@ extension AccessKeysRecord {
         let name: String
         let expires: UInt64?
         let policy: String?
+        let disabled: Bool?
     }
 
     /// The entries in which the record differs from an earlier one, for the audit log; pure.
@@ -32,7 +33,13 @@ extension AccessKeysRecord {
             changes(of: "issuers", in: \.identities.issuers) { Document.Issuer(name: $0, $1) },
             changes(of: "roles", in: \.rolesWithoutEpochs) { Document.Role(name: $0, $1) },
             changes(of: "keys", in: \.keysByID) { _, key in
-                KeyValues(user: key.user.name, name: key.label, expires: key.expiry, policy: key.policy?.text)
+                KeyValues(
+                    user: key.user.name,
+                    name: key.label,
+                    expires: key.expiry,
+                    policy: key.policy?.text,
+                    disabled: key.isDisabled ? true : nil
+                )
             },
 
         ].flatMap(\.self)

@@ -74,7 +74,9 @@ extension Administrator {
         return try keys.filter { key in
             guard let other = present.first(where: { $0.id == key.id }) else { return true }
             guard
-                (other.secret, other.user, other.expiry, other.policy) == (key.secret, key.user, key.expiry, key.policy)
+                (other.secret, other.user, other.expiry, other.policy) == (
+                    key.secret, key.user, key.expiry, key.policy
+                ), other.isDisabled == key.isDisabled
             else { throw AdminError(.conflict, "the key \(key.id) exists with other values: delete it first") }
             return false
         }
@@ -124,6 +126,7 @@ extension SettingsDocument {
         self.keys = record.keys.map {
             var key = Key(id: $0.id, secret: $0.secret.revealed, name: $0.label, user: .init($0.user))
             key.expires = $0.expiry
+            key.disabled = $0.isDisabled ? true : nil
             key.policy = $0.policy.map { .init(name: "", $0) }
             return key
         }
@@ -157,8 +160,9 @@ extension AccessKey {
         }
         self.init(id: key.id, secret: SecretText(key.secret), user: user, label: key.name)
         self.expiry = key.expires
+        self.isDisabled = key.disabled == true
         if let policy = key.policy {
-            self.policy = try StoredPolicy(checking: policy.document, isWidened: policy.minio == true)
+            self.policy = try StoredPolicy(checking: policy.document, isOfMinIO: policy.minio == true)
         }
     }
 }

@@ -61,7 +61,8 @@ package struct FeatureAPIs: Sendable {
             tokens: tokens,
             access: access,
             explained: OperationTable(adding: otherOperations),
-            answersMinIOAdmin: startup.configuration.s3.answersMinIOAdmin
+            answersMinIOAdmin: startup.configuration.s3.answersMinIOAdmin,
+            webhooks: { try await engines.feed.webhooks.read() }
         )
         self.all = [self.identity] + others
         self.operations = OperationTable(adding: otherOperations + self.identity.operations)

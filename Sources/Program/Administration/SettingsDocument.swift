@@ -13,6 +13,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
         package var name: String
         package var user: KeyReport.User
         package var expires: UInt64?
+        package var disabled: Bool?
         /// Its name is empty.
         package var policy: IdentityDocument.Policy?
 

@@ -22,7 +22,7 @@ extension IdentityDocument {
 extension IdentityDocument.Policy {
     package init(name: String, _ policy: StoredPolicy) {
         self.init(name: name, document: policy.text)
-        self.minio = policy.isWidened ? true : nil
+        self.minio = policy.isOfMinIO ? true : nil
     }
 }
 
@@ -36,6 +36,7 @@ extension IdentityDocument.User {
         self.policies = record.policies
         self.disabled = record.isDisabled
         self.createsBuckets = record.createsBuckets
+        self.minio = record.isOfMinIO
     }
 }
 
@@ -43,6 +44,7 @@ extension IdentityDocument.Group {
     package init(name: String, _ record: GroupRecord) {
         self.init(name: name)
         self.members = record.members
+        self.disabled = record.isDisabled
         self.policies = record.policies
     }
 }
@@ -52,6 +54,8 @@ extension IdentityDocument.Group {
 extension IdentityDocument.Issuer {
     package init(name: String, _ record: IssuerRecord) {
         self.init(name: name, url: record.url)
+        self.discoveryUrl = record.discoveryURL.unlessEmpty
+        self.allowHttp = [record.url, record.innerURL].contains { ServerURL($0) == nil } ? true : nil
         self.caFile = record.caFile.unlessEmpty
         self.tokenFile = record.tokenFile.unlessEmpty
         self.scopes = record.scopes
@@ -62,12 +66,26 @@ extension IdentityDocument.Issuer {
 extension IssuerRecord {
     init(checking issuer: IdentityDocument.Issuer) throws(AdminError) {
         self.init(url: issuer.url)
+        // MinIO's setting `config_url` has the address of the document itself.
+        let inner = issuer.discoveryUrl ?? ""
+        self.discoveryURL =
+            inner.hasSuffix(Self.discoveryPath) ? String(inner.dropLast(Self.discoveryPath.count)) : inner
         self.caFile = issuer.caFile ?? ""
         self.tokenFile = issuer.tokenFile ?? ""
         self.scopes = issuer.scopes ?? []
         self.secret = SecretText(issuer.clientSecret ?? "")
-        guard ServerURL(issuer.url)?.target.contains("?") == false else {
-            throw AdminError(.invalid, "invalid URL of an issuer (valid: https://HOST/PATH; http only on loopback)")
+        let allowsHTTP = issuer.allowHttp == true
+        for text in [self.url, self.discoveryURL].filter({ $0 == self.url || !$0.isEmpty }) {
+            guard ServerURL(text, allowsPlain: allowsHTTP)?.target.contains("?") == false else {
+                throw AdminError(
+                    .invalid,
+                    "invalid URL of an issuer (valid: https://HOST/PATH; http only on loopback, or with --allow-http)"
+                )
+            }
+        }
+        // The token in the file is valid at the issuer, so it goes to no other address, and never in clear text.
+        guard self.tokenFile.isEmpty || self.discoveryURL.isEmpty && ServerURL(self.url) != nil else {
+            throw AdminError(.invalid, "a bearer file needs HTTPS, and does not go with a discovery URL")
         }
         guard [self.caFile, self.tokenFile].allSatisfy({ $0.isEmpty || $0.hasPrefix("/") }) else {
             throw AdminError(.invalid, "invalid file (expected an absolute path on every node)")
@@ -86,6 +104,7 @@ extension IdentityDocument.Role {
         self.init(name: name, issuer: trust.issuer, audience: trust.audience, claims: trust.conditions)
         self.policies = record.policies
         self.policyClaim = trust.policyClaim.unlessEmpty
+        self.passedClaims = trust.passedClaims
         self.sessionSeconds = Int(record.sessionSecondsMax)
         self.console = Console.allCases.first { $0.stored == record.console }
         self.disabled = record.isDisabled
@@ -117,6 +136,14 @@ extension RoleRecord {
         }
         self.init(trust: RoleTrust(issuer: role.issuer, audience: role.audience, conditions: Set(role.claims).sorted()))
         self.trust.policyClaim = role.policyClaim ?? ""
+        let passed = Set(role.passedClaims ?? []).sorted()
+        // Policies do not tell the case of a condition key apart.
+        guard passed.count <= 16, Set(passed.map { $0.lowercased() }).count == passed.count,
+            passed.allSatisfy(KeyUser.isName)
+        else {
+            throw AdminError(.invalid, "invalid passed claims (valid: 16 names that differ in more than their case)")
+        }
+        self.trust.passedClaims = passed
         self.policies = Set(role.policies ?? []).sorted()
         self.sessionSecondsMax = UInt32(seconds)
         self.console = role.console?.stored ?? .off

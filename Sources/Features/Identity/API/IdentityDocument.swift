@@ -9,7 +9,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var name: String
         /// The policy, as JSON text.
         package var document: String
-        /// Whether the policy is evaluated by MinIO's rules, which allow more than Amazon's for some actions.
+        /// Whether the policy is evaluated by MinIO's rules instead of Amazon's.
         package var minio: Bool?
         /// Whether Triolet has defined this policy; only responses have the field.
         package var builtIn: Bool?
@@ -32,6 +32,8 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var disabled: Bool?
         /// Whether the user may create buckets without an Allow of a policy.
         package var createsBuckets: Bool?
+        /// Whether built-in policies and the policies of its sessions have MinIO's meaning for the user.
+        package var minio: Bool?
 
         package init(name: String) { self.name = name }
     }
@@ -40,6 +42,8 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var name: String
         package var members: [String]?
         package var policies: [String]?
+        /// Whether the group's policies do not count; if a request omits the field, the group keeps its state.
+        package var disabled: Bool?
 
         package init(name: String) { self.name = name }
     }
@@ -47,6 +51,10 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
     package struct Issuer: Sendable, Codable, AuditedBody, CustomReflectable {
         package var name: String
         package var url: String
+        /// The address under which nodes reach what the issuer publishes under `url`.
+        package var discoveryUrl: String?
+        /// Whether `url` and `discoveryUrl` may have plain HTTP on another machine.
+        package var allowHttp: Bool?
         package var caFile: String?
         package var tokenFile: String?
         package var scopes: [String]?
@@ -61,6 +69,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var withoutSecrets: Self {
             var issuer = self
             issuer.url = self.url.urlWithoutSecrets
+            issuer.discoveryUrl = self.discoveryUrl?.urlWithoutSecrets
             issuer.clientSecret = nil
             return issuer
         }
@@ -81,6 +90,8 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var claims: [String]
         package var policies: [String]?
         package var policyClaim: String?
+        /// The claims that the role's policies may use as `jwt:CLAIM`.
+        package var passedClaims: [String]?
         package var sessionSeconds: Int?
         package var console: Console?
         /// Whether the role is disabled; if a request omits the field, the role keeps its state.

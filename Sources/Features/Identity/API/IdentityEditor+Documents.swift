@@ -25,9 +25,9 @@ extension IdentityEditor {
     mutating func set(_ policy: StoredPolicy, named name: String) throws(AdminError) {
         try Self.check(name, of: .policies)
         guard policy != self.identities.policies[name] ?? StoredPolicy.builtIn[name] else { return }
-        // A built-in policy may be replaced only by a policy that was written for MinIO (`isWidened`). Setup scripts
+        // A built-in policy may be replaced only by a policy that was written for MinIO (`isOfMinIO`). Setup scripts
         // for MinIO overwrite built-in policies with stricter versions, and rely on those versions taking effect.
-        guard StoredPolicy.builtIn[name] == nil || policy.isWidened else {
+        guard StoredPolicy.builtIn[name] == nil || policy.isOfMinIO else {
             throw AdminError(.conflict, "the policy \(name) is built in: choose another name")
         }
         self.identities.policies[name] = policy
@@ -35,26 +35,32 @@ extension IdentityEditor {
 
     mutating func set(_ user: IdentityDocument.User) throws(AdminError) {
         var record: UserRecord
-        if let present = self.identities.users[user.name] {
+        if let present = self.identities.users[user.name], present.user.name.hasSameBytes(as: user.name) {
             record = present
         } else if !self.roster.hasUser(named: user.name), let id = user.id {
             guard let given = KeyUser(checking: .init(id: id, name: user.name, account: user.account ?? "")) else {
                 throw AdminError(.invalid, "invalid name, id or account of the user \(user.name)")
             }
+            try self.checkApart(users: [user.name], issuers: Array(self.identities.issuers.keys))
             record = UserRecord(given)
         } else {
-            record = UserRecord(try self.roster.user(named: user.name))
+            record = UserRecord(try self.roster.user(named: user.name, isOfMinIO: user.minio == true))
         }
         record.policies = Set(user.policies ?? record.policies).sorted()
         record.isDisabled = user.disabled ?? record.isDisabled
         record.createsBuckets = user.createsBuckets ?? record.createsBuckets
+        record.isOfMinIO = user.minio ?? record.isOfMinIO
         self.identities.users[user.name] = record
     }
 
     mutating func set(_ group: IdentityDocument.Group) throws(AdminError) {
-        self.identities.groups[group.name] = nil
+        let old = self.identities.groups.removeValue(forKey: group.name)
         try self.apply(
-            IdentityPatch(attach: group.policies, addMembers: group.members ?? []),
+            IdentityPatch(
+                attach: group.policies,
+                addMembers: group.members ?? [],
+                disabled: group.disabled ?? old?.isDisabled
+            ),
             to: group.name,
             of: .groups
         )
@@ -67,7 +73,23 @@ extension IdentityEditor {
         }) {
             throw AdminError(.conflict, "the issuer \(other.key) has this URL already")
         }
+        if self.identities.issuers[name] == nil {
+            let ofFile = Set(self.settings.users.map(\.user.name))
+            let users = self.keys.map(\.user.name) + self.identities.users.keys.filter { !ofFile.contains($0) }
+            try self.checkApart(users: users, issuers: [name])
+        }
         self.identities.issuers[name] = issuer
+    }
+
+    /// Refuses a user whose name a web identity could have, since both would have the same `${aws:username}`.
+    private func checkApart(users: [String], issuers: [String]) throws(AdminError) {
+        for issuer in issuers.sorted() {
+            guard let user = users.filter({ KeyRoster.isName($0, ofIssuer: issuer) }).min() else { continue }
+            throw AdminError(
+                .conflict,
+                "the user \(user) would have the name of a web identity of the issuer \(issuer)"
+            )
+        }
     }
 
     mutating func set(_ role: IdentityDocument.Role) throws(AdminError) {
@@ -103,13 +125,14 @@ extension IdentityEditor {
             role.policies = attached(to: role.policies)
             role.isDisabled = patch.disabled ?? role.isDisabled
             self.identities.roles[name] = role
-        case .groups where patch.disabled == nil:
+        case .groups:
             guard var group = self.identities.groups[name] ?? patch.addMembers.map({ _ in GroupRecord() }) else {
                 throw .absent(name, of: kind)
             }
             try Self.check(name, of: kind)
             for member in members { self.identities.users[member] = try self.existingUser(member) }
             group.policies = attached(to: group.policies)
+            group.isDisabled = patch.disabled ?? group.isDisabled
             group.members = Set(group.members).subtracting(patch.removeMembers ?? []).union(patch.addMembers ?? [])
                 .sorted()
             self.identities.groups[name] = group
@@ -120,7 +143,8 @@ extension IdentityEditor {
     /// Refuses to detach a policy that a user has only through a group, since the user would keep the permissions.
     private func checkNotInherited(_ policies: [String], by user: UserRecord) throws(AdminError) {
         let name = user.user.name
-        for (groupName, group) in self.identities.groups.sortedByName where group.members.contains(name) {
+        for (groupName, group) in self.identities.groups.sortedByName
+        where !group.isDisabled && group.members.contains(name) {
             for policy in policies where group.policies.contains(policy) && !user.policies.contains(policy) {
                 throw AdminError(.conflict, "\(name) has \(policy) through the group \(groupName): change that")
             }
@@ -164,7 +188,12 @@ extension IdentityEditor {
     }
 
     private static func check(_ name: String, of kind: IdentityKind) throws(AdminError) {
-        // A name must not contain a comma, because MinIO's clients and the claims of tokens separate names by commas.
+        if kind == .policies || kind == .groups {
+            return try AdminError.require(
+                KeyRoster.isFreeFormName(name),
+                "\(kind.singular) name (expected \(KeyRoster.freeFormNames))"
+            )
+        }
         guard KeyRoster.isNewName(name), !name.contains(",") else {
             throw AdminError(.invalid, "invalid \(kind.singular) name (expected 1 to 64 letters, digits and +=.@_-)")
         }

@@ -12,9 +12,8 @@ import Synchronization
 
 /// Reads and changes policies, users, groups, issuers and roles for the admin endpoints.
 extension IdentityFeature {
-    /// Lists all identities without their secrets, including the built-in policies and the users that exist only
-    /// through their keys.
-    func identities() async throws -> IdentityDocument {
+    /// Reads the identities, including the built-in policies and the users that exist only through their keys.
+    func allIdentities() async throws -> (identities: Identities, record: AccessKeysRecord) {
         let record = try await self.store.accessKeys()
         var identities = record.identities
         identities.policies = identities.allPolicies
@@ -22,6 +21,12 @@ extension IdentityFeature {
         where user.name != KeyUser.root.name && identities.users[user.name] == nil {
             identities.users[user.name] = KeyUser(checking: user).map(UserRecord.init)
         }
+        return (identities, record)
+    }
+
+    /// Lists ``allIdentities()`` without their secrets.
+    func identities() async throws -> IdentityDocument {
+        let (identities, record) = try await self.allIdentities()
         var document = IdentityDocument(identities)
         for index in (document.issuers ?? []).indices {
             document.issuers?[index].clientSecret = nil
@@ -38,7 +43,7 @@ extension IdentityFeature {
         let policies = try await self.store.metadata.environment.threads.run {
             Result {
                 try (document.policies ?? []).map {
-                    ($0.name, try StoredPolicy(checking: $0.document, isWidened: $0.minio == true))
+                    ($0.name, try StoredPolicy(checking: $0.document, isOfMinIO: $0.minio == true))
                 }
             }
         }.get()

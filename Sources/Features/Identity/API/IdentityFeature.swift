@@ -2,6 +2,7 @@ package import AdminCore
 package import ArgumentParser
 import Coordinator
 package import S3Gateway
+package import StoreModel
 
 /// The admin endpoints of users, groups, policies, issuers and roles, and the APIs STS and `mc admin` on the S3 port.
 ///
@@ -17,8 +18,17 @@ package struct IdentityFeature: FeatureAPI {
     let explained: OperationTable
     /// Whether the node answers `mc admin`; this is the setting `s3.minio_admin`.
     let answersMinIOAdmin: Bool
+    /// Reads the cluster's webhooks by their names, with which `mc admin config set` is compared.
+    let webhooks: @Sendable () async throws -> [String: WebhookRecord]
 
-    package init(tokens: SecurityTokenService, access: NodeAccess, explained: OperationTable, answersMinIOAdmin: Bool) {
+    package init(
+        tokens: SecurityTokenService,
+        access: NodeAccess,
+        explained: OperationTable,
+        answersMinIOAdmin: Bool,
+        webhooks: @escaping @Sendable () async throws -> [String: WebhookRecord]
+    ) {
+        self.webhooks = webhooks
         self.tokens = tokens
         self.access = access
         self.explained = explained

@@ -11,10 +11,10 @@ import Runtime
 import S3Gateway
 import S3Protocol
 
-/// Answers the commands of `mc admin` that init scripts use, for the root key only.
+/// Answers the commands of `mc admin` that init scripts and provisioning tools use, for the root key only.
 ///
-/// Each command is translated into a change of users, groups, policies or keys. No command returns an existing secret,
-/// or reaches issuers, roles or the cluster's layout. Source: docs/reference/mc-admin.md.
+/// Each command is translated into a change of users, groups, policies, keys or quotas. No command returns an existing
+/// secret, or reaches issuers, roles or the cluster's layout. Source: docs/reference/mc-admin.md.
 struct MinIOAdapter: Sendable {
     /// An error in the form that MinIO's clients read.
     struct Refusal: Error {
@@ -26,6 +26,8 @@ struct MinIOAdapter: Sendable {
     private struct Command {
         /// Whether the body of the request, and the body of the response, is encrypted as a ``MinIOEnvelope``.
         var isSealed = (request: false, response: false)
+        /// The status of a success; MinIO's clients insist on the one that it sends.
+        var status = 200
         let run: @Sendable (inout MinIOCall) async throws -> JSONValue?
     }
 
@@ -33,7 +35,7 @@ struct MinIOAdapter: Sendable {
         "GET info": Command { try await $0.info() },
         "PUT add-user": Command(isSealed: (true, false)) { try await $0.addUser() },
         "GET user-info": Command { try await $0.userInfo() },
-        "PUT set-user-status": Command { try await $0.setStatus() },
+        "PUT set-user-status": Command { try await $0.setStatus(of: $0["accessKey"], .users) },
         "GET group": Command { try await $0.groupInfo() },
         "PUT update-group-members": Command { try await $0.changeMembers() },
         "PUT add-canned-policy": Command { try await $0.addPolicy() },
@@ -51,6 +53,24 @@ struct MinIOAdapter: Sendable {
         "GET info-service-account": Command(isSealed: (false, true)) {
             try await $0.serviceAccountInfo()
         },
+        "GET info-access-key": Command(isSealed: (false, true)) { try await $0.serviceAccountInfo() },
+        "POST update-service-account": Command(isSealed: (true, false), status: 204) {
+            try await $0.updateServiceAccount()
+        },
+        "DELETE delete-service-account": Command(status: 204) { try await $0.deleteServiceAccount() },
+        "GET list-service-accounts": Command(isSealed: (false, true)) { try await $0.listServiceAccounts() },
+        "GET list-access-keys-bulk": Command(isSealed: (false, true)) { try await $0.listAccessKeys() },
+        "GET list-users": Command(isSealed: (false, true)) { try await $0.listUsers() },
+        "DELETE remove-user": Command { try await $0.delete($0["accessKey"], of: .users) },
+        "GET groups": Command { try await $0.listGroups() },
+        "PUT set-group-status": Command { try await $0.setStatus(of: $0["group"], .groups) },
+        "GET list-canned-policies": Command { try await $0.listPolicies() },
+        "DELETE remove-canned-policy": Command { try await $0.delete($0["name"], of: .policies) },
+        "GET idp/builtin/policy-entities": Command(isSealed: (false, true)) { try await $0.policyEntities() },
+        "GET get-bucket-quota": Command { try await $0.quota() },
+        "PUT set-bucket-quota": Command { try await $0.setQuota() },
+        "PUT set-config-kv": Command(isSealed: (true, false)) { try await $0.confirmConfiguration() },
+        "POST service": Command { try $0.service() },
     ]
 
     private let feature: IdentityFeature
@@ -78,7 +98,8 @@ struct MinIOAdapter: Sendable {
         if !request.command.hasPrefix("GET") { self.feature.access.auditLog.record(call.event) }
         return HTTPResponse(
             .init(statusCode: call.event.status),
-            headers: ["Content-Type": "application/json"],
+            // Without the second header `mc admin config set` asks for a restart.
+            headers: ["Content-Type": "application/json", "x-minio-config-applied": "true"],
             body: .bytes(ByteBuffer(bytes: body))
         )
     }
@@ -94,6 +115,7 @@ struct MinIOAdapter: Sendable {
             }
         }
         let answer = try await command.run(&call)?.encoded ?? []
+        call.event.status = command.status
         guard command.isSealed.response else { return answer }
         return try await self.derive { MinIOEnvelope.seal(answer, secret: secret) }
     }

@@ -1,26 +1,32 @@
 import AccessPolicy
-package import AdminAPI
+import AdminAPI
 import AdminCore
 import CommandSupport
 import Coordinator
 import FoundationEssentials
 import HTTPServer
 import S3Gateway
-package import S3Protocol
+import S3Protocol
 import StoreModel
 
 /// Executes one command of `mc admin`; each method returns the body of the response, or nil for an empty body.
 package struct MinIOCall {
-    /// The name of MinIO's built-in policy for administrators; here it grants only permissions of S3.
-    private static let adminPolicy = "consoleAdmin"
+    /// MinIO's further built-in policies, which are stored on their first use; they give no administration here.
+    private static let furtherPolicies = [
+        "consoleAdmin": StoredPolicy(StoredPolicy.readWrite.text, isOfMinIO: true),
+        "diagnostics": StoredPolicy(
+            #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["admin:ServerInfo"]}]}"#,
+            isOfMinIO: true
+        ),
+    ]
 
     let request: MinIOAdminRequest
     /// The body of the request, decrypted.
     var body: [UInt8]
     var event: AuditEvent
-    private let feature: IdentityFeature
+    let feature: IdentityFeature
 
-    private var access: NodeAccess { self.feature.access }
+    var access: NodeAccess { self.feature.access }
 
     init(_ request: MinIOAdminRequest, of feature: IdentityFeature) {
         self.request = request
@@ -28,12 +34,25 @@ package struct MinIOCall {
         self.feature = feature
         self.event = AuditEvent("mc" + request.command.drop { $0 != " " }, from: request.client)
         self.event.actor = request.user
-        self.event.target = ["accessKey", "name", "userOrGroup"].compactMap { request.target[$0] }.first ?? ""
+        self.event.target =
+            ["accessKey", "name", "userOrGroup", "group", "bucket"].compactMap { request.target[$0] }.first ?? ""
     }
 
-    private subscript(parameter: String) -> String { self.request.target[parameter] ?? "" }
+    subscript(parameter: String) -> String { self.request.target[parameter] ?? "" }
 
-    private func fields() throws(AdminError) -> JSONValue {
+    /// All values of a parameter that may be repeated.
+    func values(of parameter: String) -> [String] {
+        self.request.target.query.filter { $0.name == parameter }.map(\.value)
+    }
+
+    /// The identities with a record for each user but root, and with all policies that MinIO has built in.
+    func identities() async throws -> Identities {
+        var identities = try await self.feature.allIdentities().identities
+        identities.policies.merge(Self.furtherPolicies) { stored, _ in stored }
+        return identities
+    }
+
+    func fields() throws(AdminError) -> JSONValue {
         guard let fields = JSONValue(object: self.body) else {
             throw AdminError(.invalid, "the body is no JSON object")
         }
@@ -57,12 +76,14 @@ package struct MinIOCall {
     func addUser() async throws -> JSONValue? {
         let name = self["accessKey"]
         let fields = try self.fields()
+        try AdminError.require(name != KeyUser.root.name, "user name (root is the user of the root key)")
         var record = try await self.access.store.accessKeys()
         let old = record.keys.first { $0.id == name && $0.user.name == name }
         record.keys.removeAll { $0 == old }
         var key = try KeyRoster(self.access.settings, record).newKey(
             KeyRequest(user: name),
-            generated: (name, Secret(fields["secretKey"]?.text ?? ""))
+            generated: (name, Secret(fields["secretKey"]?.text ?? "")),
+            isOfMinIO: true
         )
         key.expiry = old?.expiry
         key.policy = old?.policy
@@ -72,6 +93,7 @@ package struct MinIOCall {
             var user = IdentityDocument.User(name: name)
             user.disabled = fields["status"]?.text == "disabled"
             user.createsBuckets = editor.roster.hasUser(named: name) ? nil : false
+            user.minio = editor.roster.hasUser(named: name) ? nil : true
             try editor.set(user)
             // If the access key already exists with the same secret, keep the stored key. Replacing it would end the
             // user's sessions each time a setup script repeats this request.
@@ -85,14 +107,40 @@ package struct MinIOCall {
     func userInfo() async throws -> JSONValue? {
         let record = try await self.access.store.accessKeys()
         let user = try IdentityEditor(record, settings: self.access.settings).existingUser(self["accessKey"])
-        let groups = record.identities.groups.sortedByName.filter {
-            $0.value.members.contains(user.user.name)
-        }
-        return .object([
+        return Self.description(of: user, in: record.identities)
+    }
+
+    func listUsers() async throws -> JSONValue? {
+        let identities = try await self.identities()
+        return .object(identities.users.mapValues { Self.description(of: $0, in: identities) })
+    }
+
+    private static func description(of user: UserRecord, in identities: Identities) -> JSONValue {
+        .object([
             "policyName": .text(user.policies.joined(separator: ",")),
             "status": .text(user.isDisabled ? "disabled" : "enabled"),
-            "memberOf": .list(groups.map { .text($0.key) }),
+            "memberOf": JSONValue(identities.groups(of: user.user.name).map(\.key)),
         ])
+    }
+
+    func listGroups() async throws -> JSONValue? {
+        JSONValue(try await self.identities().groups.sortedByName.map(\.key))
+    }
+
+    /// Deletes a user with its keys, a group without members, or a policy that is not attached.
+    func delete(_ name: String, of kind: IdentityKind) async throws -> JSONValue? {
+        try await self.access.change { editor in
+            if kind == .groups, editor.identities.groups[name]?.members.isEmpty == false {
+                throw MinIOAdapter.Refusal(
+                    code: "XMinioAdminGroupNotEmpty",
+                    message: "The specified group is not empty - cannot remove it."
+                )
+            }
+            // As in MinIO, the deletion of an absent policy succeeds.
+            if kind == .policies, editor.identities.allPolicies[name] == nil { return }
+            try editor.delete(name, of: kind)
+        }
+        return nil
     }
 
     /// Describes a group; `mc admin user info` requests this for each group of the user.
@@ -103,17 +151,17 @@ package struct MinIOCall {
         }
         return .object([
             "name": .text(name),
-            "status": .text("enabled"),
-            "members": .list(group.members.map { .text($0) }),
+            "status": .text(group.isDisabled ? "disabled" : "enabled"),
+            "members": JSONValue(group.members),
             "policy": .text(group.policies.joined(separator: ",")),
         ])
     }
 
-    mutating func setStatus() async throws -> JSONValue? {
+    mutating func setStatus(of name: String, _ kind: IdentityKind) async throws -> JSONValue? {
         guard ["enabled", "disabled"].contains(self["status"]) else {
             throw AdminError(.invalid, "invalid status (valid: enabled, disabled)")
         }
-        try await self.apply(IdentityPatch(disabled: self["status"] == "disabled"), to: self["accessKey"], of: .users)
+        try await self.apply(IdentityPatch(disabled: self["status"] == "disabled"), to: name, of: kind)
         return nil
     }
 
@@ -121,11 +169,11 @@ package struct MinIOCall {
         let fields = try self.fields()
         let members = fields["members"]?.texts ?? []
         let isRemoving = fields["isRemove"] == .flag(true)
-        guard !isRemoving || !members.isEmpty else {
-            throw S3Error(.notImplemented, "Use `triolet group delete` on a node.")
-        }
+        let name = fields["group"]?.text ?? ""
+        self.event.target = name
+        guard !isRemoving || !members.isEmpty else { return try await self.delete(name, of: .groups) }
         let patch = isRemoving ? IdentityPatch(removeMembers: members) : IdentityPatch(addMembers: members)
-        try await self.apply(patch, to: fields["group"]?.text ?? "", of: .groups)
+        try await self.apply(patch, to: name, of: .groups)
         return nil
     }
 
@@ -141,10 +189,53 @@ package struct MinIOCall {
 
     func policyInfo() async throws -> JSONValue? {
         let name = self["name"]
-        guard let policy = try await self.access.store.accessKeys().identities.allPolicies[name],
+        guard let policy = try await self.identities().policies[name],
             let document = JSONValue(object: Array(policy.text.utf8))
         else { throw AdminError.absent(name, of: .policies) }
         return self["v"] == "2" ? .object(["PolicyName": .text(name), "Policy": document]) : document
+    }
+
+    func listPolicies() async throws -> JSONValue? {
+        .object(try await self.identities().policies.compactMapValues { JSONValue(object: Array($0.text.utf8)) })
+    }
+
+    /// Lists the policies of the named users and groups, and the holders of the named policies, or of all.
+    func policyEntities() async throws -> JSONValue? {
+        let identities = try await self.identities()
+        let users = Set(self.values(of: "user"))
+        let groups = Set(self.values(of: "group"))
+        let policies = Set(self.values(of: "policy"))
+        func mappings(of groups: [(key: String, value: GroupRecord)]) -> [JSONValue] {
+            groups.filter { !$0.value.policies.isEmpty }.map {
+                .object(["group": .text($0.key), "policies": JSONValue($0.value.policies)])
+            }
+        }
+        let ofUsers: [JSONValue] = identities.users.sortedByName.filter { users.contains($0.key) }.compactMap {
+            name,
+            user in
+            let inherited = mappings(of: identities.groups(of: name))
+            guard !user.policies.isEmpty || !inherited.isEmpty else { return nil }
+            return .object([
+                "user": .text(name), "policies": JSONValue(user.policies), "memberOfMappings": .list(inherited),
+            ])
+        }
+        var holders: [String: (users: [String], groups: [String])] = [:]
+        for (name, user) in identities.users.sortedByName {
+            for policy in user.policies { holders[policy, default: ([], [])].users.append(name) }
+        }
+        for (name, group) in identities.groups.sortedByName {
+            for policy in group.policies { holders[policy, default: ([], [])].groups.append(name) }
+        }
+        let isForAll = users.isEmpty && groups.isEmpty && policies.isEmpty
+        let ofPolicies: [JSONValue] = holders.sortedByName.filter { isForAll || policies.contains($0.key) }.map {
+            .object(["policy": .text($0.key), "users": JSONValue($0.value.users), "groups": JSONValue($0.value.groups)])
+        }
+        return .object([
+            "timestamp": .text(Date().ISO8601Format()),
+            "userMappings": .list(ofUsers),
+            "groupMappings": .list(mappings(of: identities.groups.sortedByName.filter { groups.contains($0.key) })),
+            "policyMappings": .list(ofPolicies),
+        ])
     }
 
     mutating func changePolicies(isAttaching: Bool) async throws -> JSONValue? {
@@ -164,7 +255,7 @@ package struct MinIOCall {
             )
         }
         return .object([
-            isAttaching ? "policiesAttached" : "policiesDetached": .list(changed.map { .text($0) }),
+            isAttaching ? "policiesAttached" : "policiesDetached": JSONValue(changed),
             "updatedAt": .text(Date().ISO8601Format()),
         ])
     }
@@ -196,78 +287,26 @@ package struct MinIOCall {
         self.event.detail = String(decoding: try AdminJSON.encode(patch), as: UTF8.self)
         let old = try await self.access.change { editor in
             var patch = patch
-            if detachesAll { patch.detach = attached(in: editor.identities) }
-            if patch.attach?.contains(Self.adminPolicy) == true, editor.identities.policies[Self.adminPolicy] == nil {
-                try editor.set(.readWrite, named: Self.adminPolicy)
+            // As in MinIO, detaching a policy that a user has only through a group changes nothing.
+            let own = attached(in: editor.identities)
+            patch.detach = patch.detach?.filter { own.contains($0) || editor.identities.allPolicies[$0] == nil }
+            if detachesAll { patch.detach = own }
+            for name in patch.attach ?? [] where editor.identities.policies[name] == nil {
+                if let policy = Self.furtherPolicies[name] { try editor.set(policy, named: name) }
             }
             try editor.apply(patch, to: name, of: kind)
         }
         return attached(in: old.identities)
     }
+}
 
-    // MARK: Service accounts
+extension JSONValue {
+    fileprivate init(_ texts: [String]) { self = .list(texts.map(Self.text)) }
+}
 
-    mutating func addServiceAccount() async throws -> JSONValue? {
-        let fields = try self.fields()
-        func text(_ name: String) -> String? { fields[name]?.text?.unlessEmpty }
-        let rootKey = self.access.settings.rootKey
-        let user = text("targetUser") ?? rootKey
-        self.event.target = user
-        var request = KeyRequest(
-            user: user == rootKey ? KeyUser.root.name : user,
-            name: text("name"),
-            accessKey: text("accessKey") ?? AccessKey.randomID(),
-            secretKey: text("secretKey") ?? SecretFile.random(40).text
-        )
-        request.expires = try Self.expiry(fields["expiration"] ?? .null)
-        if let policy = fields["policy"], policy != .null {
-            request.policy = policy.text ?? String(decoding: policy.encoded ?? [], as: UTF8.self)
-        }
-        let new = try await self.access.createKey(request, isOfMinIO: true)
-        self.event.accessKey = new.key.id
-        self.event.detail = String(decoding: try AdminJSON.encode(request.withoutSecrets), as: UTF8.self)
-        return .object([
-            "credentials": .object([
-                "accessKey": .text(new.key.id), "secretKey": .text(new.secretKey),
-                "expiration": Self.time(new.key.expires),
-            ])
-        ])
-    }
-
-    func serviceAccountInfo() async throws -> JSONValue? {
-        let id = self["accessKey"]
-        guard
-            let key = try await self.access.store.accessKeys().keys.first(where: {
-                $0.id == id && $0.user.name != id
-            })
-        else {
-            throw MinIOAdapter.Refusal(
-                code: "XMinioAdminServiceAccountNotFound",
-                message: "The specified service account is not found.",
-                status: 404
-            )
-        }
-        return .object([
-            "parentUser": .text(key.user == .root ? self.access.settings.rootKey : key.user.name),
-            "accountStatus": .text("on"),
-            "impliedPolicy": .flag(key.policy == nil),
-            "policy": .text(key.policy?.text ?? ""),
-            "name": .text(key.label),
-            "expiration": Self.time(key.expiry),
-        ])
-    }
-
-    /// Parses an expiry as seconds since 1970; nil for no expiry, for which MinIO's clients send 1970 or an earlier
-    /// time.
-    package static func expiry(_ value: JSONValue) throws(AdminError) -> UInt64? {
-        guard value != .null else { return nil }
-        guard let text = value.text, let date = try? Date(text.replacing(/\.\d+/, with: ""), strategy: .iso8601) else {
-            throw AdminError(.invalid, "invalid expiration (expected 2027-01-05T00:00:00Z)")
-        }
-        return date.timeIntervalSince1970 > 0 ? UInt64(date.timeIntervalSince1970) : nil
-    }
-
-    private static func time(_ seconds: UInt64?) -> JSONValue {
-        .text(CalendarTime(seconds: Int64(UInt32(clamping: seconds ?? 0))).iso8601)
+extension Identities {
+    /// The groups of a user, sorted by name.
+    fileprivate func groups(of user: String) -> [(key: String, value: GroupRecord)] {
+        self.groups.filter { $0.value.members.contains(user) }.sortedByName
     }
 }

@@ -5,7 +5,7 @@ import Cryptography
 ///     salt (32 bytes) | kind u8 | nonce (8 bytes) | pieces of 16 KiB, each followed by its tag
 ///
 /// Each call blocks its thread, and takes 64 MiB of memory. Source: docs/reference/mc-admin.md.
-struct MinIOEnvelope {
+package struct MinIOEnvelope {
     private enum Kind: UInt8 {
         case argon2AES, argon2ChaCha, pbkdf2AES
     }
@@ -31,7 +31,7 @@ struct MinIOEnvelope {
     }
 
     /// Decrypts a body; nil if the bytes are not authentic, or are truncated.
-    static func open(_ bytes: [UInt8], secret: [UInt8]) -> [UInt8]? {
+    package static func open(_ bytes: [UInt8], secret: [UInt8]) -> [UInt8]? {
         guard let envelope = Self(header: Array(bytes.prefix(Self.headerBytes)), secret: secret) else { return nil }
         return envelope.map(
             bytes.dropFirst(Self.headerBytes),
