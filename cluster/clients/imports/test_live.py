@@ -166,8 +166,29 @@ def test_what_sees_only_our_keys_waits_for_the_finish(move, new):
 def test_only_a_new_move_without_versions_can_be_live(move):
     move.run()
     assert "has not begun live" in move.command(move.source, "--live", "--yes", status=1)
-    move.keep_versions("Suspended")
+    move.keep_versions()
     assert "without versions" in move.command(move.source, "versioned", "--live", "--yes", status=1)
+
+
+@pytest.mark.parametrize("has_old_versions", [False, True])
+def test_a_suspended_source_moves_as_its_current_objects(move, has_old_versions):
+    if has_old_versions:
+        move.keep_versions()
+        move.put("a", "gone", body="old")
+    move.keep_versions("Suspended")
+    move.put("a", "b", "gone")
+    move.old.delete_object(**move.at("gone"))
+    assert "choose one" in move.command(move.source, "--live", "--versions", "--yes", status=1)
+    plan = move.command(move.source, "--live", "--dry-run")
+    assert ("OLD VERSIONS" in plan) == has_old_versions and "2 keys" in plan
+    move.begin_live()
+    assert move.contents() == {"a": "a", "b": "b"} and code(move.new.get_object, **move.at("gone")) == "NoSuchKey"
+    assert "Status" not in move.new.get_bucket_versioning(Bucket=move.bucket)
+    if has_old_versions:
+        assert move.finish(status=1).problems == {"a": "HasOldVersions", "gone": "HasOldVersions"}
+    assert move.finish(*["--accept-loss"] * has_old_versions).state == "done"
+    move.tap.is_cut = True
+    assert move.contents() == {"a": "a", "b": "b"}
 
 
 def test_a_full_quota_or_disk_prevents_no_read(new_move, single):

@@ -6,10 +6,10 @@ import re
 import zipfile
 
 from lib.cluster import code
-from lib.identities import Key, allow, deny, policy, policy_file
+from lib.identities import Key, allow, deny, policy, policy_file, unique
 
 FILES = "policies", "users", "groups", "svcaccts", "user_mappings", "group_mappings"
-UNKNOWN = json.loads(policy(allow("s3:*"), deny("s3:*", Condition={"StringEquals": {"ldap:user": "x"}})))
+UNKNOWN = json.loads(policy(allow("s3:*"), deny("s3:*", Condition={"StringEquals": {"aws:unknown": "x"}})))
 
 
 def export(**files):
@@ -72,7 +72,7 @@ def test_no_name_is_merged_and_no_key_loses_a_restriction(move, new):
     assert plan.count("reaches") == 1 and "password" not in plan
     assert outcomes("ann") == {"InvalidAccessKeyId"}
     move.command(move.remote, "--users", "--yes")
-    assert outcomes("ann", "inherits") == {None}
+    assert outcomes("ann", "e@x.org", "inherits") == {None}
     new.command("key", "delete", "inherits", "--yes")
     assert json.loads(move.command(move.remote, "--users", "--yes", "--json"))["keys"] == []
     assert outcomes("bob", "dan", "narrow") == {"AccessDenied"}
@@ -81,10 +81,31 @@ def test_no_name_is_merged_and_no_key_loses_a_restriction(move, new):
     ) == {"InvalidAccessKeyId"}
     serve(move, export(users={"ann": user, "bob": user | {"status": "disabled"}}, svcaccts={"expired": account("ann")}))
     plan = move.command(move.remote, "--users", "--dry-run")
-    assert sorted(re.findall(r"(\S+) works here, but", plan)) == ["bob", "dan", "narrow"]
+    assert sorted(re.findall(r"(\S+) works here, but", plan)) == ["bob", "dan", "e@x.org", "narrow"]
 
 
 def test_an_export_that_is_incomplete_or_too_long_is_refused(move):
     for archive in b"", export()[:-1], export()[40:], export(group_mappings=None), export(users={"a": " " * (5 << 20)}):
         serve(move, archive)
         assert "invalid or too long" in move.command(move.remote, "--users", "--yes", status=1)
+
+
+def test_a_key_of_an_older_minio_stays_disabled_unless_its_expiry_is_revealed(move, new):
+    user, name = {"secretKey": "password", "status": "enabled"}, unique("old")
+    archive = export(users={name: user}, svcaccts={name + "-key": account(name, claims=None)})
+
+    def answers(status):
+        def tamper(answer):
+            vars(answer).update(status=200 if "export" in answer.path else status, body=archive)
+
+        move.tap.tamper = tamper
+
+    answers(503)
+    assert new.command("import", move.remote, "--users", "--yes", check=False).returncode != 0
+    assert code(Key(new, name, "password").s3.list_buckets) == "InvalidAccessKeyId"
+    answers(200)
+    assert "does not reveal its expiry" in move.command(move.remote, "--users", "--yes")
+    assert [code(Key(new, key, "password").s3.list_buckets) for key in (name, name + "-key")] == [
+        None,
+        "InvalidAccessKeyId",
+    ]

@@ -130,6 +130,18 @@ package final class RemoteClient: Sendable {
         try await self.content(of: try await self.send(.get, "/minio/admin/v3/export-iam"))
     }
 
+    /// Asks MinIO about a service account; the answer is encrypted with the secret key.
+    ///
+    /// - Returns: nil if MinIO refuses the question.
+    /// - Throws: if MinIO is unavailable, so that a later attempt may get the answer.
+    package func serviceAccount(_ id: String) async throws(RemoteError) -> [UInt8]? {
+        let response = try await self.send(.get, "/minio/admin/v3/info-service-account", query: [("accessKey", id)])
+        guard response.status != 200 else { return try await self.content(of: response, bytesMax: 1 << 20) }
+        let error = await self.refusal(in: response).error
+        guard error.problem != .sourceUnavailable else { throw error }
+        return nil
+    }
+
     /// Sends a request; parameters without a value are left out.
     package func send(
         _ method: RemoteRequest.Method,

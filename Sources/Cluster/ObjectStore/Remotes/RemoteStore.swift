@@ -150,6 +150,11 @@ package struct RemoteKey: Sendable {
         self.versions = versions
     }
 
+    /// Whether the key has content besides its current object; that of a key with too many versions is not listed.
+    package var hasOldVersions: Bool {
+        self.problem == .tooManyVersions || self.versions.dropLast().contains { !$0.isMarker }
+    }
+
     /// One key, with the size of all its versions.
     package var count: KeyCount {
         self.versions.reduce(KeyCount(keys: 1)) { $0 + KeyCount(bytes: $1.size) }

@@ -21,6 +21,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         case unlistedKeys = 2
         /// In an import with versions the job visits the objects that their list has omitted.
         case omittedKeys = 4
+        /// In a live import the job reports the keys whose old versions would stay behind.
+        case oldVersions = 6
         /// The job fetches the content again that this cluster has lost, or reports it.
         case lostContent = 5
         /// The job ends the import.
@@ -39,6 +41,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package var acceptsLoss = false
     /// Whether a finish ends the import although objects have the problem `opaqueETag`.
     package var acceptsOpaqueETags = false
+    /// Whether the run has the phase `oldVersions`.
+    package var seeksOldVersions = false
     /// Whether the bucket had no keys at the start, so that none can be unlisted.
     package var isFirst = false
     /// The limit of the content that is read; 0 for none.
@@ -65,6 +69,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         self.deletesVanished = try reader.readBool()
         self.acceptsLoss = try reader.readBool()
         self.acceptsOpaqueETags = try reader.readBool()
+        self.seeksOldVersions = try reader.readBool()
         self.isFirst = try reader.readBool()
         self.bytesPerSecond = try reader.read()
         self.phase = try Phase(from: &reader)
@@ -85,6 +90,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         writer.write(self.deletesVanished)
         writer.write(self.acceptsLoss)
         writer.write(self.acceptsOpaqueETags)
+        writer.write(self.seeksOldVersions)
         writer.write(self.isFirst)
         writer.write(self.bytesPerSecond)
         self.phase.encode(into: &writer)

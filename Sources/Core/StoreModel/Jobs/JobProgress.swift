@@ -107,6 +107,8 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case lossUnknown = 45
     /// A finish has left the move open because of objects with the problem `opaqueETag`.
     case opaqueETagsFound = 46
+    /// The source has old versions of the key, which a live import does not take.
+    case hasOldVersions = 47
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {

@@ -1,6 +1,7 @@
 import AdminAPI
 import AdminCore
 import Coordinator
+import IdentityAPI
 import Import
 import Jobs
 import MetadataClient
@@ -80,7 +81,12 @@ extension ImportFeature {
         if upstream.state == .open, run.mode != .abandon, compares || upstream.isInternal {
             let source = ImportRequest(remote: upstream.remote, source: upstream.bucket)
             let planner = try await ImportPlanner(source, into: bucket, of: self)
-            if compares { warnings = try await planner.compareSettings(before: request) }
+            if compares {
+                let comparison = try await planner.compareSettings(before: request)
+                warnings = comparison.differences
+                run.seeksOldVersions =
+                    upstream.isLive && comparison.mayHaveVersions && run.mode == .finish && !run.acceptsLoss
+            }
             if upstream.isInternal {
                 try await planner.checkSourceIsHere()
                 warnings.append(ImportPlanner.internalWarning)
@@ -107,25 +113,12 @@ extension ImportFeature {
     /// Adds the users, keys, groups and policies of a MinIO that this cluster lacks, in one atomic change.
     func importUsers(of name: String, by request: UserImportRequest) async throws -> UserImportReport {
         let remote = try await self.remotes.remote(name)
-        let archive: [UInt8]
-        do throws(RemoteError) {
-            archive = try await self.remotes.connector.client(of: remote).identityExport()
-        } catch {
-            throw RemoteError(error.problem, "users need a MinIO and its root key: \(error)")
-        }
         let record = try await self.store.accessKeys()
+        let export = try await self.export(of: remote, skipping: Set(record.imports[name]?.names ?? []))
         let buckets = try await self.store.bucketsWithDocuments()
-        let found = try await self.store.metadata.environment.threads.run {
-            Result {
-                UserImport(
-                    try MinIOExport(archive),
-                    from: (name, remote),
-                    into: record,
-                    settings: self.access.settings,
-                    buckets: buckets
-                )
-            }
-        }.get()
+        let found = await self.store.metadata.environment.threads.run {
+            UserImport(export, from: (name, remote), into: record, settings: self.access.settings, buckets: buckets)
+        }
         guard !request.dryRun else { return found.report }
         var keys: [AccessKey] = []
         for key in found.keys { keys.append(try await self.store.protected(key)) }
@@ -133,7 +126,7 @@ extension ImportFeature {
             let now = editor.identities
             let before = record.identities
             guard (now.policies, now.users, now.groups) == (before.policies, before.users, before.groups),
-                editor.keys.map(\.id) == record.keys.map(\.id)
+                editor.keys.map(\.id) == record.keys.map(\.id), now.issuers.keys == before.issuers.keys
             else { throw AdminError(.conflict, "keys or users have changed meanwhile: repeat the command") }
             editor.keys += keys
             let earlier = editor.imports[name]?.names ?? []
@@ -143,6 +136,37 @@ extension ImportFeature {
             editor.identities.groups = found.identities.groups
         }
         return found.report
+    }
+
+    /// Downloads the export of a MinIO, and asks for what that of an older one lacks, except about the `known` keys.
+    ///
+    /// Each answer costs both sides a key derivation, so the questions end after two minutes. A later import goes on
+    /// with the remaining keys.
+    private func export(of remote: RemoteRecord, skipping known: Set<String>) async throws -> MinIOExport {
+        let environment = self.store.metadata.environment
+        let client: RemoteClient
+        let archive: [UInt8]
+        do throws(RemoteError) {
+            client = try self.remotes.connector.client(of: remote)
+            archive = try await client.identityExport()
+        } catch {
+            throw RemoteError(error.problem, "users need a MinIO and its root key: \(error)")
+        }
+        var export = try await environment.threads.run { Result { try MinIOExport(archive) } }.get()
+        let deadline = environment.time.now.advanced(by: .seconds(120))
+        for id in export.incompleteAccounts where !known.contains(id) && environment.time.now < deadline {
+            // The accounts of users of LDAP and OpenID are never imported.
+            let parent = export.serviceAccounts[id]?["parent"]?.text ?? ""
+            guard parent == remote.accessKey || export.users[parent] != nil else { continue }
+            let sealed = try await client.serviceAccount(id)
+            let info = await environment.threads.run {
+                sealed.flatMap { MinIOEnvelope.open($0, secret: Array(remote.secret.revealed.utf8)) }.flatMap(
+                    JSONValue.init(object:)
+                )
+            }
+            export.complete(id, with: info)
+        }
+        return export
     }
 }
 

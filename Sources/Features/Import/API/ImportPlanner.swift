@@ -26,11 +26,21 @@ struct ImportPlanner: Sendable {
     private static let disorder =
         "The source does not list its keys in order, so lists cannot be merged: do not import"
         + " live (--live), and switch the clients after the finish."
+    private static let oldVersionsLoss =
+        "OLD VERSIONS: the source has some, and they stay behind, so the finish has to accept the loss"
+        + " (--accept-loss). An import that is not live can include them (--versions)."
     private static let liveWarning =
         "LIVE: stop all writers of the source first, and keep it reachable at its address until the"
         + " finish. Refused keys get 503. Versioning, snapshots, renames and jobs wait."
     /// The number of source objects that a plan inspects in parallel.
     private static let parallelRequests = 16
+
+    /// What the plan lists at the source.
+    private enum Scope: UInt8 {
+        case objects, versions
+        /// All versions, of which only the current objects are imported.
+        case objectsAmongVersions
+    }
 
     private let request: ImportRequest
     private let name: BucketName
@@ -74,26 +84,28 @@ struct ImportPlanner: Sendable {
 
     /// Computes one page of the plan.
     ///
-    /// The paging token (`after` in the request, `next` in the response) is hexadecimal. Its first byte is 1 if
-    /// versions are listed, and the remaining bytes are the cursor in the source's list.
+    /// The paging token (`after` in the request, `next` in the response) is hexadecimal. Its first byte is
+    /// the ``Scope``, and the remaining bytes are the cursor in the source's list.
     func plan() async throws -> ImportPlan {
         var plan = self.emptyPlan
         if let after = self.request.after {
-            guard let position = Hexadecimal.bytes(after), let flag = position.first else {
+            guard let position = Hexadecimal.bytes(after), let scope = position.first.flatMap(Scope.init) else {
                 throw AdminError(.invalid, "invalid position")
             }
-            _ = try await self.count(from: Array(position.dropFirst()), includesVersions: flag == 1, into: &plan)
+            _ = try await self.count(from: Array(position.dropFirst()), in: scope, into: &plan)
             return plan
         }
         var found = try await RemoteSettings(of: self.source, for: self.name)
         let settings = try await self.settings(from: found, notingIn: &plan)
         guard plan.obstacles.isEmpty else { return plan }
         let includesVersions = settings.upstream?.includesVersions == true
-        if let key = try await self.count(from: nil, includesVersions: includesVersions, into: &plan) {
+        let dropsVersioning = settings.upstream?.isLive == true && found.settings.versioning != .never
+        let scope: Scope = includesVersions ? .versions : dropsVersioning ? .objectsAmongVersions : .objects
+        if let key = try await self.count(from: nil, in: scope, into: &plan) {
             try await found.checkPermissions(on: key)
         }
         plan.losses += found.losses
-        if found.settings.versioning != .never {
+        if found.settings.versioning != .never, !dropsVersioning {
             plan.losses.append("Version ids: each version gets a new one.")
             if includesVersions {
                 plan.warnings.append("Until all versions of a key are here, readers get an old one, also if deleted.")
@@ -107,17 +119,18 @@ struct ImportPlanner: Sendable {
         return plan
     }
 
-    /// Returns a sentence for each setting that differs from the source's.
+    /// Returns a sentence for each setting that differs from the source's, and whether the source may have versions.
     ///
     /// - Throws: ``AdminError`` if the import must not end yet.
-    func compareSettings(before run: RunRequest) async throws -> [String] {
+    func compareSettings(before run: RunRequest) async throws -> (differences: [String], mayHaveVersions: Bool) {
         var plan = self.emptyPlan
         let found = try await RemoteSettings(of: self.source, for: self.name)
         let own = try await self.settings(from: found, notingIn: &plan)
         if self.isPublic(own), !self.isPublic(found.settings) {
             plan.losses.append("PUBLIC: the bucket needs no key, unlike its source.")
         }
-        guard run.mode == .finish else { return plan.losses }
+        let result = (plan.losses, found.settings.versioning != .never || found.unreadable.contains("versioning"))
+        guard run.mode == .finish else { return result }
         if run.keysComplete != true, try await self.source.isOfMinIO() {
             throw AdminError(.conflict, Self.omissionWarning)
         }
@@ -130,7 +143,7 @@ struct ImportPlanner: Sendable {
                     + " replace them here, or accept the loss (--accept-loss)"
             )
         }
-        return plan.losses
+        return result
     }
 
     /// Refuses an import run if the import's source was a bucket of this same cluster, but the remote's address now
@@ -156,11 +169,16 @@ struct ImportPlanner: Sendable {
         let owner = try self.request.owner.map(roster.recordID)
         var theirs = found.settings
         try await self.chooseKey(in: &theirs, notingIn: &plan)
+        // A source whose versioning is suspended may be imported live, as its current objects.
+        let isLive = self.request.live == true && theirs.versioning != .enabled
+        if isLive, self.request.versions == true, theirs.versioning != .never {
+            plan.obstacles.append("A live import (--live) has no old versions (--versions): choose one of them.")
+        }
         var upstream = Upstream(
             remote: self.request.remote,
             bucket: self.request.source,
-            includesVersions: self.request.versions == true && theirs.versioning != .never,
-            isLive: self.request.live == true && theirs.versioning == .never
+            includesVersions: self.request.versions == true && theirs.versioning != .never && !isLive,
+            isLive: isLive
         )
         upstream.lifecycleHash = theirs.lifecycleHash
         if self.request.versions == true || self.request.live == true, found.unreadable.contains("versioning") {
@@ -179,10 +197,12 @@ struct ImportPlanner: Sendable {
                     + " name that user as the owner (--owner), or choose another bucket."
             )
         }
-        if !hasBegun, theirs.versioning != .never, !settings.hasObjectLock {
+        if !hasBegun, !isLive, theirs.versioning != .never, !settings.hasObjectLock {
             settings.versioning = theirs.versioning
         }
-        if theirs.versioning != settings.versioning {
+        if theirs.versioning != .never, hasBegun ? settings.readsThrough : isLive {
+            plan.losses.append("The versioning \"\(theirs.versioning)\": the bucket of a live import has none.")
+        } else if theirs.versioning != settings.versioning {
             plan.losses.append("The versioning \"\(theirs.versioning)\": the bucket keeps its own.")
             if settings.versioning == .never {
                 plan.losses.append("Old versions: an import into a new bucket would have them.")
@@ -204,7 +224,7 @@ struct ImportPlanner: Sendable {
         if self.request.live == true, !hasBegun {
             if settings.versioning != .never {
                 plan.obstacles.append(
-                    "A live import is only for buckets without versions, there and here:"
+                    "A live import is only for buckets without versions here, and at most suspended ones there:"
                         + " do not import live (--live), and switch the clients after the finish."
                 )
             } else if try await !self.source.listsInOrder() {
@@ -355,10 +375,15 @@ struct ImportPlanner: Sendable {
     ///   out of order in a live import.
     private func count(
         from cursor: [UInt8]?,
-        includesVersions: Bool,
+        in scope: Scope,
         into plan: inout ImportPlan
     ) async throws -> ObjectKey? {
-        let page = try await self.source.list(RemoteQuery(includesVersions: includesVersions), from: cursor)
+        var page = try await self.source.list(RemoteQuery(includesVersions: scope != .objects), from: cursor)
+        if scope == .objectsAmongVersions {
+            if page.keys.contains(where: \.hasOldVersions) { plan.losses.append(Self.oldVersionsLoss) }
+            page.keys.removeAll { $0.versions.last?.isMarker == true }
+            for index in page.keys.indices { page.keys[index].versions = page.keys[index].versions.suffix(1) }
+        }
         guard page.isInOrder || self.request.live != true else {
             plan.obstacles.append(Self.disorder)
             return nil
@@ -366,7 +391,7 @@ struct ImportPlanner: Sendable {
         plan.keys = page.count.keys
         plan.bytes = page.count.bytes
         plan.versions = UInt64(page.keys.reduce(0) { $0 + $1.versions.count })
-        plan.next = page.next.map { Hexadecimal.text([includesVersions ? 1 : 0] + $0) }
+        plan.next = page.next.map { Hexadecimal.text([scope.rawValue] + $0) }
         if self.name.text != self.request.source, page.keys.contains(where: { PathBoundFormat(of: $0.key) != nil }) {
             plan.warnings.append("Some keys look like a table that names its bucket: see docs/reference/tables.md.")
         }

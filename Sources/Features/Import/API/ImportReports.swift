@@ -20,7 +20,7 @@ package struct KeyProblem: Sendable, Codable {
     }
 }
 
-/// One page of the plan of an import; only the first page has the obstacles, settings, losses and available room.
+/// One page of the plan of an import; only the first page has the obstacles, the settings and the available room.
 package struct ImportPlan: Sendable, Codable {
     package static let problemsMax = 20
 
@@ -61,6 +61,7 @@ package struct ImportPlan: Sendable, Codable {
         self.lockedUntil = [self.lockedUntil, page.lockedUntil].compactMap(\.self).max()
         self.problems = Array((self.problems + page.problems).prefix(Self.problemsMax))
         self.warnings += page.warnings.filter { !self.warnings.contains($0) }
+        self.losses += page.losses.filter { !self.losses.contains($0) }
         self.obstacles += page.obstacles
         self.next = page.next
     }

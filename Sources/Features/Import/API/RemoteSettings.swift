@@ -40,10 +40,13 @@ package struct RemoteSettings: Sendable {
         let bucket = BucketSummary(name: target, created: HybridTime(microseconds: 0), settings: BucketSettings())
         for type in BucketDocumentType.all {
             var dropped: [String] = []
+            let isOfMinIO = type.kind == .policy ? try await source.isOfMinIO() : false
             self.settings[type.kind] = try await self.read(type.subresource) { body throws(S3Error) in
                 switch type.kind {
                 case .policy:
-                    try type.parse(Self.policy(body, renaming: source.name, to: target), [], bucket)
+                    try (isOfMinIO ? Self.marked(policyOfMinIO: body) : body).map { policy throws(S3Error) in
+                        try type.parse(Self.policy(policy, renaming: source.name, to: target), [], bucket)
+                    }
                 case .lifecycle: try Self.rules(in: body, dropped: &dropped)
                 default: try XMLNode(parsing: body).isBlank ? nil : type.parse(body, [], bucket)
                 }
@@ -128,6 +131,27 @@ package struct RemoteSettings: Sendable {
             self.note("The setting \(subresource): \(error.message)")
             return nil
         }
+    }
+
+    /// Gives the statements of a bucket's policy from MinIO the ids under which they keep their meaning.
+    ///
+    /// MinIO applies only the statements for the principal `*`, so the others are left out; nil if none remains.
+    private static func marked(policyOfMinIO body: [UInt8]) -> [UInt8]? {
+        guard case .object(var policy)? = JSONValue(object: body), case .list(let all)? = policy["Statement"] else {
+            return body
+        }
+        var statements: [JSONValue] = []
+        for case .object(var statement) in all {
+            let principals = statement["Principal"].flatMap { ($0["AWS"] ?? $0).texts } ?? []
+            guard principals.contains(where: { !$0.isEmpty && $0.allSatisfy { $0 == "*" } }) else { continue }
+            statement["Principal"] = .object(["AWS": .list([.text("*")])])
+            statement["Sid"] = .text(
+                "\(BucketPolicy.idPrefixOfMinIO)\(statements.count + 1)\(statement["Sid"]?.text.map { "-" + $0 } ?? "")"
+            )
+            statements.append(.object(statement))
+        }
+        policy["Statement"] = .list(statements)
+        return statements.isEmpty ? nil : JSONValue.object(policy).encoded ?? body
     }
 
     /// Rewrites a bucket policy so that its resources name the target bucket instead of the source bucket.

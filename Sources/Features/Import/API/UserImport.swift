@@ -15,10 +15,13 @@ struct MinIOExport {
     /// The most entries in one file of the export: twice the number of keys that a cluster can have.
     private static let entriesMax = 2 * Limit.accessKeys
 
+    /// Stands for the kind of a service account's policy if MinIO has not revealed the account's restrictions.
+    static let unread = "unread"
+
     let policies: [String: JSONValue]
     let users: [String: JSONValue]
     let groups: [String: JSONValue]
-    let serviceAccounts: [String: JSONValue]
+    var serviceAccounts: [String: JSONValue]
     let userPolicies: [String: JSONValue]
     let groupPolicies: [String: JSONValue]
 
@@ -40,6 +43,24 @@ struct MinIOExport {
         self.userPolicies = try entries("user_mappings")
         self.groupPolicies = try entries("group_mappings")
     }
+
+    /// The ids of the service accounts whose restrictions the export lacks, as that of MinIO 2023 and 2024 does.
+    var incompleteAccounts: [String] {
+        self.serviceAccounts.sortedByName.filter {
+            $0.value["expiration"] == nil && $0.value["claims"]?["sa-policy"] == nil
+        }.map(\.key)
+    }
+
+    /// Adds to a service account what MinIO has answered about it; nil stands for an answer that cannot be read.
+    mutating func complete(_ id: String, with info: JSONValue?) {
+        guard case .object(var fields)? = self.serviceAccounts[id] else { return }
+        fields["claims"] = .object(["sa-policy": .text(Self.unread)])
+        if let info, info["parentUser"] == fields["parent"], case .flag(let isImplied)? = info["impliedPolicy"] {
+            fields["claims"] = .object(["sa-policy": .text(isImplied ? "inherited-policy" : "embedded-policy")])
+            fields["expiration"] = info["expiration"] ?? .null
+        }
+        self.serviceAccounts[id] = .object(fields)
+    }
 }
 
 /// Translates the users of a MinIO into keys and identities of this cluster; pure.
@@ -47,8 +68,8 @@ struct MinIOExport {
 /// Invariant: no existing identity changes, and an imported key is usable only if all its restrictions were imported,
 /// too. Source: docs/reference/import.md, "Users".
 struct UserImport {
-    /// An expiry in the distant past, in seconds since 1970; a key that must not be usable gets this expiry.
-    private static let longAgo: UInt64 = 1
+    /// An expiry in the distant past, which a key gets if it must not be usable.
+    private static let longAgo = MinIOCall.expiryOfUnreadKey
 
     /// The new keys, with secrets in clear text.
     private(set) var keys: [AccessKey] = []
@@ -85,11 +106,12 @@ struct UserImport {
         }
         var groups: [String: [String]] = [:]
         for (name, group) in export.groups.sortedByName {
-            guard group["status"]?.text != "disabled" else {
-                self.lose("The group \(name): it is disabled, so its policies do not count.")
+            let isDisabled = group["status"]?.text == "disabled"
+            self.addGroup(name, isDisabled: isDisabled)
+            guard !isDisabled || self.report.groups.contains(name) else {
+                self.lose("The group \(name): it is disabled, and its name is taken or not valid here.")
                 continue
             }
-            self.addGroup(name)
             for member in Set(group["members"]?.texts ?? []) {
                 groups[member, default: []].append(name)
             }
@@ -111,8 +133,11 @@ struct UserImport {
                 self.lose("The user \(name): \(error.message).")
             }
         }
+        let incomplete = Set(export.incompleteAccounts)
         for (id, account) in export.serviceAccounts.sortedByName {
-            do throws(AdminError) { try self.addServiceAccount(id, fields: account) } catch {
+            do throws(AdminError) {
+                try self.addServiceAccount(id, fields: account, isComplete: !incomplete.contains(id))
+            } catch {
                 self.lose("The key \(id): \(error.message).")
             }
         }
@@ -125,7 +150,7 @@ struct UserImport {
     private mutating func warnAboutRevokedKeys() {
         let imported = Set(self.importedNames)
         for key in self.presentKeys
-        where imported.contains(key.id) && key.expiry != Self.longAgo
+        where imported.contains(key.id) && key.expiry != Self.longAgo && !key.isDisabled
             && self.identities.users[key.user.name]?.isDisabled != true
         {
             let fields = self.export.users[key.id] ?? self.export.serviceAccounts[key.id]
@@ -146,7 +171,7 @@ struct UserImport {
     private static func policy(_ document: JSONValue) throws(AdminError) -> StoredPolicy {
         try StoredPolicy(
             checking: String(decoding: document.normalized().encoded ?? [], as: UTF8.self),
-            isWidened: true
+            isOfMinIO: true
         )
     }
 
@@ -156,10 +181,10 @@ struct UserImport {
         do throws(AdminError) { policy = try Self.policy(document) } catch {
             return self.lose("The policy \(name): \(error.message)")
         }
-        for candidate in [name, "\(name)@\(self.remote.name)"] where Self.isName(candidate) {
+        for candidate in [name, "\(name)@\(self.remote.name)"] where KeyRoster.isFreeFormName(candidate) {
             let stored = self.identities.policies[candidate]
             if let present = stored ?? StoredPolicy.builtIn[candidate] {
-                guard stored?.isWidened != false,
+                guard stored?.isOfMinIO != false,
                     JSONValue(object: Array(present.text.utf8))?.normalized() == document.normalized()
                 else { continue }
             } else {
@@ -170,10 +195,6 @@ struct UserImport {
             return
         }
         self.lose("The policy \(name): its name is taken, or not valid here.")
-    }
-
-    private static func isName(_ name: String) -> Bool {
-        KeyRoster.isNewName(name) && !name.contains(",")
     }
 
     /// Translates the policy names in one of MinIO's mappings to their names here, with nil for each policy that was
@@ -190,11 +211,12 @@ struct UserImport {
         return names.count <= Limit.attachedPolicies ? names.sorted().map { self.policyNames[$0] } : [nil]
     }
 
-    private mutating func addGroup(_ name: String) {
-        guard Self.isName(name), self.identities.groups[name] == nil else { return }
+    private mutating func addGroup(_ name: String, isDisabled: Bool) {
+        guard KeyRoster.isFreeFormName(name), self.identities.groups[name] == nil else { return }
         self.identities.groups[name] = GroupRecord()
         let policies = self.policies(in: self.export.groupPolicies[name]).compactMap(\.self)
         self.identities.groups[name]?.policies = policies
+        self.identities.groups[name]?.isDisabled = isDisabled
         self.report.groups.append(name)
     }
 
@@ -207,10 +229,13 @@ struct UserImport {
         let secret = fields["secretKey"]?.text ?? ""
         if let key = self.presentKey(name, secret: secret), key.user.name == name {
             self.parents[name] = key.user
+            if !self.importedNames.contains(name) {
+                self.lose("The policies and groups of \(name): it exists here with the same key, and stays as it is.")
+            }
             return
         }
         try self.checkIsNew(name)
-        let user = try self.roster.user(named: name)
+        let user = try self.roster.user(named: name, isOfMinIO: true)
         guard !self.roster.hasUser(named: name), !takenIDs.contains(user.id),
             !self.roster.keys.contains(where: { $0.id == name })
         else {
@@ -235,6 +260,7 @@ struct UserImport {
         var record = UserRecord(user)
         record.policies = Array(attached.prefix(Limit.attachedPolicies))
         record.createsBuckets = false
+        record.isOfMinIO = true
         record.isDisabled = !isComplete || fields["status"]?.text != "enabled"
         self.identities.users[name] = record
         self.parents[name] = user
@@ -246,7 +272,7 @@ struct UserImport {
         }
     }
 
-    private mutating func addServiceAccount(_ id: String, fields: JSONValue) throws(AdminError) {
+    private mutating func addServiceAccount(_ id: String, fields: JSONValue, isComplete: Bool) throws(AdminError) {
         let secret = fields["secretKey"]?.text ?? ""
         guard self.presentKey(id, secret: secret) == nil else { return }
         try self.checkIsNew(id)
@@ -255,8 +281,15 @@ struct UserImport {
         guard let user = isOfRoot ? .root : self.parents[parent] else {
             throw AdminError(.conflict, "its user \(parent) is not taken over")
         }
+        guard isComplete else {
+            throw AdminError(.conflict, "there was no time to ask MinIO for its expiry: repeat the command")
+        }
         var key = try self.newKey(id, secret: secret, of: user, label: fields["name"]?.text ?? "")
+        key.isDisabled = fields["status"]?.text != "on"
         do throws(AdminError) {
+            guard fields["claims"]?["sa-policy"]?.text != MinIOExport.unread else {
+                throw AdminError(.invalid, "MinIO does not reveal its expiry.")
+            }
             key.expiry = try MinIOCall.expiry(fields["expiration"] ?? .null).map {
                 min($0, UInt64(UInt32.max))
             }
@@ -264,7 +297,6 @@ struct UserImport {
             if policy != .null || fields["claims"]?["sa-policy"]?.text != "inherited-policy" {
                 key.policy = try Self.policy(policy)
             }
-            if fields["status"]?.text != "on" { throw AdminError(.invalid, "it is off in MinIO.") }
         } catch {
             key.expiry = Self.longAgo
             self.lose("The key \(id) is disabled, as an expired one: \(error.message)")
@@ -290,7 +322,7 @@ struct UserImport {
         label: String = ""
     ) throws(AdminError) -> AccessKey {
         guard AccessKey.isID(id), AccessKey.isSecret(secret) else {
-            throw AdminError(.invalid, "its id or secret has characters that are not valid here")
+            throw AdminError(.invalid, "its id or secret is too long, or has characters that are not valid here")
         }
         guard !self.roster.keys.contains(where: { $0.id == id }), !self.keys.contains(where: { $0.id == id }) else {
             throw AdminError(.conflict, "a key here has that id")
@@ -306,7 +338,8 @@ struct UserImport {
         }
         var holders: [String: [String]] = [:]
         for user in Set(self.report.users + self.keys.map(\.user.name)).sorted() {
-            let inherited = self.identities.groups.values.filter { $0.members.contains(user) }.flatMap(\.policies)
+            let inherited = self.identities.groups.values.filter { !$0.isDisabled && $0.members.contains(user) }
+                .flatMap(\.policies)
             for name in Set((self.identities.users[user]?.policies ?? []) + inherited) {
                 holders[name, default: []].append(user)
             }

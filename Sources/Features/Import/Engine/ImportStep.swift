@@ -10,8 +10,8 @@ package import StoreModel
 
 /// Executes one page of the current phase of an import's run, and then stores a checkpoint.
 ///
-///     count ─► listed keys ─► keys that the source did not list ─► omitted keys ─► lost content
-///                                                                      ─► close, for a finish
+///     count ─► listed keys ─► keys that the source did not list ─► omitted keys, or old versions
+///           ─► lost content ─► close, for a finish
 ///
 /// Unlike a ``JobStep`` it sends heartbeats all the time, since even a list of the source may take minutes, and it
 /// waits for a source that is down. Source: docs/protocol/imports.md, "A run".
@@ -146,6 +146,7 @@ struct ImportStep: Sendable {
         case .listedKeys: return try await self.visitListedKeys(page)
         case .unlistedKeys: return try await self.visitUnlistedKeys(page)
         case .omittedKeys: return try await self.visitOmittedKeys(page)
+        case .oldVersions: return try await self.visitOldVersions(page)
         case .lostContent: return try await self.visitLostContent(page)
         case .closing: preconditionFailure("The end of an import needs no source.")
         }
@@ -249,7 +250,22 @@ struct ImportStep: Sendable {
         return listed.next == nil ? self.afterVisits(job) : job
     }
 
-    /// Returns the job moved to its next phase, `omittedKeys` or `lostContent`.
+    /// Counts each key that has old versions at the source as failed, since a live import does not take those.
+    private func visitOldVersions(_ page: ImportPage) async throws -> JobRecord {
+        var query = page.query
+        query.includesVersions = true
+        let listed = try await page.source.list(query, from: self.run.cursor)
+        for entry in listed.keys where entry.hasOldVersions {
+            var result = KeyResult()
+            result.note(.hasOldVersions)
+            self.tally.record(result, of: RemoteKey(entry.key))
+        }
+        var job = self.tally.job
+        job.run?.cursor = listed.next
+        return listed.next == nil ? self.afterVisits(job) : job
+    }
+
+    /// Returns the job moved to its next phase: `omittedKeys`, `oldVersions` or `lostContent`.
     ///
     /// It is called after the run has processed all keys that the source lists, and all keys that this cluster knows.
     private func afterVisits(_ job: JobRecord) -> JobRecord {
@@ -258,7 +274,8 @@ struct ImportStep: Sendable {
         // to follow anyway, and that phase would count the failed keys a second time.
         let mayEnd = job.progress.failed.keys == 0 || self.run.acceptsLoss
         let readsObjects = job.definition.includesVersions && mayEnd && self.run.phase != .omittedKeys
-        job.run?.phase = readsObjects ? .omittedKeys : .lostContent
+        let readsVersions = self.run.seeksOldVersions && self.run.phase != .oldVersions
+        job.run?.phase = readsObjects ? .omittedKeys : readsVersions ? .oldVersions : .lostContent
         job.position = nil
         return job
     }
