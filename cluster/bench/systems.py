@@ -77,7 +77,7 @@ def from_pypi(requirement, program):
 
 def from_conda(requirement, program):
     """The path of a program, which is installed if it is missing."""
-    environment = REPOSITORY / ".build-clients" / f"conda-{program}"
+    environment = REPOSITORY / ".build-clients" / f"conda-{requirement.replace('=', '-')}"
     if not (environment / "bin" / program).exists():
         if not shutil.which("micromamba"):
             raise SystemExit(f"{program} comes from conda-forge: install micromamba, or choose others with --only")

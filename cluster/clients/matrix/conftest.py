@@ -74,11 +74,11 @@ def start_minio():
     if not shutil.which("micromamba"):
         pytest.skip("micromamba is not installed")
 
-    def start(folder, port=None):
+    def start(folder, port=None, version=MINIO_VERSION, **more):
         folder.mkdir(exist_ok=True)
         variables = minio_variables("admin", "password") | {"HOME": folder, "MINIO_KMS_SECRET_KEY": f"key:{'A' * 43}="}
-        command = ["env", *(f"{name}={value}" for name, value in variables.items())]
-        command += [from_conda(f"minio-server={MINIO_VERSION}", "minio"), "server", folder / "drive", "--address"]
+        command = ["env", *(f"{name}={value}" for name, value in (variables | more).items())]
+        command += [from_conda(f"minio-server={version}", "minio"), "server", folder / "drive", "--address"]
         return server(lambda port: [*command, f"127.0.0.1:{port}"], "/minio/health/cluster", folder, port)
 
     return start
@@ -89,3 +89,27 @@ def minio(start_minio, tmp_path):
     """The endpoint of a MinIO."""
     with start_minio(tmp_path) as origin:
         yield origin
+
+
+@pytest.fixture
+def start_triolet():
+    """Returns a context like that of `start_minio`, for `triolet server`; its admin port is the next one."""
+
+    def start(folder, **more):
+        def command(port):
+            variables = {
+                "MINIO_ROOT_USER": "admin",
+                "MINIO_ROOT_PASSWORD": "password",
+                "TRIOLET_CONSOLE_LISTEN": "none",
+            }
+            variables |= {
+                "TRIOLET_ADMIN_LISTEN": f"127.0.0.1:{port + 1}",
+                "TRIOLET_PEER_LISTEN": f"127.0.0.1:{port + 2}",
+            }
+            words = [f"{name}={value}" for name, value in (variables | more).items()]
+            return ["env", *words, BINARY, "server", folder / "data", "--address", f"127.0.0.1:{port}"]
+
+        folder.mkdir(exist_ok=True)
+        return server(command, "/minio/health/ready", folder)
+
+    return start

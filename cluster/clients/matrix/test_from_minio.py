@@ -1,13 +1,17 @@
 """The commands of docs/tutorials/from-minio.md, against the real MinIO. It comes from conda-forge, which needs `micromamba`."""
 
 import contextlib
+import datetime
+import json
 import os
 import re
 import subprocess
 
 import pytest
+from bench.systems import MINIO_VERSION
 from lib.cluster import BINARY, code, wait_until
-from lib.moves import MIB, Move, Tap, client, history
+from lib.identities import Key, allow, deny, policy, unique
+from lib.moves import MIB, Move, Tap, add_remote, client, history
 from lib.pages import REPOSITORY
 from lib.ports import PortBlock
 from store import make_tree
@@ -102,3 +106,56 @@ def test_move_from_a_tiered_minio(store, program, minio, start_minio, tmp_path):
         move.assert_equal()
         (rule,) = move.new.get_bucket_lifecycle_configuration(Bucket=move.bucket)["Rules"]
         assert rule["Expiration"] == {"Days": 400} and "Transitions" not in rule
+
+
+@pytest.mark.on_request
+@pytest.mark.parametrize("version", ["2023.08.23.10.07.06", "2024.02.06.21.36.22", MINIO_VERSION])
+def test_keys_and_a_suspended_bucket_of_each_minio_arrive(store, program, start_minio, tmp_path, version):
+    """[`import --users`](import.md#users) and a live import of a suspended bucket, from MinIO 2023-08-23, 2024-02-06 and 2025-01-20"""
+    store.note("mc (Debian 13)", "2025-04-03")
+    user, bucket = unique("ann") + "@example.org", unique("b")[:10]
+    expiry = datetime.datetime.now(datetime.UTC).replace(
+        hour=0, minute=0, second=0, microsecond=0
+    ) + datetime.timedelta(5)
+    (tmp_path / "read.json").write_text(policy(allow(["s3:GetObject"])))
+    everyone = {"Principal": {"AWS": ["*"]}}
+    public = allow(["s3:*"], f"{bucket}/*", **everyone), deny(["s3:GetObject"], f"{bucket}/private", **everyone)
+    (tmp_path / "public.json").write_text(policy(*public))
+    with start_minio(tmp_path, version=version) as origin:
+        add = f"admin user svcacct add old {user} --secret-key password --access-key {bucket}"
+        variables = {"MC_HOST_old": origin.replace("//", "//admin:password@"), "HOME": str(tmp_path)}
+        for line in [
+            f"mb old/{bucket}",
+            f"version suspend old/{bucket}",
+            f"cp read.json old/{bucket}/index",
+            f"cp read.json old/{bucket}/private",
+            f"anonymous set-json public.json old/{bucket}",
+            f"admin user add old {user} password",
+            f"admin policy attach old readwrite --user {user}",
+            f"{add}-plain",
+            f"{add}-narrow --policy read.json --expiry {expiry:%Y-%m-%d}",
+            f"{add}-expiring --expiry {expiry:%Y-%m-%d}",
+            f"{add}-off",
+            f"admin user svcacct disable old {bucket}-off",
+        ]:
+            subprocess.run([program("minio-client"), *line.split()], env=variables, cwd=tmp_path, check=True)
+        remote = add_remote(store.cluster, origin, ("admin", "password"))
+        store.cluster.command("import", f"{remote}/{bucket}", "--users", "--live", "--yes")
+        store.cluster.command("import", "finish", bucket, "--trust-lists")
+    stranger, private = Key(store.cluster).s3, {"Bucket": bucket, "Key": "private"}
+    assert code(stranger.get_object, Bucket=bucket, Key="index") is None
+    assert (
+        code(stranger.get_object, **private) == code(stranger.get_object, **private, VersionId="null") == "AccessDenied"
+    )
+    assert code(store.s3(access_key=user, secret_key="password").get_object, **private) is None
+    found = {}
+    for name in "plain", "narrow", "expiring", "off":
+        s3, place = store.s3(access_key=f"{bucket}-{name}", secret_key="password"), {"Bucket": bucket, "Key": "index"}
+        report = json.loads(store.cluster.command("key", "show", f"{bucket}-{name}", "--json").stdout)
+        found[name] = code(s3.get_object, **place), code(s3.put_object, **place), report.get("expires")
+    assert found == {
+        "plain": (None, None, None),
+        "narrow": (None, "AccessDenied", expiry.timestamp()),
+        "expiring": (None, None, expiry.timestamp()),
+        "off": ("InvalidAccessKeyId", "InvalidAccessKeyId", None),
+    }

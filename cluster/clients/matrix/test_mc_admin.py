@@ -1,12 +1,15 @@
 """One init script of the real `mc`, twice on MinIO and twice on `triolet server`; then the same requests to both."""
 
+import json
 import os
 import subprocess
 
 import boto3
 import pytest
-from lib.cluster import BINARY, code
-from lib.identities import allow, deny, policy, server
+from lib.cluster import code, wait_until
+from lib.identities import allow, deny, policy
+from lib.moves import client
+from lib.receiver import Receiver
 
 POLICIES = {
     "app": [allow("s3:*", "data/*"), deny(["s3:GetObject", "s3:DeleteObject"], "data/secret")],
@@ -46,13 +49,48 @@ SCRIPT = [
     "admin user info s absent",
     "admin policy info s app",
     "admin policy info s absent",
+    # Provisioning tools read before they write, and remove what is no longer wanted.
+    "admin user add s jörg@example.org/x:y secret-of-jörg",
+    "admin policy create s example:ops narrow.json",
+    "admin group add s Storage-Users jörg@example.org/x:y",
+    "admin policy attach s example:ops diagnostics --group Storage-Users",
+    "admin user ls s",
+    "admin policy ls s",
+    "admin group ls s",
+    "admin policy entities s",
+    "admin policy entities s --user reader --user app --group staff --policy readonly",
+    "admin user policy s app",
+    "admin policy detach s home --user home",
+    "admin group disable s staff",
+    "admin group enable s staff",
+    "admin group enable s absent",
+    "quota set s/data --size 1GiB",
+    "quota info s/data",
+    "quota clear s/data",
+    "quota set s/absent --size 1GiB",
+    "admin user svcacct add s app --access-key nightly --secret-key nightly-secret",
+    "admin user svcacct edit s nightly --secret-key another-secret --policy narrow.json",
+    "admin accesskey edit s nightly --name night",
+    "admin user svcacct disable s nightly",
+    "admin accesskey enable s nightly",
+    "admin user svcacct ls s app",
+    "admin accesskey ls s app",
+    "admin accesskey ls s --all",
+    "admin user svcacct rm s nightly",
+    "admin user svcacct rm s nightly",
+    "admin policy rm s example:ops",
+    "admin group rm s Storage-Users",
+    "admin user rm s jörg@example.org/x:y",
+    "admin user rm s absent",
+    "admin group rm s Storage-Users",
+    "admin group rm s absent",
+    "admin policy rm s example:ops",
+    "admin policy rm s absent",
+    "admin policy rm s readonly",
 ]
 # docs/reference/mc-admin.md has the reasons. For a request and a store, these keys are allowed it only there.
 DIFFERENCES = {
     ("list buckets", "Triolet"): ["home", "writer", "none"],
-    ("get version", "MinIO"): ["reader"],
-    ("get secret version", "MinIO"): ["reader"],
-    ("get absent", "MinIO"): ["reader"],
 }
 
 
@@ -113,23 +151,56 @@ def observe(origin, mc, directory):
 
 
 @pytest.mark.on_request
-def test_an_init_script_gives_the_rights_that_it_gives_on_minio(store, program, minio, tmp_path):
+def test_an_init_script_gives_the_rights_that_it_gives_on_minio(store, program, minio, start_triolet, tmp_path):
     """An init script with [`mc admin`](mc-admin.md), beside MinIO 2025-01-20"""
     store.note("mc (Debian 13)", "2025-04-03")
-
-    def triolet(port):
-        variables = ["MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=password", "TRIOLET_CONSOLE_LISTEN=none"]
-        variables += [f"TRIOLET_ADMIN_LISTEN=127.0.0.1:{port + 1}", f"TRIOLET_PEER_LISTEN=127.0.0.1:{port + 2}"]
-        return ["env", *variables, BINARY, "server", tmp_path / "data", "--address", f"127.0.0.1:{port}"]
 
     for name, statements in POLICIES.items():
         (tmp_path / f"{name}.json").write_text(policy(*statements))
     their_lines, theirs = observe(minio, program("minio-client"), tmp_path)
-    with server(triolet, "/minio/health/ready", tmp_path) as origin:
+    with start_triolet(tmp_path / "own") as origin:
         our_lines, ours = observe(origin, program("minio-client"), tmp_path)
     differences = {}
     for (title, name), is_allowed in ours.items():
         if is_allowed != theirs[title, name]:
             differences.setdefault((title, "Triolet" if is_allowed else "MinIO"), []).append(name)
     assert differences == DIFFERENCES and len(ours) == 250
-    assert our_lines == their_lines
+    assert [(ours, theirs) for ours, theirs in zip(our_lines, their_lines) if ours != theirs] == []
+
+
+@pytest.mark.on_request
+def test_a_receiver_gets_the_events_that_it_gets_from_minio(store, program, start_minio, start_triolet, tmp_path):
+    """`mc event add --ignore-existing` twice, and [the records](events.md#receivers-for-minio) beside those of MinIO 2025-01-20"""
+    store.note("mc (Debian 13)", "2025-04-03")
+
+    def received(start, folder):
+        with Receiver(tmp_path) as receiver:
+            webhook = {"MINIO_NOTIFY_WEBHOOK_ENABLE_APP": "on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_APP": receiver.url}
+            with start(tmp_path / folder, **webhook) as origin:
+                variables = {"HOME": str(tmp_path), "MC_HOST_s": origin.replace("//", "//admin:password@")}
+                add = "event add --ignore-existing s/data arn:minio:sqs::APP:webhook --event put,delete --prefix users/*/in/"
+                for line in "mb s/data", add, add:
+                    subprocess.run([program("minio-client"), *line.split()], env=variables, check=True)
+                s3, name = client(origin, ("admin", "password")), {"Bucket": "data", "Key": "users/ann/in/a b+ü"}
+                s3.put_object(Bucket="data", Key="users/in/other")
+                s3.put_object(
+                    **name, Body=b"x", ContentType="text/plain", CacheControl="no-cache", Metadata={"order-id": "1"}
+                )
+                s3.copy_object(Bucket="data", Key="users/bob/in/copy", CopySource=name)
+                s3.put_object(Bucket="data", Key="users/bob/in/empty")
+                s3.delete_object(**name)
+                wait_until(lambda: len(receiver.deliveries()) >= 4, "the events do not arrive")
+            found = {}
+            for event in receiver.deliveries():
+                record, body = event.record, json.loads(event.body)
+                constants = (
+                    record["eventSource"],
+                    record["eventVersion"],
+                    record["userIdentity"],
+                    record["s3"]["bucket"],
+                )
+                shape = set(record), set(record["s3"]), set(record["requestParameters"]), set(record["source"])
+                found[body["EventName"], body["Key"]] = event.name, event.object | {"sequencer": ""}, constants, shape
+            return found
+
+    assert received(start_triolet, "own") == received(start_minio, "minio")
