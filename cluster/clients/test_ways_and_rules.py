@@ -586,7 +586,10 @@ READ_RULES += [
 ]
 
 # What the sources have, and the tables need not have.
-NO_WAYS = {"delete": "this kind of job neither reads nor creates an object"}
+NO_WAYS = {
+    "delete": "this kind of job neither reads nor creates an object",
+    "ListObjectAnnotations": "its list is always empty; identities/test_policies.py tests who may get it",
+}
 NO_RULES = {
     "cors": "only browsers enforce it",
     "lifecycle": "it acts on stored versions, whichever way has written them",

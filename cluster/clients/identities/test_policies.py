@@ -269,3 +269,10 @@ def test_the_audit_log_has_each_change_and_issued_key_and_no_secret(node, tmp_pa
     (tmp_path / "audit").symlink_to("/dev/full")
     node.command("user", "disable", "alice")
     assert node.log(1)[-2]["detail"] == '{"disabled":true}'
+
+
+def test_the_empty_list_of_annotations_needs_its_action_and_an_object(cluster, root, bucket):
+    user = Key.create(cluster, policies=[new_policy(cluster, allow("s3:ListObjectAnnotations", f"{bucket}/open"))])
+    assert user.s3.list_object_annotations(Bucket=bucket, Key="open")["Annotations"] == []
+    assert code(user.s3.list_object_annotations, Bucket=bucket, Key="secret") == "AccessDenied"
+    assert code(root.s3.list_object_annotations, Bucket=bucket, Key="absent") == "NoSuchKey"
