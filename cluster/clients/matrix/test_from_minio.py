@@ -119,7 +119,10 @@ def test_keys_and_a_suspended_bucket_of_each_minio_arrive(store, program, start_
     ) + datetime.timedelta(5)
     (tmp_path / "read.json").write_text(policy(allow(["s3:GetObject"])))
     everyone = {"Principal": {"AWS": ["*"]}}
-    public = allow(["s3:*"], f"{bucket}/*", **everyone), deny(["s3:GetObject"], f"{bucket}/private", **everyone)
+    public = (
+        allow(["s3:GetObject", "s3:GetObjectVersion"], f"{bucket}/*", **everyone),
+        deny(["s3:GetObject"], f"{bucket}/private", **everyone),
+    )
     (tmp_path / "public.json").write_text(policy(*public))
     with start_minio(tmp_path, version=version) as origin:
         add = f"admin user svcacct add old {user} --secret-key password --access-key {bucket}"
