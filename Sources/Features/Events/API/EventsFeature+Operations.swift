@@ -28,7 +28,9 @@ extension EventsFeature {
             effect: .none
         ) { gateway, request, _ throws(S3Error) in
             _ = try await gateway.buckets.bucket(request)
-            let names = try await gateway.buckets.allowedWebhooks(among: self.feed.webhooks, for: request)
+            let names = try await gateway.buckets.webhooks(in: self.feed.webhooks, for: request).names(
+                allowing: request.bucket
+            )
             return .xml(
                 XMLWriter.document("Webhooks") { writer in
                     for name in names { writer.element("Name", name) }
@@ -46,11 +48,11 @@ extension EventsFeature {
             effect: .none
         ) { gateway, request, _ throws(S3Error) in
             let body = try await request.wholeBody(bytesMax: Limit.bucketDocumentBytes)
-            let rules = try NotificationRules(
-                document: body,
-                ofMinIO: try await gateway.buckets.webhooksOfMinIO(among: self.feed.webhooks, for: request)
-            )
-            try await gateway.buckets.checkWebhooks(of: rules, among: self.feed.webhooks, for: request)
+            let webhooks = try await gateway.buckets.webhooks(in: self.feed.webhooks, for: request)
+            let settings = try await gateway.buckets.bucket(request).settings
+            let present = (try? settings.notificationRules())?.rules ?? []
+            let rules = try NotificationRules(document: body, ofMinIO: webhooks.namesOfMinIO(besides: present))
+            try webhooks.check(rules, replacing: present, in: request.bucket)
             try await gateway.buckets.setDocument(
                 .notification,
                 to: rules.rules.isEmpty ? nil : rules.encoded,
@@ -62,41 +64,34 @@ extension EventsFeature {
 }
 
 extension BucketOperations {
-    fileprivate func allowedWebhooks(among webhooks: WebhookDirectory, for request: GatewayRequest)
-        async throws(S3Error) -> [String]
+    fileprivate func webhooks(in directory: WebhookDirectory, for request: GatewayRequest) async throws(S3Error)
+        -> [String: WebhookRecord]
     {
-        try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await webhooks.read().sortedByName.filter { $0.value.allows(request.bucket) }.map(\.key)
-        }
+        try await self.withS3Errors(request.subject) { () throws(ClusterError) in try await directory.read() }
+    }
+}
+
+/// The cluster's webhooks, by their names.
+extension [String: WebhookRecord] {
+    fileprivate func names(allowing bucket: BucketName) -> [String] {
+        self.sortedByName.filter { $0.value.allows(bucket) }.map(\.key)
     }
 
-    /// The names of the webhooks that have MinIO's format; a deleted one keeps the format of the bucket's rules.
-    fileprivate func webhooksOfMinIO(among webhooks: WebhookDirectory, for request: GatewayRequest)
-        async throws(S3Error) -> Set<String>
-    {
-        let present = try await self.withS3Errors(request.subject) { () throws(ClusterError) in
-            try await webhooks.read()
-        }
-        let settings = try await self.bucket(request).settings
-        let rules = (try? settings.notificationRules())?.rules ?? []
-        let deleted = rules.filter { present[$0.webhook] == nil && $0.types.contains(.ofMinIO) }
-        return Set(present.filter(\.value.isOfMinIO).keys).union(deleted.map(\.webhook))
+    /// The names of the webhooks that have MinIO's format; a deleted one keeps the format of the `present` rules.
+    fileprivate func namesOfMinIO(besides present: [NotificationRule]) -> Set<String> {
+        let deleted = present.filter { self[$0.webhook] == nil && $0.types.contains(.ofMinIO) }
+        return Set(self.filter(\.value.isOfMinIO).keys).union(deleted.map(\.webhook))
     }
 
     /// Refuses a new subscription to a webhook that does not allow the bucket.
     ///
     /// An existing subscription may stay, so that its undelivered events are kept.
-    fileprivate func checkWebhooks(
-        of rules: NotificationRules,
-        among webhooks: WebhookDirectory,
-        for request: GatewayRequest
-    ) async throws(S3Error) {
-        let settings = try await self.bucket(request).settings
-        let present = (try? settings.notificationRules())?.webhooks ?? []
-        let added = rules.rules.filter { !present.contains($0.webhook) }
-        guard !added.isEmpty else { return }
-        let allowed = try await self.allowedWebhooks(among: webhooks, for: request)
-        guard let refused = added.first(where: { !allowed.contains($0.webhook) }) else { return }
+    fileprivate func check(_ rules: NotificationRules, replacing present: [NotificationRule], in bucket: BucketName)
+        throws(S3Error)
+    {
+        let allowed = self.names(allowing: bucket)
+        let accepted = Set(allowed + present.map(\.webhook))
+        guard let refused = rules.rules.first(where: { !accepted.contains($0.webhook) }) else { return }
         let valid = allowed.isEmpty ? "none" : allowed.map(NotificationRule.arn).joined(separator: ", ")
         throw .invalidArgument(
             "An administrator has allowed no such webhook for this bucket (allowed: \(valid)).",
