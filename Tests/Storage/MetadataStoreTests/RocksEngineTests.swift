@@ -216,23 +216,13 @@ struct RocksEngineTests {
         let directory = try await Self.history()
         // Opening moves the log to tables; no block fits into this cache.
         let engine = try RocksEngine(path: directory.path, settings: RocksSettings(blockCacheBytes: 1))
-        let tables = try directory.files(".sst")
-        var refused = 0
-        for number in 1...UInt8(Self.count) {
-            let value = [UInt8](repeating: number, count: 100)
-            for table in tables {
-                let file = try #require(FileHandle(forReadingAtPath: table))
-                #expect(posix_fadvise(file.fileDescriptor, 0, 0, POSIX_FADV_DONTNEED) == 0)
-                try file.close()
-            }
-            let cold = engine.tryGet(.rows, [number])
-            // The kernel may start to read a missing page, and a fast disk may have it at once.
-            #expect(cold == .wouldBlock || cold == .known(value))
-            if cold == .wouldBlock { refused += 1 }
-            #expect(try await engine.get(.rows, [number]) == value)
-            #expect(engine.tryGet(.rows, [number]) == .known(value))
+        let value = [UInt8](repeating: 7, count: 100)
+        try await PageCache.$isEmpty.withValue(true) {
+            #expect(engine.tryGet(.rows, [7]) == .wouldBlock)
+            let blocking = try await engine.get(.rows, [7])
+            #expect(blocking == value)
         }
-        #expect(refused > 0)
+        #expect(engine.tryGet(.rows, [7]) == .known(value))
         await engine.close()
     }
 
