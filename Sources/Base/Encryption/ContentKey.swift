@@ -85,12 +85,12 @@ package struct ContentKey: Sendable {
     ///
     /// The ETag of an object of parts is no MD5 of content, and stays as it is.
     package func etag(forMD5 md5: String) -> String {
-        self.customer?.permute(md5, isInverse: false) ?? md5
+        self.customer?.etags.permute(digits: md5, isInverse: false) ?? md5
     }
 
     /// The inverse of ``etag(forMD5:)``.
     package func md5(ofETag etag: String) -> String {
-        self.customer?.permute(etag, isInverse: true) ?? etag
+        self.customer?.etags.permute(digits: etag, isInverse: true) ?? etag
     }
 
     /// The ETag of a part for its MD5: encrypted if the content was first stored under a customer's key.
@@ -103,9 +103,15 @@ package struct ContentKey: Sendable {
     package func md5(ofPartETag etag: String) -> String { self.permuted(part: etag, isInverse: true) }
 
     private func permuted(part digits: String, isInverse: Bool) -> String {
-        guard self.wrapped.hidesPartETags, let bytes = Hexadecimal.bytes(digits), bytes.count == 16 else {
-            return digits
-        }
-        return Hexadecimal.text(SymmetricKey(from: self.key, for: "part etag").permute(bytes, isInverse: isInverse))
+        guard self.wrapped.hidesPartETags else { return digits }
+        return SymmetricKey(from: self.key, for: "part etag").permute(digits: digits, isInverse: isInverse)
+    }
+}
+
+extension SymmetricKey {
+    /// Encrypts or decrypts 32 hexadecimal digits, and returns any other text unchanged.
+    fileprivate func permute(digits: String, isInverse: Bool) -> String {
+        guard let bytes = Hexadecimal.bytes(digits), bytes.count == 16 else { return digits }
+        return Hexadecimal.text(self.permute(bytes, isInverse: isInverse))
     }
 }

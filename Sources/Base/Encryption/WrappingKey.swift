@@ -15,7 +15,8 @@ package struct WrappingKey: Sendable {
 /// The key of SSE-C, which a client sends with each request; nodes never store it.
 package struct CustomerKey: Hashable, Sendable {
     private let wrapping: SymmetricKey
-    private let etags: SymmetricKey
+    /// The key that encrypts ETags.
+    let etags: SymmetricKey
 
     /// Nil unless there are 32 bytes.
     package init?(_ bytes: [UInt8]) {
@@ -31,12 +32,6 @@ package struct CustomerKey: Hashable, Sendable {
     /// The content key; nil unless this key has wrapped it.
     package func unwrap(_ wrapped: WrappedKey) -> ContentKey? {
         ContentKey(wrapped, wrappedBy: self.wrapper)
-    }
-
-    /// Encrypts or decrypts 32 hexadecimal digits; nil for any other text.
-    func permute(_ digits: String, isInverse: Bool) -> String? {
-        guard let bytes = Hexadecimal.bytes(digits), bytes.count == 16 else { return nil }
-        return Hexadecimal.text(self.etags.permute(bytes, isInverse: isInverse))
     }
 }
 
