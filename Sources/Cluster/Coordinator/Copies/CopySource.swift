@@ -26,15 +26,23 @@ extension ClusterError {
 }
 
 extension ManifestStore {
+    /// The result of `read`, which reads the lists of a manifest; nil if they are gone.
+    static func unlessGone<Value>(_ read: () async throws(ClusterError) -> Value?) async throws(ClusterError) -> Value?
+    {
+        do throws(ClusterError) {
+            return try await read()
+        } catch {
+            if error.code == .dataUnavailable { return nil }
+            throw error
+        }
+    }
+
     /// The content of a version that is not inline, with all its segments.
     ///
     /// - Returns: nil if it is gone.
     func content(of version: Version) async throws(ClusterError) -> SharedContent? {
-        do throws(ClusterError) {
-            return SharedContent(of: version, segments: try await self.segments(of: version))
-        } catch {
-            if error.code == .dataUnavailable { return nil }
-            throw error
+        try await Self.unlessGone { () throws(ClusterError) in
+            SharedContent(of: version, segments: try await self.segments(of: version))
         }
     }
 
@@ -46,11 +54,8 @@ extension ManifestStore {
         in version: Version,
         by checksums: CopyChecksums
     ) async throws(ClusterError) -> RangeDigests? {
-        do throws(ClusterError) {
-            return RangeDigests(of: range, in: version, parts: try await self.parts(of: version), by: checksums)
-        } catch {
-            if error.code == .dataUnavailable { return nil }
-            throw error
+        try await Self.unlessGone { () throws(ClusterError) in
+            RangeDigests(of: range, in: version, parts: try await self.parts(of: version), by: checksums)
         }
     }
 }

@@ -24,12 +24,12 @@ extension ObjectCopier {
         content.encryption?.key = new.wrapped
         content.etag = new.etag(forMD5: old.md5(ofETag: content.etag))
         guard plan.version.isMultipart, wrapped.kind == .customer, new.wrapped.kind != .customer else { return content }
-        let parts: PartList?
-        do throws(ClusterError) { parts = try await self.manifests.parts(of: plan.version) } catch {
-            if error.code == .dataUnavailable { return nil }
-            throw error
+        let etag: String? = try await ManifestStore.unlessGone { () throws(ClusterError) in
+            let parts = try await self.manifests.parts(of: plan.version)
+            return Self.etag(of: plan.version, parts: parts?.mappingETags(old.md5(ofPartETag:)))
         }
-        content.etag = Self.etag(of: plan.version, parts: parts?.mappingETags(old.md5(ofPartETag:)))
+        guard let etag else { return nil }
+        content.etag = etag
         return content
     }
 
