@@ -1,5 +1,5 @@
-import AdminAPI
-import Content
+package import AdminAPI
+package import Content
 import Coordinator
 package import HTTPServer
 import ObjectStore
@@ -88,7 +88,7 @@ extension NodeAccess {
 }
 
 extension AdminError {
-    fileprivate init(_ refusal: AccessKeysChange.Refusal) {
+    package init(_ refusal: AccessKeysChange.Refusal) {
         let message =
             switch refusal {
             case .idTaken(let id):

@@ -86,10 +86,12 @@ extension NodeAccess {
         let isSet = try await self.store.metadata.set(
             Quota(of: subject, bytes: quota.bytes, objects: quota.objects, buckets: quota.buckets)
         )
-        guard isSet else {
-            throw AdminError(.conflict, "too many quotas (at most \(Limit.quotas)): remove some")
-        }
+        guard isSet else { throw AdminError.tooManyQuotas }
     }
+}
+
+extension AdminError {
+    package static let tooManyQuotas = AdminError(.conflict, "too many quotas (at most \(Limit.quotas)): remove some")
 }
 
 extension UsageReport {

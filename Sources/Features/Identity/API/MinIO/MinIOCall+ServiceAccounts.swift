@@ -110,13 +110,15 @@ extension MinIOCall {
     /// Lists the service accounts of one user, by default those of root.
     func listServiceAccounts() async throws -> JSONValue? {
         let user = self["user"].unlessEmpty ?? self.access.settings.rootKey
-        return .object(["accounts": .list(try await self.serviceAccounts()[user] ?? [])])
+        let accounts = self.serviceAccounts(in: try await self.access.store.accessKeys())
+        return .object(["accounts": .list(accounts[user] ?? [])])
     }
 
     /// Lists the service accounts of the named users, of all, or of root; sessions are not stored, and so not listed.
     func listAccessKeys() async throws -> JSONValue? {
-        let accounts = try await self.serviceAccounts()
-        let known = Set(try await self.identities().users.keys).union([self.access.settings.rootKey])
+        let (identities, record) = try await self.feature.allIdentities()
+        let accounts = self.serviceAccounts(in: record)
+        let known = Set(identities.users.keys).union([self.access.settings.rootKey])
         let named = self.values(of: "users")
         let users =
             self["all"] == "true" ? known : known.intersection(named.isEmpty ? [self.access.settings.rootKey] : named)
@@ -136,8 +138,8 @@ extension MinIOCall {
     }
 
     /// The descriptions of all service accounts, by the name that MinIO has for their user.
-    private func serviceAccounts() async throws -> [String: [JSONValue]] {
-        let keys = try await self.access.store.accessKeys().keys.filter(\.isServiceAccount)
+    private func serviceAccounts(in record: AccessKeysRecord) -> [String: [JSONValue]] {
+        let keys = record.keys.filter(\.isServiceAccount)
         return Dictionary(grouping: keys, by: self.parent).mapValues { $0.map(self.description) }
     }
 

@@ -29,9 +29,7 @@ extension MinIOCall {
             if number > 0 { bytes = UInt64(number) }
         }
         try AdminError.require(["", "hard"].contains(fields["quotatype"]?.text ?? ""), "type of a quota (valid: hard)")
-        guard self.access.store.metadata.clusterFormat >= .second else {
-            throw AdminError(.conflict, "a node runs release 0.2.0: upgrade all nodes first")
-        }
+        guard self.access.store.metadata.clusterFormat >= .second else { throw AdminError(.olderRelease) }
         self.event.detail = bytes.map { "\($0) bytes" } ?? "no limit"
         switch try await self.access.store.metadata.delegate(bytes, of: self.bucket()) {
         case .stored: return nil
@@ -40,7 +38,7 @@ extension MinIOCall {
                 .conflict,
                 "an administrator has limited the bucket to \(bytes) bytes: use `triolet quota` on a node"
             )
-        case .tooMany: throw AdminError(.conflict, "too many quotas (at most \(Limit.quotas)): remove some")
+        case .tooMany: throw AdminError.tooManyQuotas
         }
     }
 
