@@ -137,8 +137,10 @@ struct TidyTests {
             guard names.contains(where: file.text.lowercased().has) else { continue }
             for (index, line) in file.lines.enumerated() {
                 let code = line.range(of: "//").map { String(line[..<$0.lowerBound]) } ?? line
-                // Records say which of their values were written for MinIO, so only string literals count.
-                for name in names where code.drop(while: { $0 != "\"" }).lowercased().contains(name) {
+                // Records say which of their values were written for MinIO, in identifiers such as `isOfMinIO`.
+                let start = code.prefix { $0 != "\"" }
+                let checked = start.replacing(/(of|Of|In)MinIO/, with: "") + code.dropFirst(start.count)
+                for name in names where checked.lowercased().contains(name) {
                     Issue.record("\(file.path):\(index + 1): \(name)")
                 }
             }
