@@ -140,6 +140,7 @@ package struct NodeConfiguration: Sendable {
         var reader = SettingReader(sources)
         var configuration = NodeConfiguration(&reader)
         configuration?.readEncryption(&reader)
+        configuration?.warnOfShortDays()
         if let limit = reader.size("node.memory") ?? memoryLimit {
             configuration?.fit(MemoryBudget(limitBytes: limit), except: reader.isGiven)
         }
@@ -380,6 +381,17 @@ package struct NodeConfiguration: Sendable {
             }
         }
         return buckets
+    }
+
+    /// A value of `lifecycle.day` that is left over from a test deletes objects long before their time.
+    private mutating func warnOfShortDays() {
+        guard self.coordinator.maintenance.lifecycleDay < CoordinatorSettings().maintenance.lifecycleDay else { return }
+        self.startupLog.append(
+            .warning(
+                "lifecycle.day is shorter than a day: lifecycle rules delete objects early",
+                ["hint": "set it only for tests"]
+            )
+        )
     }
 
     private static func coordinator(_ reader: inout SettingReader) -> CoordinatorSettings {

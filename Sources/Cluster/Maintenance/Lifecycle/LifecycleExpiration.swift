@@ -14,7 +14,8 @@ package import StoreModel
 /// node reads its own rows to find candidates among the keys of its share (``Redundancy/share(of:)``). The change
 /// itself then decides what is due (``ExpireChange``), so nodes may repeat it.
 ///
-/// Invariant: a version is deleted only if the rules in force expire it as it is at that change.
+/// Invariant: a version is deleted only if the rules in force expire it as it is at that change. A single wrong
+/// clock makes nothing expire more than a minute early.
 ///
 /// Source: docs/protocol/content.md, "Lifecycle rules".
 package final class LifecycleExpiration: MaintenancePart {
@@ -29,6 +30,11 @@ package final class LifecycleExpiration: MaintenancePart {
 
     /// Changes of one key in a row that remove nothing because its record is full.
     private static let refusalsMax = 3
+
+    /// How far the local clock may be ahead of the majority's and still count.
+    ///
+    /// A pass begins at the local midnight. By a clock that is a moment behind, it would find nothing due.
+    private static let leadMicrosecondsMax: UInt64 = 60_000_000
 
     /// A pass in progress.
     private struct Pass {
@@ -179,7 +185,11 @@ extension LifecycleExpiration {
     ) async -> [RegisterKey] {
         guard !page.rows.isEmpty else { return [] }
         let share = await self.share(&pass)
-        let clock = await self.lifecycleClock(in: bucket)
+        let clock: LifecycleClock
+        do throws(ClusterError) { clock = try await self.lifecycleClock(in: bucket) } catch {
+            self.recordFailure("\(error)", of: "the time", into: &pass)
+            return []
+        }
         // The next pass, an hour later, judges the versions that have a retention.
         if bucket.settings.hasObjectLock, clock.authority.now == nil { pass.summary.failures += 1 }
         var due: [RegisterKey] = []
@@ -214,9 +224,9 @@ extension LifecycleExpiration {
         return share
     }
 
-    /// The local time for the rules, with the confirmed time for retentions.
-    private func lifecycleClock(in bucket: BucketRecord) async -> LifecycleClock {
-        var clock = self.lifecycleClock
+    /// The time for the rules, with the confirmed time for retentions.
+    private func lifecycleClock(in bucket: BucketRecord) async throws(ClusterError) -> LifecycleClock {
+        var clock = try await self.lifecycleClock()
         clock.authority = await self.metadata.lockAuthority(in: bucket)
         #if INJECTED_BUGS
         if self.settings.injects(.expiryIgnoresRetention) { clock.authority.now = .max }
@@ -224,8 +234,14 @@ extension LifecycleExpiration {
         return clock
     }
 
-    private var lifecycleClock: LifecycleClock {
-        LifecycleClock(now: HybridTime(microseconds: self.environment.time.wallMicroseconds), day: self.lifecycleDay)
+    /// The local time, or that of the majority if the local clock is ahead of it by more than ``leadMicrosecondsMax``.
+    ///
+    /// - Throws: `timeUnconfirmed`.
+    private func lifecycleClock() async throws(ClusterError) -> LifecycleClock {
+        let confirmed = try await self.metadata.confirmedTime().microseconds
+        let own = self.environment.time.wallMicroseconds
+        let now = own > confirmed.upperBound + Self.leadMicrosecondsMax ? confirmed.lowerBound : own
+        return LifecycleClock(now: HybridTime(microseconds: now), day: self.lifecycleDay)
     }
 }
 
@@ -304,8 +320,9 @@ extension LifecycleExpiration {
 
     private func abort(_ id: UploadID, of name: ObjectName) async throws(ClusterError) -> ExpireChange.Outcome {
         let target = ObjectLocation(name: name, bucket: try await self.metadata.writableBucket(name.bucket))
+        let clock = try await self.lifecycleClock()
         let isAborted = try await self.metadata.uploads.abort(id, of: target) { bucket in
-            bucket.settings.lifecycle?.aborts(name.key, initiated: id.time, at: self.lifecycleClock) ?? false
+            bucket.settings.lifecycle?.aborts(name.key, initiated: id.time, at: clock) ?? false
         }
         var outcome = ExpireChange.Outcome()
         outcome.uploads = isAborted ? 1 : 0
@@ -318,7 +335,7 @@ extension LifecycleExpiration {
         from start: UInt64
     ) async throws(ClusterError) -> ExpireChange.Outcome {
         let id = self.metadata.newVersion()
-        let clock = await self.lifecycleClock(in: target.bucket)
+        let clock = try await self.lifecycleClock(in: target.bucket)
         var terms = WriteTerms(promised: promised)
         terms.needsNoTicket = true
         return try await self.manifests.archive.change(target, terms) { bucket in

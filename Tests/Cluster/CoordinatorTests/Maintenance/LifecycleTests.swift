@@ -98,6 +98,34 @@ struct LifecycleTests {
         return try #require(cluster.nodes.firstIndex { $0.storage.id == first })
     }
 
+    @Test("A node whose clock is a year ahead expires its share at the time of the majority")
+    func wrongClock() throws {
+        try Self.run { cluster in
+            let names = (10..<22).map { "k\($0)" }
+            for name in names { _ = try await Self.put(cluster, name) }
+            try await Self.set([LifecycleRule(id: "all", expiration: .days(5))], cluster)
+            let skewed = try await cluster.skewed(2, bySeconds: 365 * 86_400)
+            await skewed.wait()
+            let early = await Self.pass(skewed, by: [2])
+            #expect(early.checked > 0 && early.objects == 0 && early.failures == 0)
+            await skewed.wait(Self.day * 6)
+            await Self.pass(skewed)
+            #expect(try await Self.keys(skewed) == [])
+        }
+    }
+
+    @Test("Nothing expires while no majority of clocks agrees")
+    func noConfirmedTime() throws {
+        try Self.run { cluster in
+            for number in 0..<12 { _ = try await Self.put(cluster, "k\(number)") }
+            try await Self.set([LifecycleRule(id: "all", expiration: .days(1))], cluster)
+            let skewed = try await cluster.skewed(1, bySeconds: 86_400).skewed(2, bySeconds: 2 * 86_400)
+            await skewed.wait()
+            let summary = await Self.pass(skewed)
+            #expect(summary.objects == 0 && summary.failures == 3)
+        }
+    }
+
     @Test("Objects that match a rule expire with their content; younger and other ones stay")
     func objects() throws {
         try Self.run { cluster in
@@ -381,7 +409,8 @@ struct LifecycleTests {
             let before = cluster.nodes[0].ledger.entries.count
             await cluster.wait(.seconds(1_000))
             let more = cluster.nodes[0].ledger.entries.count - before
-            #expect(more <= 10 * 12, "Ten passes over nothing, not more: \(more) requests.")
+            // Each pass also reads the three clocks.
+            #expect(more <= 10 * (12 + 3), "Ten passes over nothing, not more: \(more) requests.")
         }
     }
 }

@@ -103,7 +103,7 @@ struct LockTests {
 
 extension TestCluster {
     /// The cluster after a restart of one node with a wrong clock.
-    fileprivate func skewed(_ index: Int, bySeconds seconds: Int64) async throws -> TestCluster {
+    func skewed(_ index: Int, bySeconds seconds: Int64) async throws -> TestCluster {
         self.nodes[index].machine.crash()
         return try await self.restarted(index, skewSeconds: seconds)
     }
