@@ -20,6 +20,8 @@ from .fast import FastClient
 from .ports import PortBlock
 
 PROGRAMS = Path(sys.executable).parent
+# AssumeRole ignores this made-up ARN.
+NO_ROLE = "arn:aws:iam:::role/any"
 
 
 def unique(prefix):
@@ -92,7 +94,7 @@ class Key:
 
     def session(self, *statements):
         more = {"Policy": policy(*statements)} if statements else {}
-        return self.issued(self.cluster, self.sts.assume_role(RoleArn=role_arn("any"), RoleSessionName="test", **more))
+        return self.issued(self.cluster, self.sts.assume_role(RoleArn=NO_ROLE, RoleSessionName="test", **more))
 
     def client(self, service, host, signature):
         config = Config(signature_version=signature if self.access_key else UNSIGNED, retries={"total_max_attempts": 1})

@@ -46,6 +46,19 @@ package final class IdentityPolicy: Sendable {
         self.conditionKeys = Set(policies.flatMap(\.conditionKeys))
         self.hasStatementsOfMinIO = policies.contains(where: \.hasStatementsOfMinIO)
     }
+
+    /// The statements of a policy that deny, which a disabled group keeps; nil if there are none.
+    ///
+    /// The result is also nil for a policy with MinIO's meaning, because MinIO ignores all of a disabled group.
+    package init?(denialsOf policy: IdentityPolicy) {
+        let denials = policy.parsed.statements.filter { !$0.isAllowing }
+        guard !denials.isEmpty, !policy.stored.isOfMinIO else { return nil }
+        self.origin = "the denials of \(policy.origin), which a disabled group has"
+        self.stored = StoredPolicy("the denials of \(policy.stored.text)")
+        self.parsed = BucketPolicy(statements: denials)
+        self.conditionKeys = Set(denials.flatMap(\.conditions).map(\.key))
+        self.hasStatementsOfMinIO = false
+    }
 }
 
 extension StoredPolicy {

@@ -48,7 +48,7 @@ extension Administrator {
         for webhook in document.webhooks ?? [] { _ = try await self.features.events.set(webhook) }
         if !keys.isEmpty || document.identities != nil {
             try await self.features.identity.set(
-                document.identities ?? IdentityDocument(),
+                (document.identities ?? IdentityDocument()).enablingNothing,
                 adding: try await self.missing(of: keys)
             )
         }
@@ -77,7 +77,13 @@ extension Administrator {
                 (other.secret, other.user, other.expiry, other.policy) == (
                     key.secret, key.user, key.expiry, key.policy
                 ), other.isDisabled == key.isDisabled
-            else { throw AdminError(.conflict, "the key \(key.id) exists with other values: delete it first") }
+            else {
+                throw AdminError(
+                    .conflict,
+                    "the key \(key.id) has another secret, user, expiry, policy or status than in the file:"
+                        + " remove it from the file to keep it as it is, or delete it to get the file's"
+                )
+            }
             return false
         }
     }

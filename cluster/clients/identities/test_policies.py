@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 from lib.cluster import code, new_key, started, wait_until
+from lib.fast import Refused
 from lib.identities import Key, allow, deny, new_policy, policy, policy_file, unique
 
 DENIED = "AccessDenied"
@@ -58,7 +59,7 @@ def test_one_policy_of_a_group_gives_each_member_a_home(cluster, bucket):
     assert code(alice.s3.get_object, **name) == DENIED
 
 
-def test_any_deny_wins_except_against_root_and_an_owners_change_of_its_policy(cluster, root, bucket):
+def test_any_deny_wins_except_against_root_and_that_of_a_bucket_against_its_owners_change_of_it(cluster, root, bucket):
     user, own = Key.create(cluster, policies=["readwrite"]), unique("own")
     user.s3.create_bucket(Bucket=own)
     closed = policy(deny("s3:*", Principal="*"))
@@ -70,10 +71,49 @@ def test_any_deny_wins_except_against_root_and_an_owners_change_of_its_policy(cl
     )
     assert code(user.s3.delete_bucket_policy, Bucket=bucket) == DENIED
 
+    for document in closed, policy(allow("s3:*", Principal="*")):
+        user.s3.put_bucket_policy(Bucket=own, Policy=document)
     cluster.command("policy", "attach", new_policy(cluster, deny("s3:*")), "--user", user.name)
-    user.s3.put_bucket_policy(Bucket=own, Policy=policy(allow("s3:*", Principal="*")))
-    assert rights(user, own) == []
+    assert rights(user, own) == [] and code(user.s3.delete_bucket_policy, Bucket=own) == DENIED
     assert code(user.s3.create_bucket, Bucket=unique("new")) == code(user.s3.list_buckets) == DENIED
+
+
+def test_an_owner_who_may_not_change_the_buckets_policy_does_not_shed_it_by_a_fork(cluster):
+    user, own = Key.create(cluster), unique("own")
+    user.s3.create_bucket(Bucket=own)
+    user.s3.put_bucket_policy(Bucket=own, Policy=policy(deny("s3:GetObject", f"{own}/secret", Principal="*")))
+    fork = {"x-tigris-fork-source-bucket": own}
+    user.request("PUT", "/" + unique("fork"), headers=fork)
+    cluster.command("policy", "attach", new_policy(cluster, deny("s3:*BucketPolicy")), "--user", user.name)
+    with pytest.raises(Refused, match=DENIED):
+        user.request("PUT", "/" + unique("fork"), headers=fork)
+
+
+def test_a_disabled_group_allows_nothing_and_still_denies(cluster, bucket):
+    user, group = Key.create(cluster, policies=["readonly"]), unique("group")
+    cluster.command("group", "add", group, user.name)
+    cluster.command("policy", "attach", new_policy(cluster, allow("s3:*"), deny("s3:GetObject")), "--group", group)
+    assert rights(user, bucket) == ["put", "list"]
+    cluster.command("group", "disable", group)
+    assert rights(user, bucket) == []
+
+
+def test_an_import_of_settings_enables_nothing_that_was_disabled_since(node, tmp_path):
+    user = Key.create(node)
+    for command in [
+        f"group add team {user.name}",
+        "issuer set corp https://corp.example",
+        "role set staff --issuer corp --audience a --claim groups=staff",
+        f"settings export {tmp_path}/export",
+        f"user disable {user.name}",
+        "group disable team",
+        "role disable staff",
+    ]:
+        node.command(*command.split())
+    before = node.admin(1, "/v1/identities")
+    node.command("settings", "import", str(tmp_path / "export"))
+    assert node.admin(1, "/v1/identities") == before
+    assert code(user.s3.list_buckets) == "InvalidAccessKeyId"
 
 
 def test_the_policy_of_a_key_narrows_ownership_and_grants(cluster, bucket):

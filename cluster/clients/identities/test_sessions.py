@@ -10,7 +10,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from lib.cluster import BINARY, QUIET, code, started, wait_until
 from lib.fast import Refused
-from lib.identities import Key, allow, deny, new_policy, policy, role_arn, unique
+from lib.identities import NO_ROLE, Key, allow, deny, new_policy, policy, role_arn, unique
 from minio import Minio
 from minio.credentials import AssumeRoleProvider
 
@@ -91,7 +91,7 @@ def test_a_key_works_only_with_its_own_token(cluster, root):
 
 
 def test_no_restriction_of_a_request_is_dropped(cluster, root):
-    call = {"RoleArn": role_arn("any"), "RoleSessionName": "test"}
+    call = {"RoleArn": NO_ROLE, "RoleSessionName": "test"}
     assert code(root.sts.assume_role, **call, Policy="{}") == "MalformedPolicyDocument"
     assert code(root.sts.assume_role, **call, Policy=policy(*[allow("s3:*")] * 40)) == "PackedPolicyTooLarge"
     assert code(root.sts.assume_role, **call, PolicyArns=[{"arn": role_arn("readonly")}]) == "ValidationError"
@@ -134,8 +134,9 @@ def test_a_fork_shows_a_session_nothing_that_its_policy_hides(root, bucket, stat
     assert status(session, "PUT", "/" + unique("fork"), headers={"x-tigris-fork-source-bucket": bucket}) == fork
 
 
-def test_a_narrow_session_of_the_owner_does_not_fork_past_the_buckets_policy(root, bucket):
-    root.s3.put_bucket_policy(Bucket=bucket, Policy=policy(deny("s3:GetObject", f"{bucket}/secret", Principal="*")))
+@pytest.mark.parametrize(("action", "path"), [("s3:GetObject", "/secret"), ("s3:ListBucket", "")])
+def test_a_narrow_session_of_the_owner_does_not_fork_past_the_buckets_policy(root, bucket, action, path):
+    root.s3.put_bucket_policy(Bucket=bucket, Policy=policy(deny(action, bucket + path, Principal="*")))
     session = root.session(allow(["s3:Get*", "s3:List*", "s3:Create*"]))
     assert status(session, "PUT", "/" + unique("fork"), headers={"x-tigris-fork-source-bucket": bucket}) == 403
 

@@ -275,6 +275,8 @@ def test_an_existing_role_narrows_the_session_of_a_key_and_never_widens_it(issue
     assert rights(session) == [DENIED, DENIED] and rights(root.session()) == [None, None]
     root.s3.delete_bucket_policy(Bucket=bucket)
 
+    assert code(root.sts.assume_role, RoleArn=role_arn(issuer.name + "-mistyped"), RoleSessionName="test") == DENIED
+
     issuer.set_role("--policy", "writeonly")
     assert rights(session) == [DENIED, None]
     cluster.command("role", "disable", issuer.name)

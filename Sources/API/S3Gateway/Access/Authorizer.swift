@@ -12,7 +12,7 @@ package import StoreModel
 ///
 ///     1. the root key may do everything
 ///     2. the policy of a key or a session refuses all that it does not allow
-///     3. a Deny of any policy refuses, except the owner's changes of its bucket's policy
+///     3. a Deny of any policy refuses; only a bucket's policy cannot keep its owner from changing it
 ///     4. an Allow of the user's policies permits
 ///     5. an Allow of the bucket's policy permits, within the bucket's public access block, and
 ///        so does the bucket's consent to a replication
@@ -45,7 +45,7 @@ package enum Authorizer {
         case property(of: String)
     }
 
-    /// Actions that no policy can deny the bucket's owner, who could not replace it otherwise.
+    /// Actions that a bucket's policy cannot deny the bucket's owner, who could not replace it otherwise.
     ///
     /// Source: S3 API Reference, "PutBucketPolicy".
     private static let ofPolicies: Set<String> = ["s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"]
@@ -132,7 +132,7 @@ package enum Authorizer {
         switch decision {
         case .allowed: authorization.verdict = .allowed
         case .denied where isOwner && Self.ofPolicies.contains(action.name):
-            guard access.withBudget({ access.rules.isWithinBoundaries(request, &$0) }) else { throw access.denial }
+            guard access.withBudget({ access.rules.decision(on: request, &$0) }) != .denied else { throw access.denial }
         case .denied: throw access.denial
         case .silent: break
         }

@@ -77,7 +77,8 @@ extension Authorizer {
     /// Authorizes a fork, in which no policy that names its source protects an object any more.
     ///
     /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The bucket's own policy
-    /// does not bind an owner without a boundary, who could replace it.
+    /// does not bind an owner without a boundary, who could replace it. A sender who is denied that may not fork at
+    /// all.
     package static func authorizeFork(
         of access: BucketAccess,
         as fork: BucketName,
@@ -89,13 +90,24 @@ extension Authorizer {
         guard isOwner || identity?.recordID == "" else { throw S3Error(.accessDenied) }
         try Self.authorizeCreation(of: fork, by: identity, context: context)
         let rules = access.rules
-        let binding =
-            (rules.policies + rules.boundaries).map(\.parsed)
-            + [isOwner && rules.boundaries.isEmpty ? nil : access.policy].compactMap(\.self)
+        for name in ["s3:PutBucketPolicy", "s3:DeleteBucketPolicy"] {
+            let change = access.request(
+                Action(name: name, authority: .bucketOwner),
+                of: identity,
+                key: nil,
+                context: context
+            )
+            guard !rules.hasDenial(of: change) else {
+                throw S3Error(.accessDenied, "A fork has no policy, so it is denied together with \(name).")
+            }
+        }
+        let bindingPolicy = isOwner && rules.boundaries.isEmpty ? nil : access.policy
+        let binding = (rules.policies + rules.boundaries).map(\.parsed) + [bindingPolicy].compactMap(\.self)
         let denials = binding.flatMap(\.statements).filter { !$0.isAllowing }
         var request = access.request(Action(.listObjectsV2), of: identity, key: nil, context: context)
+        let mayList = bindingPolicy == nil || access.decision(on: request, of: identity) != .denied
         let readsAll = access.withBudget { budget in
-            rules.decision(on: request, &budget) != .denied
+            mayList && rules.decision(on: request, &budget) != .denied
                 && ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"].allSatisfy { action in
                     request.action = action
                     return !denials.contains { $0.mayMatchAnObject(request, &budget) }

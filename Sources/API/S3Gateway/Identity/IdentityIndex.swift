@@ -86,9 +86,17 @@ package final class IdentityIndex: Sendable {
         policies: [String: IdentityPolicy]
     ) -> [String: (user: S3User, status: Credential.Status)] {
         var inherited: [String: Set<String>] = [:]
-        for group in identities.groups.values where !group.isDisabled {
-            for member in group.members { inherited[member, default: []].formUnion(group.policies) }
+        var ofDisabledGroups: [String: Set<String>] = [:]
+        for group in identities.groups.values {
+            for member in group.members {
+                if group.isDisabled {
+                    ofDisabledGroups[member, default: []].formUnion(group.policies)
+                } else {
+                    inherited[member, default: []].formUnion(group.policies)
+                }
+            }
         }
+        let denials = policies.compactMapValues { IdentityPolicy(denialsOf: $0) }
         let byID = Dictionary(identities.users.values.map { ($0.user.id, $0) }) { first, _ in first }
         return users.byID.filter { $0.value != users.root }.mapValues { user in
             // A user keeps its restrictions if the users file changes its name, or its id.
@@ -102,6 +110,8 @@ package final class IdentityIndex: Sendable {
             rules.policies = names.compactMap { name in
                 record.isOfMinIO && identities.policies[name] == nil ? Self.builtInOfMinIO[name] : policies[name]
             }
+            // A disabled group keeps its denials, or disabling it would give its members further rights.
+            rules.policies += ofDisabledGroups[record.user.name, default: []].sorted().compactMap { denials[$0] }
             rules.isOfMinIO = record.isOfMinIO
             return (S3User(user, rules: rules), status)
         }

@@ -42,7 +42,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
         package var name: String
         package var members: [String]?
         package var policies: [String]?
-        /// Whether the group's policies do not count; if a request omits the field, the group keeps its state.
+        /// Whether the group's policies allow nothing; if a request omits the field, the group keeps its state.
         package var disabled: Bool?
 
         package init(name: String) { self.name = name }
@@ -175,4 +175,22 @@ package struct IssuerReport: Sendable, Codable {
     package var keys: Int
 
     package init(keys: Int) { self.keys = keys }
+}
+
+extension IdentityDocument {
+    /// The same document, except that it leaves a user, group or role disabled which has been disabled since.
+    package var enablingNothing: Self {
+        func kept<Entry>(_ entries: [Entry]?, _ isDisabled: WritableKeyPath<Entry, Bool?>) -> [Entry]? {
+            entries?.map { entry in
+                var entry = entry
+                if entry[keyPath: isDisabled] == false { entry[keyPath: isDisabled] = nil }
+                return entry
+            }
+        }
+        var document = self
+        document.users = kept(self.users, \.disabled)
+        document.groups = kept(self.groups, \.disabled)
+        document.roles = kept(self.roles, \.disabled)
+        return document
+    }
 }

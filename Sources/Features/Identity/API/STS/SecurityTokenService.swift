@@ -132,17 +132,21 @@ package final class SecurityTokenService: Sendable {
         var parent = SessionClaims.Parent.key(signer.accessKey)
         var credential = signer.credential
         var seconds = try call.seconds()
-        // An unknown role is ignored, because clients that were written for MinIO send the name of a role that does not
-        // exist.
-        if let name = call.role, case let index = try await self.latestIndex(),
-            let role = index.record.identities.roles[name]
-        {
-            guard let narrowed = index.narrow(credential, toRole: name) else {
-                throw .denied("The role is disabled.")
+        if let name = call.role {
+            let index = try await self.latestIndex()
+            let roles = index.record.identities.roles
+            if let role = roles[name] {
+                guard let narrowed = index.narrow(credential, toRole: name) else {
+                    throw .denied("The role is disabled.")
+                }
+                parent = .key(signer.accessKey, role: name)
+                credential = narrowed
+                seconds = role.shortened(seconds)
+            } else if !roles.isEmpty, call["RoleArn"]?.hasPrefix(AssumedRole.arn(of: "")) == true {
+                // A mistyped or deleted role must not give the session all rights of its key. Any other unknown role is
+                // ignored, because clients that were written for MinIO send a made-up one.
+                throw .denied("The role does not exist.")
             }
-            parent = .key(signer.accessKey, role: name)
-            credential = narrowed
-            seconds = role.shortened(seconds)
         }
         return self.keys.issue(
             to: parent,
