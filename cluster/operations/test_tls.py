@@ -11,6 +11,7 @@ import subprocess
 import pytest
 from boto3.s3.transfer import TransferConfig
 from lib.cluster import BINARY, content, started, wait_until
+from lib.identities import allow, policy
 
 BUCKET = "tls"
 MEBIBYTE = 1 << 20
@@ -87,7 +88,22 @@ def test_a_policy_sees_the_version_of_tls(secure):
         context = ssl.create_default_context(cafile=str(secure.files / "ca.pem"))
         context.maximum_version = version
         connection = http.client.HTTPSConnection(secure.host(1), context=context)
-        connection.request("GET", "/modern/k")
+        connection.request("GET", "/modern/k", headers={"X-Forwarded-Proto": "http"})
+        assert connection.getresponse().status == status
+
+
+def test_a_request_that_a_proxy_has_got_in_plain_text_is_not_secure(secure):
+    s3 = client(secure, 1)
+    s3.create_bucket(Bucket="proxied")
+    s3.put_object(Bucket="proxied", Key="k")
+    condition = {"Bool": {"aws:SecureTransport": "true"}}
+    s3.put_bucket_policy(
+        Bucket="proxied", Policy=policy(allow("s3:GetObject", "proxied/*", Principal="*", Condition=condition))
+    )
+    context = ssl.create_default_context(cafile=str(secure.files / "ca.pem"))
+    for schemes, status in ("https", 200), ("http", 403), ("https, HTTP", 403):
+        connection = http.client.HTTPSConnection(secure.host(1), context=context)
+        connection.request("GET", "/proxied/k", headers={"X-Forwarded-Proto": schemes})
         assert connection.getresponse().status == status
 
 

@@ -18,14 +18,19 @@ package final class HTTPExchange: Sendable {
     /// Set only for an exchange that was forwarded.
     private let fixedHeaders: ResponseHeaders?
 
-    /// Whether the connection is encrypted (TLS).
-    package var isSecure: Bool { self.connection.isSecure }
+    /// Whether the connection is encrypted (TLS), and no proxy says that it has got the request in plain text.
+    ///
+    /// `X-Forwarded-Proto` can only make this false, so it counts from any sender.
+    package var isSecure: Bool {
+        self.connection.isSecure
+            && self.head?.headers[canonicalForm: "x-forwarded-proto"].contains { $0.lowercased() == "http" } != true
+    }
 
     /// "1.2" or "1.3"; nil without TLS.
     package var tlsVersion: String? { self.connection.tlsVersion.withLock { $0 } }
 
     /// The scheme of URLs that refer the client to this server.
-    package var scheme: String { self.isSecure ? "https" : "http" }
+    package var scheme: String { self.connection.isSecure ? "https" : "http" }
 
     init(head: HTTPRequestHead?, _ state: ExchangeState, connection: HTTPConnection) {
         self.client =
