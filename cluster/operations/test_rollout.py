@@ -9,6 +9,7 @@ import socket
 import urllib.error
 from concurrent.futures import ThreadPoolExecutor
 
+import urllib3
 from lib.cluster import content, started, wait_until
 from lib.relay import BEHIND_RELAY, Recording, listening
 
@@ -88,6 +89,16 @@ def test_nodes_that_ask_to_stop_take_turns_and_wait_for_one_that_is_down(fresh_c
 
     assert allowed("--timeout", "8" if checks_limits else "20") == 1
     assert allowed("--timeout", "30", "--or-all") == 3
+
+
+def test_minios_check_for_maintenance_refuses_while_another_node_is_down(fresh_cluster):
+    def status(query):
+        return urllib3.request("GET", f"{fresh_cluster.endpoint(1)}/minio/health/cluster{query}").status
+
+    wait_until(lambda: status("?maintenance=true") == 200, "the node may not stop")
+    fresh_cluster.kill(3)
+    wait_until(lambda: status("?maintenance=true") == 412, "the node may stop")
+    assert status("") == 200
 
 
 def test_a_node_without_a_quorum_keeps_serving_only_if_no_other_node_has_one(tmp_path):

@@ -92,6 +92,9 @@ package struct Administrator: Sendable {
         }
     }
 
+    /// Whether this node may stop now; see `triolet may-stop`.
+    package func mayStop() async -> Bool { await self.cluster.mayStop().mayStop }
+
     /// The health checks for rollouts, besides those that ``AdminServer`` has.
     private var healthRoutes: [AdminRoute] {
         [

@@ -127,7 +127,7 @@ extension NodeConfiguration {
         environment: Environment,
         group: any EventLoopGroup,
         tls: TLSHandlerFactory?,
-        isReady: @escaping @Sendable () async -> Bool
+        health: @escaping @Sendable (HealthChecks.Kind) async -> Bool
     ) -> S3Server {
         var settings = S3Settings()
         settings.region = self.s3.region
@@ -155,7 +155,7 @@ extension NodeConfiguration {
                 logger: logger,
                 requestLog: self.log.requestLog(node: self.node.name)
             ),
-            health: HealthChecks(Self.healthChecks, environment: environment, logger: logger, isReady: isReady),
+            health: HealthChecks(Self.healthChecks, environment: environment, logger: logger, holds: health),
             group: group,
             logger: logger
         )

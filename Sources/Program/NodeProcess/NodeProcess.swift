@@ -219,6 +219,8 @@ package enum NodeProcess {
         )
         let access = cluster.node.access(keys: tokens.keys, users: configuration.users, audit: tokens.audit)
         let features = FeatureAPIs(startup, access: access, tokens: tokens, connector: cluster.otherStores)
+        // The administrator needs the gateway, whose health checks need the administrator.
+        let administration = AsyncPromise<Administrator>()
         let gateway = configuration.gateway(
             store: coordinator,
             operations: features.operations,
@@ -226,7 +228,7 @@ package enum NodeProcess {
             environment: environment,
             group: group,
             tls: certificate?.handlers,
-            isReady: { await startup.readiness() == .ready }
+            health: { $0 == .mayStop ? await administration.value.mayStop() : await startup.readiness() == .ready }
         )
         let administrator = Administrator(
             NodeAdmin(
@@ -243,6 +245,7 @@ package enum NodeProcess {
             registry: registry,
             certificateExpiry: { certificate?.expires }
         )
+        administration.fulfil(administrator)
         let admin = administrator.server(configuration.adminServer)
         let console = configuration.consoleService(
             gateway: gateway,

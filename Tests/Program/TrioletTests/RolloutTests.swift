@@ -50,6 +50,17 @@ struct RolloutTests {
         #expect(try mayStop(of: 1, []) && mayStop(of: 2, [.staying]))
     }
 
+    @Test("A node may stop beside nodes of 0.2.0, with the warning that their losses are unknown")
+    func mayStopBesideOlderRelease() throws {
+        let report = StopReport(
+            of: self.nodes[0].id,
+            by: Redundancy(Layout(try LayoutPlan.first(nodes: self.nodes)), reports: self.reports(of: 3)),
+            replies: [self.nodes[1].id: .init(isReady: true, intent: .staying), self.nodes[2].id: .none],
+            orAll: false
+        )
+        #expect(report.mayStop && report.warning?.hasSuffix("lack content: n3") == true)
+    }
+
     /// The reports of the first nodes, none of which has ever lost a chunk.
     private func reports(of count: Int) -> [NodeID: RedundancyReport] {
         Dictionary(uniqueKeysWithValues: self.nodes[..<count].map { ($0.id, .ofOlderRelease) })

@@ -5,7 +5,7 @@ package import Runtime
 import StoreModel
 import Synchronization
 
-/// Health checks on the S3 port, for load balancers that know no other: status 200 or 503.
+/// Health checks on the S3 port, for load balancers that know no other: status 200, 412 or 503.
 ///
 /// Their paths are those of other stores, as in `/minio/health/live`, and are names of objects as well: a signed
 /// request is for the object.
@@ -25,26 +25,30 @@ package final class HealthChecks: Sendable {
         case live
         /// A quorum of nodes answers.
         case ready
+        /// A quorum answers, and everything stays available without this node.
+        ///
+        /// As in MinIO, the parameter `maintenance=true` turns a check of readiness into this one.
+        case mayStop
     }
 
     private let kinds: [String: Kind]
     private let environment: Environment
     private let logger: Logger
-    private let isReady: @Sendable () async -> Bool
-    private let last = Mutex<Check?>(nil)
+    private let holds: @Sendable (Kind) async -> Bool
+    private let last = Mutex<[Kind: Check]>([:])
     private let isLogged = Atomic(false)
 
-    /// `kinds` has the paths; `isReady` returns whether a quorum answers this node.
+    /// `kinds` has the paths; `holds` evaluates a check other than `live`.
     package init(
         _ kinds: [String: Kind],
         environment: Environment,
         logger: Logger,
-        isReady: @escaping @Sendable () async -> Bool
+        holds: @escaping @Sendable (Kind) async -> Bool
     ) {
         self.kinds = kinds
         self.environment = environment
         self.logger = logger
-        self.isReady = isReady
+        self.holds = holds
     }
 
     /// The response to a health check; nil for any other request.
@@ -52,27 +56,30 @@ package final class HealthChecks: Sendable {
         guard head.method.isRead, head.uri.isASCII, !head.headers.contains(name: "authorization"),
             let kind = self.kinds[String(head.uri.prefix { $0 != "?" })], !head.uri.contains("X-Amz-")
         else { return nil }
-        let isUp = kind == .live ? true : await self.readiness()
+        let isUp = kind == .live ? true : await self.result(of: .ready)
         if !self.isLogged.exchange(true, ordering: .relaxed) {
             self.logger.info(
                 "health check on the S3 port; the admin port has /health/live and /health/ready",
                 metadata: ["path": "\(head.uri)"]
             )
         }
-        return HTTPResponse(isUp ? .ok : .serviceUnavailable)
+        guard isUp else { return HTTPResponse(.serviceUnavailable) }
+        let asksToStop = kind != .live && head.uri.split { "?&".contains($0) }.contains("maintenance=true")
+        let mustStay = asksToStop ? await !self.result(of: .mayStop) : false
+        return HTTPResponse(mustStay ? .preconditionFailed : .ok)
     }
 
-    private func readiness() async -> Bool {
+    private func result(of kind: Kind) async -> Bool {
         let now = self.environment.time.now
         let (check, isNew) = self.last.withLock { last in
-            if let last, now < last.begun.advanced(by: Self.ageMax) { return (last, false) }
+            if let last = last[kind], now < last.begun.advanced(by: Self.ageMax) { return (last, false) }
             let check = Check(begun: now)
-            last = check
+            last[kind] = check
             return (check, true)
         }
         // In the background, since the request that begins it may be cancelled.
         if isNew {
-            self.environment.background.run { check.result.fulfil(await self.isReady()) }
+            self.environment.background.run { check.result.fulfil(await self.holds(kind)) }
         }
         return await check.result.value
     }

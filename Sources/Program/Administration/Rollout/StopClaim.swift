@@ -94,7 +94,9 @@ extension StopReport {
         let areAllStopping = replies.values.allSatisfy { $0.map { $0.intent != .staying } ?? false }
         // One or two nodes always lose a quorum: only a missing node is a reason to wait.
         guard let cost, !(orAll && areAllStopping), !(missing.isEmpty && lost > 0) else {
-            self.init(mayStop: true, warning: cost)
+            let silent = replies.filter { $0.value == nil }.map(\.key)
+            let doubt = "nodes of release 0.2.0 do not report whether they lack content: \(names(of: silent))"
+            self.init(mayStop: true, warning: cost ?? (silent.isEmpty ? nil : doubt))
             return
         }
         self.init(mayStop: false, reason: cost + absent)

@@ -27,7 +27,7 @@ struct HealthChecksTests {
     private let time = TestTime(seconds: TestServer.start)
     private let lines = LogLines()
 
-    private func checks(_ isReady: @escaping @Sendable () async -> Bool) -> HealthChecks {
+    private func checks(mayStop: Bool = true, _ isReady: @escaping @Sendable () async -> Bool) -> HealthChecks {
         let lines = self.lines
         return HealthChecks(
             [
@@ -41,7 +41,7 @@ struct HealthChecksTests {
                 threads: InlineThreadPool()
             ),
             logger: Logger(label: "test") { _ in lines },
-            isReady: isReady
+            holds: { $0 == .mayStop ? mayStop : await isReady() }
         )
     }
 
@@ -61,6 +61,16 @@ struct HealthChecksTests {
         for path in ["ready", "cluster", "cluster/read", "cluster?maintenance=true"] {
             let response = await checks.response(to: Self.head("/minio/health/\(path)", .HEAD))
             #expect(response?.status == .serviceUnavailable, "\(path)")
+        }
+    }
+
+    @Test("A check for maintenance gets 412 while the node must not stop", arguments: [false, true])
+    func maintenance(mayStop: Bool) async {
+        let checks = self.checks(mayStop: mayStop) { true }
+        let asked = await checks.response(to: Self.head("/minio/health/cluster?a=b&maintenance=true"))
+        #expect(asked?.status == (mayStop ? .ok : .preconditionFailed))
+        for path in ["cluster", "cluster?maintenance=false", "live?maintenance=true"] {
+            #expect(await checks.response(to: Self.head("/minio/health/\(path)"))?.status == .ok, "\(path)")
         }
     }
 
