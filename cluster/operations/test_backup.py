@@ -214,6 +214,15 @@ def test_salvage_writes_files_and_lists_what_is_missing(backup, cluster, tmp_pat
     assert "is in use" in cluster.run("salvage", str(cluster.data(1)), "--to", str(tmp_path / "x"), check=False).stderr
 
 
+def test_salvage_fails_if_the_directories_lack_whole_partitions(tmp_path):
+    for cluster in started(tmp_path, nodes=4):
+        cluster.s3(1).create_bucket(Bucket="empty")
+        cluster.down()
+        result = cluster.run("salvage", str(cluster.data(1)), check=False)
+        assert result.returncode == 3 and "partitions are missing, without a list" in result.stderr
+        cluster.run("salvage", str(cluster.data(1)), str(cluster.data(2)))
+
+
 def test_a_damaged_log_is_reported_and_a_damaged_directory_is_not_written(backup, cluster, tmp_path):
     damaged = tmp_path / "damaged"
     subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][2], damaged], check=True)

@@ -50,6 +50,19 @@ def test_a_deficit_outlasts_restarts_and_other_nodes_take_the_chunks_of_a_node_w
     assert coded.s3(2).get_object(Bucket="coded", Key="k")["Body"].read() == content(1, 3 * MIB)
 
 
+def test_reports_that_lack_a_disk_or_a_node_say_so(coded):
+    def failure(*arguments):
+        result = coded.command(*arguments, check=False)
+        return result.returncode == 3 and result.stderr
+
+    assert not failure("disk") and not failure("scrub", "status")
+    coded.kill(3)
+    assert "lacks the disks of n3" in failure("disk")
+    start_again(coded, 3)
+    unplug(coded, 2)
+    assert "has not read these failed disks" in failure("scrub", "status")
+
+
 def test_lost_content_is_listed_blocks_no_stop_and_returns_with_its_forgotten_disk(coded):
     s3 = coded.s3(1, attempts=1)
     s3.put_object(Bucket="coded", Key="a\nb", Body=content(1, 3 * MIB))

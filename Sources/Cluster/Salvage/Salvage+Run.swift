@@ -39,6 +39,8 @@ package struct SalvageSummary: Hashable, Sendable {
     package var damaged: [String] = []
     /// Whether settings are ``Salvage/undecodable``, or access keys stay encrypted.
     package var lacksSettings = false
+    /// The partitions of which no directory has a replica. Their keys are missing, and no loss names them.
+    package var lostPartitions = 0
 }
 
 extension Salvage {
@@ -55,6 +57,7 @@ extension Salvage {
         var rows = MergedRegisters(self.sources, from: RegisterKey.objectRows.start, to: RegisterKey.objectRows.end)
         var summary = SalvageSummary()
         summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys + self.encryptedServers > 0
+        summary.lostPartitions = self.coverage.lost
         var isAtEnd = false
         while !isAtEnd {
             var keys: [SalvagedKey] = []

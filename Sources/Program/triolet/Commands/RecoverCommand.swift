@@ -87,7 +87,7 @@ struct RecoverCommand: AsyncParsableCommand {
         do {
             let summary = try await ClusterRecovery(into: startup.node.coordinator).run(salvage, report: output.report)
             Terminal.print(
-                "The new cluster has the data\(summary.losses > 0 ? " that is not listed" : "")."
+                "The new cluster has the data\(summary.losses + summary.lostPartitions > 0 ? " that was found" : "")."
                     + " Start this node, then run: triolet status"
             )
             try output.finish(summary)

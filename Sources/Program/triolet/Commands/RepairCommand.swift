@@ -128,7 +128,18 @@ struct ScrubCommand: AsyncParsableCommand {
             for (node, report) in reports {
                 try self.port.print(report.scrub, of: node, RepairText.lines(report.scrub))
             }
+            try ScrubCommand.checkDisks(in: reports)
             try ExitCode.degraded(if: !isComplete)
+        }
+    }
+
+    /// Fails if the scrub of a node cannot read one of its disks.
+    fileprivate static func checkDisks(in reports: [(node: String, report: RepairReport)]) throws(Failure) {
+        let failed = reports.flatMap { node, report in
+            (report.scrub.failedDisks ?? []).map { "\($0) of \(node)" }
+        }
+        guard failed.isEmpty else {
+            throw Failure("the scrub has not read these failed disks: \(failed.joined(separator: ", "))", .degraded)
         }
     }
 }
@@ -166,12 +177,7 @@ extension NodeSelection {
         case .repair:
             try ExitCode.degraded(if: last.contains { $0.report.repair.copiesMissing != 0 })
         case .scrub:
-            let failed = last.flatMap { node, report in
-                (report.scrub.failedDisks ?? []).map { "\($0) of \(node)" }
-            }
-            guard failed.isEmpty else {
-                throw Failure("the scrub has not read these failed disks: \(failed.joined(separator: ", "))", .degraded)
-            }
+            try ScrubCommand.checkDisks(in: last)
         }
     }
 }

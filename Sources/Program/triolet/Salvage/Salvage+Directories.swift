@@ -169,6 +169,9 @@ extension Salvage {
             lines.append("- \(name) is a fork that was not complete.")
         }
         lines += self.undecodable.map { "- Missing, because the record is damaged: \($0)." }
+        if self.buckets.contains(where: { $0.record.settings[.notification] != nil }) {
+            lines.append("- Events that were not delivered are not restored.")
+        }
         return lines + ["- Open multipart uploads are not restored."]
     }
 
@@ -198,6 +201,9 @@ struct SalvageOutput {
             )
         }
         Terminal.print("found \(Self.text(summary))")
+        guard summary.lostPartitions == 0 else {
+            throw Failure("the keys of \(summary.lostPartitions) partitions are missing, without a list", .degraded)
+        }
         guard summary.losses == 0 else {
             Terminal.print("If a node has data disks (node.disks), name their directories, too.")
             throw Failure("\(summary.losses) items are missing, as listed", .degraded)

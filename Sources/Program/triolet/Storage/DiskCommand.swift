@@ -16,7 +16,7 @@ struct DiskCommand: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the disks of the nodes that are up. Exit code 3 if one has failed.",
+            abstract: "List the disks of the nodes. Exit code 3 if one has failed, or a node does not respond.",
             example: "disk list"
         )
 
@@ -25,6 +25,11 @@ struct DiskCommand: AsyncParsableCommand {
         func run() async throws {
             let disks = try await self.port.call(Endpoints.disks).disks
             try DiskCommand.print(disks, to: self.port)
+            let members = try await self.port.call(Endpoints.nodes).nodes.filter { $0.capacityBytes > 0 }
+            let absent = members.map(\.name).filter { name in !disks.contains { $0.node == name } }
+            guard absent.isEmpty else {
+                throw Failure("the list lacks the disks of \(absent.sorted().joined(separator: ", "))", .degraded)
+            }
             try ExitCode.degraded(if: disks.contains { $0.state == .failed })
         }
     }
