@@ -9,6 +9,8 @@ import subprocess
 
 import pytest
 from lib.cluster import BINARY, REPOSITORY, code, content, started, wait_until
+from lib.fast import Refused
+from lib.identities import Key
 from lib.moves import MIB, history
 from lib.sites import Link
 
@@ -237,7 +239,16 @@ def test_owners_write_only_the_rules_that_an_administrator_has_left_to_them(pair
     assert put_rule(Destination={"Bucket": "arn:aws:s3:::other"}) == "InvalidArgument"
     assert put_rule(DeleteMarkerReplication={"Status": "Enabled"}) == "AccessDenied"
     assert put_rule(Filter={"Tag": {"Key": "a", "Value": "b"}}) == "NotImplemented"
-    assert put_rule() is None
+    disabled = {"Status": "Disabled"}
+    assert put_rule(ExistingObjectReplication=disabled) == "NotImplemented"
+    assert put_rule(SourceSelectionCriteria={"SseKmsEncryptedObjects": disabled}) == "NotImplemented"
+    assert put_rule(Prefix="out") == "MalformedXML"
+    text = f"<Rule><Status>Enabled</Status><Filter>in/</Filter><Destination><Bucket>arn:aws:s3:::{pair.bucket}</Bucket></Destination></Rule>"
+    document = f"<ReplicationConfiguration>{text}</ReplicationConfiguration>".encode()
+    with pytest.raises(Refused, match="MalformedXML"):
+        Key.root(pair.cluster).request("PUT", f"/{pair.bucket}", {"replication": ""}, document)
+    assert put_rule(Filter={"Prefix": "in/", "And": {}}) is None
+    assert "--delegate" in pair.start(check=False), "the end of the rules needs --yes"
     assert pair.here.get_bucket_replication(Bucket=pair.bucket)["ReplicationConfiguration"]["Rules"] == [rule]
     assert pair.settle() == {} and pair.replicas() == {"in/a": "1"} and pair.header("out") is None
     pair.command("pause")

@@ -182,6 +182,11 @@ final class ReplicationAdmin {
                     + "promote it as it is (triolet replication promote \(self.name) --current)"
             )
         }
+        if settings.replication?.isDelegated == true, request.delegated != true {
+            risks.append(
+                "the owner's rules of \(self.name) end, and all its objects are sent (keep them with --delegate)"
+            )
+        }
         if !risks.isEmpty { try await confirm(risks.joined(separator: "; ")) }
         var warnings = self.warnings(of: request, from: settings, to: profile, at: url, lack: lack)
         let now = self.store.metadata.ballots.now()

@@ -37,8 +37,7 @@ extension ReplicationSettings {
     }
 
     private func rule(_ element: XMLNode, number: Int) throws(S3Error) -> ReplicationRule {
-        // `ExistingObjectReplication` and `SourceSelectionCriteria` are accepted and ignored, because existing objects
-        // and encrypted objects are always sent.
+
         try element.check(hasOnly: [
             "ID", "Priority", "Status", "Prefix", "Filter", "Destination", "DeleteMarkerReplication",
             "DeleteReplication", "ExistingObjectReplication", "SourceSelectionCriteria",
@@ -55,12 +54,24 @@ extension ReplicationSettings {
         if try element.all("DeleteReplication").first?.isEnabled() == true {
             throw .notImplemented("Replicating the deletion of versions")
         }
-        let filter = element.all("Filter").first.map { $0.all("And").first ?? $0 }
-        try element.all("Filter").first?.check(hasOnly: ["Prefix", "And"])
-        try filter?.check(hasOnly: ["Prefix"])
+        // Existing and encrypted objects are always sent, so a rule cannot be allowed to exclude them.
+        let encrypted = element.all("SourceSelectionCriteria").flatMap { $0.all("SseKmsEncryptedObjects") }
+        for option in element.all("ExistingObjectReplication") + encrypted where option["Status"] == "Disabled" {
+            throw .notImplemented("The status Disabled of \(option.name)")
+        }
+        let filters = element.all("Filter")
+        let conjunctions = filters.flatMap { $0.all("And") }
+        for filter in filters { try filter.check(hasOnly: ["Prefix", "And"]) }
+        for conjunction in conjunctions { try conjunction.check(hasOnly: ["Prefix"]) }
+        // Clients in Go write the empty places of a prefix, too.
+        let places = ([element] + filters + conjunctions).flatMap { $0.all("Prefix") }
+        let prefixes = places.map(\.text).filter { !$0.isEmpty }
+        guard prefixes.count <= 1, places.allSatisfy(\.children.isEmpty),
+            (filters + conjunctions).allSatisfy({ $0.text.allSatisfy(\.isWhitespace) })
+        else { throw S3Error(.malformedXML) }
         var rule = ReplicationRule(id: element["ID"].flatMap { $0.isEmpty ? nil : $0 } ?? "rule-\(number)")
         rule.priority = priority
-        rule.prefix = Array((filter?["Prefix"] ?? element["Prefix"] ?? "").utf8)
+        rule.prefix = Array((prefixes.first ?? "").utf8)
         rule.isEnabled = try element.isEnabled()
         rule.passesDeletions = try element.all("DeleteMarkerReplication").first?.isEnabled() ?? false
         guard rule.prefix.count <= Limit.keyBytes else {
