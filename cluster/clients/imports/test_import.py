@@ -7,7 +7,7 @@ import time
 
 import pytest
 from lib.cluster import code, content, wait_until
-from lib.identities import Key, allow, policy
+from lib.identities import Key, allow, deny, policy
 from lib.moves import MIB, add_remote
 
 NAMES = [
@@ -159,6 +159,41 @@ def test_a_bad_old_version_holds_up_the_newer_ones_until_its_loss_is_accepted(mo
     move.new.put_object(**move.at("b"), Body="here")
     assert move.finish("--accept-loss").problems == {"a": "SourceUnavailable", "b": "VersionsLeftBehind"}
     assert move.contents() == {"a": "a", "b": "here"}
+
+
+def test_versions_that_a_clients_write_has_left_behind_keep_the_import_open(move):
+    move.keep_versions()
+    move.put("first")
+    move.run("--versions")
+    move.put("key", "key")
+    move.new.put_object(**move.at("key"), Body="here")
+    assert move.run().problems == {"key": "VersionsLeftBehind"}
+    move.command(move.source, "--check", status=1)
+    assert move.finish(status=1).problems == {"key": "VersionsLeftBehind"}
+    move.finish("--accept-loss")
+
+
+def test_a_deny_that_is_not_valid_here_stops_the_import_until_the_bucket_has_its_own(move):
+    def document(*statements):
+        return policy(*[statement | {"Principal": "*"} for statement in statements])
+
+    closed = deny("s3:GetObject", f"{move.bucket}/*")
+    foreign = document(closed | {"Condition": {"Unknown": {"aws:SourceVpc": "a"}}}).encode()
+    move.tap.tamper = lambda answer: "?policy" in answer.path and vars(answer).update(status=200, body=foreign)
+    assert "has a Deny" in move.command(move.source, "--yes", status=1)
+    move.new.create_bucket(Bucket=move.bucket)
+    for statement, status in (allow("s3:PutObject", f"{move.bucket}/*"), 1), (closed, 0):
+        move.new.put_bucket_policy(Bucket=move.bucket, Policy=document(statement))
+        move.command(move.source, "--yes", status=status)
+
+
+def test_an_import_under_another_name_drops_no_deny_without_a_word(move):
+    assert "nor do their denials" in move.command(move.source, "renamed", "--dry-run")
+    condition = {"StringLike": {"s3:x-amz-copy-source": f"{move.bucket}/secret/*"}}
+    statement = deny("s3:PutObject", f"{move.bucket}/*", Principal="*", Condition=condition)
+    move.old.put_bucket_policy(Bucket=move.bucket, Policy=policy(statement))
+    assert "has a Deny" in move.command(move.source, "renamed", "--yes", status=1)
+    move.run()
 
 
 def test_locks_arrive_and_follow_the_source_without_a_default_retention(new_move, new):

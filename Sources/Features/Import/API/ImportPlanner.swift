@@ -26,6 +26,9 @@ struct ImportPlanner: Sendable {
     private static let disorder =
         "The source does not list its keys in order, so lists cannot be merged: do not import"
         + " live (--live), and switch the clients after the finish."
+    private static let lostDenial =
+        "The source's policy has a Deny, and is not valid here. Without it users could read more than there:"
+        + " create the bucket, give it a policy with your own Deny, and import into it."
     private static let oldVersionsLoss =
         "OLD VERSIONS: the source has some, and they stay behind, so the finish has to accept the loss"
         + " (--accept-loss). An import that is not live can include them (--versions)."
@@ -187,6 +190,10 @@ struct ImportPlanner: Sendable {
         var settings = self.present ?? BucketSettings(access: ACL(owner: owner ?? ""))
         let hasBegun = settings.upstream != nil
         if let obstacle = try await self.obstacle(to: upstream) { plan.obstacles.append(obstacle) }
+        if found.losesDenial, !hasBegun, settings[.policy].map(RemoteSettings.hasDenial) != true {
+            plan.losses += found.losses
+            plan.obstacles.append(Self.lostDenial)
+        }
         // The import is refused if the bucket already exists and does not belong to the owner that the request names,
         // because any user could have created a bucket of this name to receive the data. If the request names no owner,
         // the bucket must have none, unless its import has already begun.
@@ -311,6 +318,11 @@ struct ImportPlanner: Sendable {
             warnings.append("PUBLIC: the bucket allows requests without a key.")
         } else if settings[.policy] != nil || !settings.access.grants.isEmpty {
             warnings.append("The bucket's policy or grants apply to the users of this cluster.")
+        }
+        if self.name.text != self.request.source {
+            warnings.append(
+                "Policies of users that name \(self.request.source) do not apply to this bucket, nor do their denials."
+            )
         }
         if let lock = settings.objectLock {
             warnings.append(

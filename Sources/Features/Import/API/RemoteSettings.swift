@@ -21,6 +21,8 @@ package struct RemoteSettings: Sendable {
     package private(set) var losses: [String] = []
     /// The subresources of the source bucket that the remote's access key may not read.
     package private(set) var unreadable: [String] = []
+    /// Whether the source has a policy with a Deny that is not valid here.
+    package private(set) var losesDenial = false
     private let source: RemoteBucket
 
     /// Reads the settings of the source, and validates each as if a client had sent it for the bucket `target`.
@@ -45,7 +47,7 @@ package struct RemoteSettings: Sendable {
                 switch type.kind {
                 case .policy:
                     try (isOfMinIO ? Self.marked(policyOfMinIO: body) : body).map { policy throws(S3Error) in
-                        try type.parse(Self.policy(policy, renaming: source.name, to: target), [], bucket)
+                        try type.parse(try Self.policy(policy, renaming: source.name, to: target), [], bucket)
                     }
                 case .lifecycle: try Self.rules(in: body, dropped: &dropped)
                 default: try XMLNode(parsing: body).isBlank ? nil : type.parse(body, [], bucket)
@@ -129,8 +131,16 @@ package struct RemoteSettings: Sendable {
             return stored
         } catch {
             self.note("The setting \(subresource): \(error.message)")
+            if subresource == "policy" { self.losesDenial = Self.hasDenial(policy: body) }
             return nil
         }
+    }
+
+    /// Whether a policy has a statement that is no Allow, or cannot be read at all.
+    static func hasDenial(policy body: [UInt8]) -> Bool {
+        guard let found = JSONValue(object: body)?["Statement"] else { return true }
+        let statements = if case .list(let all) = found { all } else { [found] }
+        return statements.contains { $0["Effect"]?.text != "Allow" }
     }
 
     /// Gives the statements of a bucket's policy from MinIO the ids under which they keep their meaning.
@@ -155,7 +165,15 @@ package struct RemoteSettings: Sendable {
     }
 
     /// Rewrites a bucket policy so that its resources name the target bucket instead of the source bucket.
-    private static func policy(_ body: [UInt8], renaming old: String, to new: BucketName) -> [UInt8] {
+    ///
+    /// - Throws: `MalformedPolicy` if the names differ and a condition on the source of a copy may have the old one.
+    private static func policy(_ body: [UInt8], renaming old: String, to new: BucketName) throws(S3Error) -> [UInt8] {
+        guard old == new.text || !body.lazy.map({ $0 | 0x20 }).contains("x-amz-copy-source".utf8) else {
+            throw S3Error(
+                .malformedPolicy,
+                "Its condition on s3:x-amz-copy-source does not follow the new name of the bucket."
+            )
+        }
         let arn = Array("arn:aws:s3:::\(old)".utf8)
         return JSONValue(object: body)?.normalized { text in
             let rest = text.utf8.dropFirst(arn.count)

@@ -95,7 +95,8 @@ final class ImportTally: Sendable {
             case .notAtSource?: .absent
             default: result.isDeleted ? .deleted : result.isChanged ? nil : .unchanged
             }
-        if result.problem?.isSkip == false {
+        // The operator retires the source after a check or a finish, and with it the versions that stay behind.
+        if result.problem?.isSkip == false || result.problem == .versionsLeftBehind && job.run?.mode != .copy {
             job.progress.failed += count
         } else if let reason {
             job.progress.skipped += count
