@@ -209,6 +209,21 @@ def test_a_copy_of_versions_can_be_repeated(cluster, bucket):
     assert [triolet.json(f"{copy} keep")["done"]["keys"] for _ in range(2)] == [2, 0]
     assert "not compared" in triolet(f"{copy} replace-if-different", exits=2)
 
+    # The target is now as after a job that has ended in the middle of this key.
+    s3.put_object(Bucket=bucket, Key="a/kept", Body=b"newer")
+    assert problems(triolet.json(f"{copy} keep", exits=1)) == {"a/kept": "TargetIncomplete"}
+
+
+def test_a_job_adds_no_backdated_version_to_a_history(cluster, bucket):
+    s3 = cluster.s3(1)
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    for key in "good", "bad":
+        s3.put_object(Bucket=bucket, Key=key, Body=key)
+    written = s3.head_object(Bucket=bucket, Key="bad")["LastModified"]
+    wait_until(lambda: time.time() > written.timestamp() + 2, "time passes")
+    assert "a new Last-Modified" in Commands(cluster)(f"cp --preserve s3://{bucket}/bad s3://{bucket}/good")
+    assert s3.head_object(Bucket=bucket, Key="good")["LastModified"] > written
+
 
 def test_a_move_loses_no_write_to_its_source(cluster, bucket):
     keys, triolet = [f"{number:03}" for number in range(300)], Commands(cluster)

@@ -52,6 +52,8 @@ extension JobProblem {
         case .lockNotEnabled: ("LockNotEnabled", "It is locked, and the bucket has no object lock.")
         case .versionsLeftBehind:
             ("VersionsLeftBehind", "It was changed here early, or its versions are not listed.")
+        case .targetIncomplete:
+            ("TargetIncomplete", "The target is kept, and has fewer versions: an earlier job may have ended there.")
         case .hasOldVersions:
             ("HasOldVersions", "Its old versions stay at the source: save them, and accept the loss (--accept-loss).")
         case .unsupportedKey: ("UnsupportedKey", "The other store cannot have this key.")

@@ -110,6 +110,9 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     /// The source has old versions of the key, which a live import does not take.
     case hasOldVersions = 47
 
+    /// A job with versions has kept a target that has fewer of them than its source.
+    case targetIncomplete = 48
+
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {
         [

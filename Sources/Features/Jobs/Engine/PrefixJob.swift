@@ -113,11 +113,11 @@ package final class PrefixJob: JobKind {
         let record = try await self.metadata.record(target)
         var previous = record.newest
         let copied = history.entries.lastIndex { $0.mark == previous?.id.low }
-        if copied == nil { try await self.checkReplacing(record, at: target, by: history.newest) }
-        // If the target bucket has object lock and the key already has versions that this job did not write, the copies
+        if copied == nil { try await self.checkReplacing(record, at: target, by: history) }
+        // If the target bucket keeps versions and the key already has versions that this job did not write, the copies
         // get the current time instead of the source's `Last-Modified`. Otherwise someone with a stolen access key
         // could add backdated versions, and so change what a restore to a past time finds.
-        let coversHistory = copied == nil && previous != nil && target.bucket.settings.hasObjectLock
+        let coversHistory = copied == nil && previous != nil && target.bucket.keepsVersions
 
         for (index, entry) in history.entries.enumerated().dropFirst((copied ?? -1) + 1) {
             guard let version = try await self.version(entry, of: history, at: source) else { continue }
@@ -161,11 +161,16 @@ package final class PrefixJob: JobKind {
     }
 
     /// Throws unless the job may overwrite a target object that is not the job's own copy (rule JOB-2).
-    private func checkReplacing(_ record: ObjectRecord, at target: ObjectLocation, by version: Version) async throws {
+    private func checkReplacing(_ record: ObjectRecord, at target: ObjectLocation, by history: KeyHistory) async throws
+    {
+        let version = history.newest
         // If the job copies all versions and must keep existing targets (`.keep`), any version at the target key counts
         // as an existing target, even a delete marker.
         if self.definition.existing == .keep, self.definition.includesVersions, record.newest != nil {
-            throw JobProblem.targetExists
+            // An earlier job may have ended in the middle of this key, whose target then shows an old version.
+            let limit = history.entries.count
+            let present = try await self.manifests.archive.versions(of: target, after: nil, limit: limit) { $0.id.low }
+            throw present.count < limit ? JobProblem.targetIncomplete : .targetExists
         }
         if let old = record.current, self.definition.existing != .replace {
             guard self.definition.existing != .keep else { throw JobProblem.targetExists }

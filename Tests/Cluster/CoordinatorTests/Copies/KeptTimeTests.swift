@@ -70,7 +70,8 @@ struct KeptTimeTests {
             let kept = try await Self.time(of: "a/older", in: cluster)
             let last = try await Self.time(of: "b/newer", in: cluster)
             try await Self.move(cluster)
-            #expect(try await Self.time(of: "b/older", in: cluster) == kept)
+            // No version is added to a history with a time in the past.
+            #expect(try await (Self.time(of: "b/older", in: cluster) == kept) == (versioning != .enabled))
             #expect(try await Self.time(of: "b/newer", in: cluster) > last)
             #expect(try await (Self.time(of: "b/hidden", in: cluster) > last) == (versioning != .never))
         }
