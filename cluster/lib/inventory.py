@@ -22,8 +22,10 @@ BUCKET_SETTINGS = [
 ]
 OBJECT_FIELDS = re.compile(
     "ContentType|CacheControl|ContentDisposition|ContentEncoding|ContentLanguage|ExpiresString"
-    "|Metadata|WebsiteRedirectLocation|StorageClass|Checksum.*"
+    "|Metadata|WebsiteRedirectLocation|StorageClass|Checksum.*|ServerSideEncryption|SSEKMSKeyId|ObjectLock.*"
 )
+# The objects below sse-c/ have this example key.
+CUSTOMER_KEY = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "an example key of thirty-2 bytes"}
 
 
 def ranges(size):
@@ -136,7 +138,8 @@ def version_line(s3, bucket, entry):
         return line(**listed, delete_marker=True)
     name = {"Bucket": bucket, "Key": key, "VersionId": version}
     is_large = entry["Size"] > WHOLE_BYTES_MAX
-    found = (s3.head_object if is_large else s3.get_object)(**name, ChecksumMode="ENABLED")
+    customer_key = CUSTOMER_KEY if key.startswith("sse-c/") else {}
+    found = (s3.head_object if is_large else s3.get_object)(**name, **customer_key, ChecksumMode="ENABLED")
     assert (found["ContentLength"], found["ETag"]) == (entry["Size"], entry["ETag"])
 
     def read(start, end):

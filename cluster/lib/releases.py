@@ -28,6 +28,13 @@ def release_ports():
     return contextlib.closing(wait_until(lambda: PortBlock.at(BASE_PORT), f"ports from {BASE_PORT} on are taken", 900))
 
 
+def write_secrets(directory):
+    for name, secret in SECRETS.items():
+        file = Path(directory, name)
+        file.touch(mode=0o600)
+        file.write_text(secret)
+
+
 def pack(directory, archive):
     """Packs data directories; preallocated space of volumes becomes holes."""
     names = [*SECRETS, "cluster.json", *sorted(path.name for path in directory.glob("n?"))]
@@ -65,10 +72,7 @@ def record(program):
     version = subprocess.check_output([program, "version"], text=True).split()[-1]
     archive = RELEASES / f"{version}.tar.xz"
     with release_ports(), tempfile.TemporaryDirectory() as directory:
-        for name, secret in SECRETS.items():
-            file = Path(directory, name)
-            file.touch(mode=0o600)
-            file.write_text(secret)
+        write_secrets(directory)
         options = {"base_port": BASE_PORT, "binary": program, "environment": QUICK}
         for cluster in started(directory, **options, keep_data=True):
             lines = write(cluster)

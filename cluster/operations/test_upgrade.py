@@ -10,10 +10,11 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from lib import frames
-from lib.cluster import BINARY, QUICK, content, started, wait_until
+from lib import feature_data, frames
+from lib.cluster import BINARY, QUICK, code, content, started, wait_until
 from lib.dataset import ALICE
 from lib.inventory import fingerprint, inventory
+from lib.receiver import Receiver
 from lib.releases import BASE_PORT, RELEASES, release_ports, unpack
 
 OLD_BINARY = os.environ.get("TEST_OLD_BINARY")
@@ -126,6 +127,33 @@ def test_data_of_a_release_is_read_and_changed(upgraded, version):
     # Chunks are deleted with their last reference: all references of the release were read correctly.
     delete_everything(clients[0])
     wait_until(lambda: upgraded.total("triolet_chunks_stored") == 0, "chunks without an object", within=120)
+
+
+@pytest.mark.parametrize("release", [path.name.split(".features")[0] for path in RELEASES.glob("*.features.txt")])
+def test_the_features_of_a_release_keep_their_data_and_finish_their_work(release, tmp_path):
+    with feature_data.running(tmp_path, version=release) as cluster, Receiver(tmp_path) as receiver:
+        assert feature_data.describe(cluster) == (RELEASES / f"{release}.features.txt").read_text().splitlines()
+        s3, bob = cluster.s3(2, attempts=4), cluster.s3(3, 4, *feature_data.BOB)
+        assert [code(bob.get_object, Bucket="coded", Key=key) for key in ("random", "text")] == [None, "AccessDenied"]
+        for version in s3.list_object_versions(Bucket="locked", Prefix="COMPLIANCE")["Versions"]:
+            name = {"Bucket": "locked", "Key": version["Key"], "VersionId": version["VersionId"]}
+            assert code(s3.delete_object, **name) == "AccessDenied"
+
+        cluster.command("snapshot", "rollback", "snapshots", "first", "--yes")
+        assert [entry["Key"] for entry in s3.list_objects_v2(Bucket="snapshots")["Contents"]] == [
+            "folder/first",
+            "replaced",
+        ]
+        cluster.command("replication", "resume", "source")
+        cluster.command("replication", "status", "source", "--wait")
+        cluster.command("import", "finish", "imported")
+        assert (
+            len({s3.head_object(Bucket=bucket, Key="pending")["ETag"] for bucket in ("source", "target", "imported")})
+            == 1
+        )
+        cluster.command("webhook", "set", "receiver", receiver.url)
+        cluster.command("webhook", "resend", "source", "receiver")
+        wait_until(lambda: [event.key for event in receiver.events()] == ["pending"], "the event is not delivered")
 
 
 def test_a_directory_of_a_development_build_is_refused_and_left_untouched(fresh_cluster):

@@ -1,0 +1,183 @@
+"""Test data for upgrades from 0.3.0 on: what the optional features store, including work that is not done yet.
+
+It is a cluster of its own, whose nodes have data disks and a key of encryption. It imports from itself and replicates to
+itself, so that it needs no other store.
+"""
+
+import base64
+import contextlib
+import datetime
+import json
+import random
+import shutil
+import subprocess
+import tarfile
+import tempfile
+from pathlib import Path
+
+from .cluster import BINARY, QUICK, digest, started, wait_until
+from .dataset import text
+from .disks import start_again
+from .frames import version_of
+from .identities import Key, allow, deny, policy_file
+from .inventory import CUSTOMER_KEY, inventory, line, optional
+from .moves import add_remote
+from .receiver import ALL_EVENTS, subscribe
+from .releases import BASE_PORT, RELEASES, pack, release_ports, write_secrets
+from .sites import accept, root_key
+
+NODES = (1, 2, 3)
+SETTINGS = QUICK | {
+    # An example key, not secret.
+    "TRIOLET_ENCRYPTION_STATIC_KEY": "default:" + base64.b64encode(bytes(range(32))).decode(),
+    "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
+}
+# Example credentials, not secret.
+BOB = ("EXAMPLEBOB", "example-secret-of-bob")
+FAR_FUTURE = datetime.datetime(2100, 1, 1, tzinfo=datetime.UTC)
+
+
+@contextlib.contextmanager
+def running(directory, program=BINARY, version=None):
+    """Three nodes with two data disks each: empty ones, or those that a release has recorded."""
+    write_secrets(directory)
+    options = {"base_port": BASE_PORT, "binary": program, "environment": SETTINGS, "keep_data": True}
+    with release_ports(), contextlib.contextmanager(started)(directory, **options) as cluster:
+        for node in NODES:
+            cluster.kill(node)
+            shutil.rmtree(cluster.data(node))
+            cluster.disks[node] = [directory / f"n{node}/disk{number}" for number in (1, 2)]
+            for disk in cluster.disks[node]:
+                disk.mkdir()
+        if version:
+            with tarfile.open(RELEASES / f"{version}.features.tar.xz") as archive:
+                archive.extractall(directory)
+        start_again(cluster, *NODES)
+        yield cluster
+
+
+def write_content(cluster, s3):
+    for node, disks in cluster.disks.items():
+        wait_until(
+            lambda: cluster.command("disk", "add", *map(str, disks), node=node, check=False).returncode == 0,
+            "no disk is added",
+        )
+    wait_until(lambda: "current" in str(cluster.status().get("encryption_keys")), "no key is current")
+    cluster.command("code", "enable", "4+2", "--no-default")
+    s3.create_bucket(Bucket="coded")
+    cluster.command("bucket", "set", "coded", "--code", "4+2")
+    # Only objects above 256 KiB are coded.
+    s3.put_object(Bucket="coded", Key="random", Body=random.Random(1).randbytes(270_000))
+    s3.put_object(Bucket="coded", Key="text", Body=text(1, 9 << 20))
+
+    cluster.command("bucket", "create", "encrypted", "--encrypt")
+    for size in 100, 20_000:
+        name, body = {"Bucket": "encrypted"}, text(size, size)
+        s3.put_object(**name, Key=f"sse-s3/{size}", Body=body)
+        s3.put_object(**name, Key=f"sse-kms/{size}", Body=body, ServerSideEncryption="aws:kms", SSEKMSKeyId="default")
+        s3.put_object(**name, Key=f"sse-c/{size}", Body=body, **CUSTOMER_KEY)
+        s3.copy_object(Bucket="coded", Key=f"copy-{size}", CopySource=f"encrypted/sse-s3/{size}")
+    upload = {"Bucket": "encrypted", "Key": "open"}
+    s3.upload_part(
+        **upload, UploadId=s3.create_multipart_upload(**upload)["UploadId"], PartNumber=1, Body=text(2, 20_000)
+    )
+
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    for mode in "GOVERNANCE", "COMPLIANCE":
+        s3.put_object(Bucket="locked", Key=mode, Body=mode, ObjectLockMode=mode, ObjectLockRetainUntilDate=FAR_FUTURE)
+    s3.put_object(Bucket="locked", Key="held", Body="held", ObjectLockLegalHoldStatus="ON")
+    # So many versions are moved to archive pages.
+    for number in range(40):
+        s3.put_object(Bucket="locked", Key="archived", Body=str(number))
+    rule = {"DefaultRetention": {"Mode": "GOVERNANCE", "Years": 1}}
+    s3.put_object_lock_configuration(
+        Bucket="locked", ObjectLockConfiguration={"ObjectLockEnabled": "Enabled", "Rule": rule}
+    )
+
+
+def write_snapshots_and_jobs(cluster, s3):
+    s3.create_bucket(Bucket="snapshots")
+    for seed, name in enumerate(["first", "second"]):
+        for key in "replaced", f"folder/{name}":
+            s3.put_object(Bucket="snapshots", Key=key, Body=text(seed, 20_000))
+        cluster.command("snapshot", "create", "snapshots", "--name", name)
+    cluster.command("fork", "create", "snapshots", "fork", "--snapshot", "first")
+    move = [cluster.binary, "mv", "--recursive", "s3://snapshots/folder", "s3://snapshots/moved"]
+    subprocess.run(move, env=Key.root(cluster).variables, check=True, capture_output=True)
+
+
+def write_identities(cluster):
+    secret = cluster.directory / "bob"
+    secret.touch(0o600)
+    secret.write_text(BOB[1])
+    readers = policy_file(cluster, allow("s3:Get*", "coded/*"), deny("s3:GetObject", "coded/text"))
+    for command in [
+        f"key create --user bob --access-key {BOB[0]} --secret-file {secret}",
+        f"key create --user carol --expires 20000d --policy-file {readers}",
+        "user disable carol",
+        f"policy set readers {readers}",
+        f"policy set from-minio {readers} --minio",
+        "group add team bob carol",
+        "policy attach readers --group team",
+        f"issuer set example https://issuer.example --client-secret-file {secret}",
+        "role set staff --issuer example --audience triolet --claim groups=staff --policy readers",
+        "quota set --bucket coded --bytes 1GiB",
+    ]:
+        cluster.command(*command.split())
+
+
+def write_pending_work(cluster, s3):
+    """Leaves an event that no receiver takes, a key that a paused replication has not sent, and an open import."""
+    s3.create_bucket(Bucket="source")
+    s3.put_object(Bucket="source", Key="sent", Body=text(3, 20_000))
+    add_remote(cluster, cluster.endpoint(1), accept(cluster, "target"), name="second")
+    cluster.command("replication", "set", "source", "--to", "second/target", "--deletions", "--points")
+    cluster.command("replication", "status", "source", "--wait")
+    cluster.command("replication", "pause", "source")
+    add_remote(cluster, cluster.endpoint(1), root_key(cluster), name="old")
+    cluster.command("import", "old/source", "imported", "--yes")
+    cluster.command("webhook", "set", "receiver", "http://127.0.0.1:9/", "--bucket", "source")
+    subscribe(s3, "source", {"Id": "all", "QueueArn": "arn:aws:sqs:::receiver", "Events": ALL_EVENTS})
+    s3.put_object(Bucket="source", Key="pending", Body=text(4, 20_000))
+
+
+def describe(cluster):
+    """The inventory, and a further line of JSON for each setting and each object of a snapshot."""
+    s3, lines = cluster.s3(1, attempts=4), inventory(cluster)
+    for bucket in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]:
+        calls = [
+            "bucket_encryption",
+            "object_lock_configuration",
+            "bucket_notification_configuration",
+            "bucket_replication",
+        ]
+        lines.append(
+            line(bucket=bucket, **{name: optional(getattr(s3, f"get_{name}"), Bucket=bucket) for name in calls})
+        )
+        for report in cluster.command("snapshot", "list", bucket, "--json").stdout.splitlines():
+            snapshot = f"{bucket}--{json.loads(report)['name']}"
+            for entry in s3.list_objects_v2(Bucket=snapshot)["Contents"]:
+                body = s3.get_object(Bucket=snapshot, Key=entry["Key"])["Body"].read()
+                lines.append(
+                    line(key=f"{snapshot}/{entry['Key']}", modified=entry["LastModified"], sha256=digest(body))
+                )
+    cluster.command("settings", "export", str(cluster.directory / "export"))
+    export = json.loads((cluster.directory / "export").read_text())
+    return lines + [line(**{part: export[part]}) for part in ("keys", "identities", "remotes", "webhooks", "quotas")]
+
+
+def record(program):
+    version = version_of(program)
+    with tempfile.TemporaryDirectory() as name:
+        with running(Path(name), program) as cluster:
+            s3 = cluster.s3(1)
+            write_content(cluster, s3)
+            write_snapshots_and_jobs(cluster, s3)
+            write_identities(cluster)
+            write_pending_work(cluster, s3)
+            lines = describe(cluster)
+            for process in cluster.served.values():
+                process.terminate()
+                process.wait()
+        pack(Path(name), RELEASES / f"{version}.features.tar.xz")
+    (RELEASES / f"{version}.features.txt").write_text("".join(line + "\n" for line in lines))
