@@ -16,12 +16,15 @@ def start_again(cluster, *nodes):
 
 
 @contextlib.contextmanager
-def with_disks(directory, count, environment, image_size=None, adding=(1, 2, 3)):
-    """Three nodes with `count` data disks each: folders, or ext4 on loop devices of `image_size`, such as "1G".
+def with_disks(directory, count, environment, image_size=None, adding=None, nodes=3):
+    """Nodes with `count` data disks each: folders, or ext4 on loop devices of `image_size`, such as "1G".
 
-    The disks of the nodes in `adding` are in service."""
+    The disks of all nodes are in service, or only those of the nodes in `adding`."""
     with contextlib.ExitStack() as stack:
-        disks = {node: [directory / f"disks/n{node}-{number}" for number in range(1, count + 1)] for node in (1, 2, 3)}
+        disks = {
+            node: [directory / f"disks/n{node}-{number}" for number in range(1, count + 1)]
+            for node in range(1, nodes + 1)
+        }
         stack.callback(shutil.rmtree, directory / "disks", ignore_errors=True)
         for path in sum(disks.values(), []):
             path.mkdir(parents=True)
@@ -32,14 +35,14 @@ def with_disks(directory, count, environment, image_size=None, adding=(1, 2, 3))
                 stack.callback(subprocess.run, ["umount", "--lazy", path], capture_output=True)
         cluster = stack.enter_context(
             contextlib.contextmanager(started)(
-                directory / "cluster", environment=environment | {"TRIOLET_PEER_TLS": "off"}
+                directory / "cluster", nodes=nodes, environment={"TRIOLET_PEER_TLS": "off"} | environment
             )
         )
         cluster.disks = disks
         for node in disks:
             cluster.kill(node)
         start_again(cluster, *disks)
-        for node in adding:
+        for node in adding or disks:
             paths = disks[node]
             # A new cluster learns its format shortly after it has formed.
             wait_until(
