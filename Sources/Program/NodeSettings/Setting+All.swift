@@ -77,7 +77,7 @@ extension Setting {
             "s3.listen",
             .address,
             "0.0.0.0:7330",
-            "Address for S3 clients. Requests are signed, so that all interfaces are safe."
+            "Address for S3 clients. Without a key a client gets only what is public."
         ),
         Setting(
             "s3.region",
