@@ -95,8 +95,10 @@ final class ImportTally: Sendable {
             case .notAtSource?: .absent
             default: result.isDeleted ? .deleted : result.isChanged ? nil : .unchanged
             }
-        // The operator retires the source after a check or a finish, and with it the versions that stay behind.
-        if result.problem?.isSkip == false || result.problem == .versionsLeftBehind && job.run?.mode != .copy {
+        // Versions that a client's write has kept out count as a failure of a check and of a finish, after which the
+        // operator retires the source. Of a key that the source does not list it is unknown whether it has any.
+        let losesVersions = result.problem == .versionsLeftBehind && result.isLocal && job.run?.mode != .copy
+        if result.problem?.isSkip == false || losesVersions {
             job.progress.failed += count
         } else if let reason {
             job.progress.skipped += count

@@ -154,11 +154,12 @@ final class ImportClient: Sendable {
         run.deletesVanished = mode == .finish
         let cancels = mayCancel && self.simulator.draw { $0.chance(permille: 30) }
         await self.execute("import: \(mode)") { [run] coordinator in
-            guard
-                let active = try await self.cluster.features(of: coordinator).jobs.jobs().last(where: {
-                    $0.run != nil && $0.state.isActive
-                })
-            else {
+            let runs = try await self.cluster.features(of: coordinator).jobs.jobs().filter { $0.run != nil }
+            guard let active = runs.last(where: \.state.isActive) else {
+                // Once the faults have ended, the operator gives up the versions that writes of clients have kept out.
+                var run = run
+                let problems = runs.max { $0.created < $1.created }?.progress.report.map(\.problem) ?? []
+                run.acceptsLoss = !mayCancel && problems.contains(.versionsLeftBehind) && problems.allSatisfy(\.isSkip)
                 _ = try await self.cluster.features(of: coordinator).imports.start(run, into: Self.bucket)
                 return
             }
