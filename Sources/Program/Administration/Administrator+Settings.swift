@@ -48,7 +48,7 @@ extension Administrator {
         for webhook in document.webhooks ?? [] { _ = try await self.features.events.set(webhook) }
         if !keys.isEmpty || document.identities != nil {
             try await self.features.identity.set(
-                (document.identities ?? IdentityDocument()).enablingNothing,
+                document.identities ?? IdentityDocument(),
                 adding: try await self.missing(of: keys)
             )
         }
@@ -138,7 +138,7 @@ extension SettingsDocument {
         }
         if record.format > .first || servers != ServersRecord() {
             self.format = 2
-            self.identities = IdentityDocument(record.identities)
+            self.identities = IdentityDocument(record.identities).enablingNothing
         }
         if !servers.remotes.isEmpty {
             self.remotes = servers.remotes.sortedByName.map {

@@ -178,7 +178,8 @@ package struct IssuerReport: Sendable, Codable {
 }
 
 extension IdentityDocument {
-    /// The same document, except that it leaves a user, group or role disabled which has been disabled since.
+    /// The document without `disabled: false`, so that its import leaves a user, group or role disabled that has been
+    /// disabled since.
     package var enablingNothing: Self {
         func kept<Entry>(_ entries: [Entry]?, _ isDisabled: WritableKeyPath<Entry, Bool?>) -> [Entry]? {
             entries?.map { entry in
