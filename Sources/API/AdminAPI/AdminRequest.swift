@@ -20,6 +20,8 @@ package struct AdminRequest: Sendable {
     package let client: ClientAddress
     /// "http" or "https".
     package let scheme: String
+    /// Whether the request has come over TLS, also to a proxy; see `HTTPExchange.isSecure`.
+    package let isSecure: Bool
     /// The path segments that match a `{name}` of the route, in order.
     package var parameters: [String] = []
     package let audit: AuditNote
@@ -48,6 +50,7 @@ package struct AdminRequest: Sendable {
         self.headers = HTTPHeaders(head.headers.map { ($0.name, $0.value.withoutEndSpace) })
         self.client = exchange.client
         self.scheme = exchange.scheme
+        self.isSecure = exchange.isSecure
         // An encoded slash stays in its segment. The target has been decoded without an error.
         let path = head.uri.utf8.first == UInt8(ascii: "/") ? head.uri : self.target.canonicalPath
         self.segments = path.utf8.prefix { $0 != UInt8(ascii: "?") }.split(separator: UInt8(ascii: "/")).map {

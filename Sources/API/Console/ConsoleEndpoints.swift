@@ -199,7 +199,7 @@ struct ConsoleEndpoints: Sendable {
                 var visibility = try? BucketVisibility(
                     for: user,
                     from: request.client,
-                    isSecure: request.scheme == "https",
+                    isSecure: request.isSecure,
                     time: self.sessions.time
                 )
             else { return VisibleBuckets(buckets: []) }

@@ -47,6 +47,7 @@ package struct ConsoleServer: Service, HTTPResponder {
     private static let forwardedHeaders: Set = [
         "content-length", "transfer-encoding", "content-type", "content-md5", "content-language", "content-encoding",
         "content-disposition", "cache-control", "expires", "range", "if-match", "if-none-match", "user-agent",
+        "x-forwarded-proto",
     ]
 
     /// The open connections of the port.

@@ -205,7 +205,7 @@ package final class GatewayRequest: Sendable {
 
     /// The URL under which the client reaches a path of this server.
     ///
-    /// Any sender can set `X-Forwarded-Proto`, so it counts here only, and never for policies.
+    /// Any sender can set `X-Forwarded-Proto`, so `https` in it counts here only, and never for policies.
     func url(of path: String) -> String {
         guard let host = self.headers.first("host") else { return path }
         let forwarded = self.headers.first("x-forwarded-proto")?.prefix { $0 != "," && $0 != " " }.lowercased()
