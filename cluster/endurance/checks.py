@@ -131,8 +131,10 @@ def missing_events(receiver, folders):
         for name, changes in folder.changes.items():
             found = events[folder.bucket, folder.prefix + name]
             expected = [(kind, it.size if it else 0) for kind, it in changes]
-            # The deletion of the folder and an undecided request add further events.
-            further = [] if name in folder.undecided else found[len(expected) :]
-            if found[: len(expected)] != expected or any(kind != "ObjectRemoved" for kind, _ in further):
+            # An undecided request may add further events. The deletion of the folder adds some, one for each version.
+            further = set() if name in folder.undecided else set(found[len(expected) :])
+            is_removed = folder.is_deleted and name not in folder.undecided and changes and changes[-1][1]
+            allowed = {("ObjectRemoved", 0)} if folder.is_deleted else set()
+            if found[: len(expected)] != expected or further - allowed or is_removed and not further:
                 wrong.append(f"{folder}{name} has the events {found}, not {expected}")
     return wrong

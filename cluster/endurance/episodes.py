@@ -11,7 +11,18 @@ from lib.moves import MIB
 
 from .checks import check, customer_key, listed, read
 from .model import Folder, Object
-from .sites import CODED, HANG_SECONDS, HISTORY, LIBRARY, LIBRARY_OBJECTS, PLAIN, Unknown, excusing_faults, persist
+from .sites import (
+    CODED,
+    HANG_SECONDS,
+    HISTORY,
+    LIBRARY,
+    LIBRARY_OBJECTS,
+    PLAIN,
+    Unknown,
+    excusing_faults,
+    is_explained,
+    persist,
+)
 
 NAMES = [f"{side}/k{number}" for side in "ab" for number in range(3)]
 REQUESTS_MAX = 40
@@ -66,7 +77,8 @@ class Episode:
                     if getattr(self, name)() is not False:
                         self.sites.count(f"done: {name}")
             except Unknown as error:
-                self.sites.count(f"unknown: {error}")
+                assert is_explained(error), f"{self.folder}: {error}"
+                self.sites.count(f"unknown: {name}")
                 return
             if pause():
                 return

@@ -24,6 +24,8 @@ class Faults:
                 if stopped.wait(self.draw.uniform(5, 25)):
                     return
                 self.check_no_crash()
+                # The counter begins anew with each process.
+                assert self.cluster.total("triolet_chunks_corrupt_total") == 0, "a node has found corrupt chunks"
                 node = self.draw.choice(NODES)
                 print(f"{time.strftime('%T')} {fault.__name__} n{node}", flush=True)
                 fault(self, node)
@@ -95,8 +97,14 @@ class Faults:
             directory.mkdir(mode=0o700)
         self.cluster.serve(node)
         other = node % len(NODES) + 1
+
+        def is_waiting():
+            return "waiting" in self.sites.command("layout", "show", node=other, codes=(0, 3))
+
+        wait_until(lambda: persist(is_waiting), f"the new n{node} does not wait to join", HANG_SECONDS)
         persist(lambda: self.sites.command("disk", "add", *self.cluster.disks[node], node=node))
-        persist(lambda: self.sites.command("layout", "replace", f"n{node}", "--wait", "1s", node=other, codes=(0, 3)))
+        replace = "layout", "replace", f"n{node}", "--wait", "1s"
+        persist(lambda: is_waiting() and self.sites.command(*replace, node=other))
         persist(lambda: self.sites.command("layout", "show", node=other))
         persist(lambda: self.sites.command("health", node=node))
 

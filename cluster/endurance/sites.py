@@ -39,6 +39,8 @@ LIBRARY = "library"
 LIBRARY_OBJECTS = {f"a/k{seed}": Object(((seed, size),)) for seed, size in enumerate([500, 70_000, 4 * MIB + 1])}
 # No fault lasts so many seconds, so a longer wait is a hang.
 HANG_SECONDS = 900
+# What the commands print after a fault, and while another client rolls the same bucket back.
+EXPLANATIONS = r"cannot connect|no response|no end|503|Unavailable|may or may not|still rolls the bucket back"
 SETTINGS = {
     "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
     "TRIOLET_LIFECYCLE_DAY": "5s",
@@ -76,6 +78,12 @@ def excusing_faults():
         if not is_overloaded and "may or may not have been made" not in str(error):
             raise
         raise Unknown(f"{error.operation_name}: {error.response['Error']['Message']}") from error
+
+
+def is_explained(error):
+    """Whether a fault or another client explains why a request or a command of an episode has failed."""
+    is_command = str(error).startswith(("cp:", "mv:", "snapshot:", "fork:"))
+    return not is_command or re.search(EXPLANATIONS, str(error))
 
 
 def persist(action):
@@ -187,8 +195,9 @@ class Sites:
         except subprocess.TimeoutExpired as error:
             raise Unknown(f"{arguments[0]}: no end") from error
         assert result.returncode >= 0, f"triolet {arguments} has crashed: {result.stderr}"
-        if result.returncode not in codes:
-            raise Unknown(f"{arguments[0]}: {(result.stdout + result.stderr).strip().splitlines()[-1:]}")
+        # The exit code 3 also stands for a node that does not answer; the command then prints no report.
+        if result.returncode not in codes or result.returncode == 3 and not result.stdout:
+            raise Unknown(f"{arguments[0]}: " + " ".join((result.stdout + result.stderr).split())[-300:])
         return result.stdout
 
     def any_node(self):
