@@ -11,8 +11,9 @@ import Synchronization
 ///
 /// Linearizability does not depend on clocks, but signatures do: a node whose clock is 15 minutes off refuses every
 /// client. Each member's clock is read over one round trip, and then extrapolated by the local monotonic clock, so that
-/// a member which is down still counts. The same probes measure the ``RoundTripTimes``. Source: Cristian,
-/// "Probabilistic clock synchronization", 1989.
+/// a member which is down still counts. The same probes measure the ``RoundTripTimes``.
+///
+/// Source: Cristian, "Probabilistic clock synchronization", 1989.
 package final class ClockMonitor: Sendable {
     package static let interval = Duration.seconds(5)
     /// Longest round trip of a reading, whose error is half of it at most.

@@ -4,7 +4,7 @@ import json
 
 import pytest
 from lib.cluster import call, started
-from lib.identities import Key, allow, policy, role_arn
+from lib.identities import NO_ROLE, Key, allow, policy, role_arn
 
 
 @pytest.fixture
@@ -76,6 +76,6 @@ def test_a_session_is_logged_with_its_role_and_an_unchanged_role_is_not_logged(n
     for _ in range(2):
         call(node, "PUT", "/identities", {"issuers": [{"name": "corp", "url": "https://corp"}], "roles": [role]})
     assert entries(node) == [("issuers/corp", "created"), ("roles/reader", "created")]
-    for name in "reader", "typo":
-        Key.root(node).sts.assume_role(RoleArn=role_arn(name), RoleSessionName="test")
+    for arn in role_arn("reader"), NO_ROLE:
+        Key.root(node).sts.assume_role(RoleArn=arn, RoleSessionName="test")
     assert [line.get("role") for line in node.audit()[-2:]] == ["reader", None]

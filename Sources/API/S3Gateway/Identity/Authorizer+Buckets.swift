@@ -77,8 +77,8 @@ extension Authorizer {
     /// Authorizes a fork, in which no policy that names its source protects an object any more.
     ///
     /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The bucket's own policy
-    /// does not bind an owner without a boundary, who could replace it. A sender who is denied that may not fork at
-    /// all.
+    /// does not bind an owner without a boundary, who could replace it. A sender who is denied that change may not fork
+    /// at all.
     package static func authorizeFork(
         of access: BucketAccess,
         as fork: BucketName,

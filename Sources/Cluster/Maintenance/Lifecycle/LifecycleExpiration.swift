@@ -33,7 +33,7 @@ package final class LifecycleExpiration: MaintenancePart {
 
     /// How far the local clock may be ahead of the majority's and still count.
     ///
-    /// A pass begins at the local midnight. By a clock that is a moment behind, it would find nothing due.
+    /// A pass begins at the local midnight. By the majority's time, a moment earlier, nothing would be due yet.
     private static let leadMicrosecondsMax: UInt64 = 60_000_000
 
     /// A pass in progress.

@@ -79,8 +79,8 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
     /// What the sender has to know, although no key fails for it.
     package var warnings: [String] {
         let times =
-            "Some objects have a new Last-Modified, since their targets had a later or a locked"
-            + " history. Time travel in tables may be wrong. See docs/reference/tables.md."
+            "Some objects have a new Last-Modified, since their targets had versions or a later"
+            + " time. Time travel in tables may be wrong. See docs/reference/tables.md."
         return self.formats.compactMap { $0.warning(about: self.definition.operation) }
             + (self.hasRenewedTimes ? [times] : [])
     }

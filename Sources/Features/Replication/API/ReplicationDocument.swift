@@ -37,7 +37,6 @@ extension ReplicationSettings {
     }
 
     private func rule(_ element: XMLNode, number: Int) throws(S3Error) -> ReplicationRule {
-
         try element.check(hasOnly: [
             "ID", "Priority", "Status", "Prefix", "Filter", "Destination", "DeleteMarkerReplication",
             "DeleteReplication", "ExistingObjectReplication", "SourceSelectionCriteria",
@@ -63,7 +62,7 @@ extension ReplicationSettings {
         let conjunctions = filters.flatMap { $0.all("And") }
         for filter in filters { try filter.check(hasOnly: ["Prefix", "And"]) }
         for conjunction in conjunctions { try conjunction.check(hasOnly: ["Prefix"]) }
-        // Clients in Go write the empty places of a prefix, too.
+        // Clients in Go send an empty `Prefix` or `And` beside the real one.
         let places = ([element] + filters + conjunctions).flatMap { $0.all("Prefix") }
         let prefixes = places.map(\.text).filter { !$0.isEmpty }
         guard prefixes.count <= 1, places.allSatisfy(\.children.isEmpty),
