@@ -39,7 +39,7 @@ package struct SalvageSummary: Hashable, Sendable {
     package var damaged: [String] = []
     /// Whether settings are ``Salvage/undecodable``, or access keys stay encrypted.
     package var lacksSettings = false
-    /// The partitions of which no directory has a replica. Their keys are missing, and no loss names them.
+    /// The partitions of which no directory has a replica; their keys are missing, and no loss names them.
     package var lostPartitions = 0
 }
 
