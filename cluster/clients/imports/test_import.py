@@ -125,7 +125,8 @@ def test_a_tag_here_does_not_silently_keep_newer_content_out(move, has_versions)
     move.put("a", body="later")
     assert move.finish(status=1).problems == {"a": "Outdated"}
     move.new.put_object(**move.at("a"), Body="later")
-    assert move.finish().local_keys == 1
+    # The later version of the source stays behind, although its content is here.
+    assert move.finish(*["--accept-loss"] * has_versions).local_keys == (0 if has_versions else 1)
 
 
 def test_versions_arrive_in_order_and_once(move):
