@@ -96,7 +96,8 @@ package final class IdentityIndex: Sendable {
                 }
             }
         }
-        let denials = policies.compactMapValues { IdentityPolicy(denialsOf: $0) }
+        let disabled = Set(ofDisabledGroups.values.joined())
+        let denials = policies.filter { disabled.contains($0.key) }.compactMapValues { IdentityPolicy(denialsOf: $0) }
         let byID = Dictionary(identities.users.values.map { ($0.user.id, $0) }) { first, _ in first }
         return users.byID.filter { $0.value != users.root }.mapValues { user in
             // A user keeps its restrictions if the users file changes its name, or its id.
