@@ -1,5 +1,4 @@
 package import Content
-import Membership
 import MetadataClient
 package import ObjectStore
 import Register
@@ -9,8 +8,7 @@ package import StoreModel
 extension Coordinator {
     /// The record with its secrets in clear text; it is empty while a member runs release 0.2.0.
     package func servers() async throws(ClusterError) -> ServersRecord {
-        if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
-        return self.metadata.clusterFormat < .second ? ServersRecord() : try await self.metadata.servers()
+        try await self.metadata.hasOlderMember() ? ServersRecord() : self.metadata.servers()
     }
 
     /// Changes the record atomically; reads that start after this call has returned see the change.

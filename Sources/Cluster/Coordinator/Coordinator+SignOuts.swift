@@ -5,9 +5,9 @@ package import StoreModel
 
 /// The sessions of the console that have ended are one register of the cluster.
 extension Coordinator {
-    /// The sessions that have ended; none until all nodes read the register.
+    /// The sessions that have ended; none while a member runs release 0.2.0.
     package func signOuts() async throws(ClusterError) -> SignOutsRecord {
-        guard self.metadata.clusterFormat >= .second else { return SignOutsRecord() }
+        if await self.metadata.hasOlderMember() { return SignOutsRecord() }
         let body = try await self.metadata.read(.signOuts).body
         return try self.metadata.records.decoding(.signOuts) { try SignOutsRecord(body: body) }
     }

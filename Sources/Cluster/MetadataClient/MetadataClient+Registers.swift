@@ -55,9 +55,28 @@ extension MetadataClient {
         return try result.get()
     }
 
+    /// Whether a member responds as release 0.2.0.
+    ///
+    /// The registers that 0.3.0 has added are then empty, and that member would not understand a read of them.
+    ///
+    /// An older local ``clusterFormat`` does not prove this: a node without data, or one that was down at the end of
+    /// an upgrade, learns the format later than the others. No message is sent once it has learned it.
+    package func hasOlderMember() async -> Bool {
+        guard self.clusterFormat < .second, let layout = self.layouts.layout else { return false }
+        return await gather(
+            from: layout.members,
+            background: self.environment.background,
+            request: { node in
+                // A member that does not respond proves nothing.
+                try? await self.caller.formats(of: node, within: self.settings.registerTimeout)
+            },
+            enough: { $0.last?.reply.map { $0.newest < .second || $0.cluster >= .second } ?? false }
+        ).contains { $0.reply.map { $0.newest < .second } ?? false }
+    }
+
     /// The active jobs and the last ended ones, oldest first.
     package func jobs() async throws(ClusterError) -> [JobRecord] {
-        guard self.clusterFormat >= .second else { return [] }
+        if await self.hasOlderMember() { return [] }
         let body = try await self.read(.jobs).body
         return try self.records.decoding(.jobs) { try JobsRecord(body: body).jobs }
     }

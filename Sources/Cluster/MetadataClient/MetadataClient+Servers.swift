@@ -7,8 +7,8 @@ package import StoreModel
 extension MetadataClient {
     /// The record with its secrets as they are stored, as it was at some instant during the call.
     ///
-    /// A node of release 0.2.0 does not know the register. So the caller has seen the newer cluster format, or a rule
-    /// of a bucket that names a server.
+    /// A node of release 0.2.0 does not know the register. So the caller has asked ``hasOlderMember()``, or has seen a
+    /// rule of a bucket that names a server.
     package func storedServers() async throws(ClusterError) -> ServersRecord {
         let body = try await self.read(.servers).body
         return try self.records.decoding(.servers) { try ServersRecord(body: body) }

@@ -46,7 +46,7 @@ package final class WebhookDirectory: Sendable {
 
     /// All webhooks with their secrets in clear text, as they were at some instant during the call.
     package func read() async throws(ClusterError) -> [String: WebhookRecord] {
-        self.metadata.clusterFormat < .second ? self.settings.fixedWebhooks : try await self.readRegister()
+        try await self.metadata.hasOlderMember() ? self.settings.fixedWebhooks : self.readRegister()
     }
 
     private func readRegister() async throws(ClusterError) -> [String: WebhookRecord] {
@@ -76,9 +76,7 @@ package final class WebhookDirectory: Sendable {
 
     private func refresh() async {
         let began = self.now
-        // Reads the stored webhooks without the check of the cluster format that `read()` makes. This code runs only
-        // when a subscription exists, which proves that all members support stored webhooks, even if this node's cached
-        // format is still the older one.
+        // This code runs only when a subscription exists, which proves that no member runs release 0.2.0.
         guard let records = try? await self.readRegister() else { return }
         var channels = self.cache.withLock { $0.channels }.filter {
             records[$0.key] == $0.value.record

@@ -127,7 +127,8 @@ package final class JobRegistry: Sendable {
     ///
     /// - Returns: nil if the job is unknown.
     package func cancel(_ id: JobID) async throws(ClusterError) -> JobRecord? {
-        guard self.metadata.clusterFormat >= .second else { return nil }
+        // A change would write the register. Only a stored job shows this node that all members can read it.
+        if self.metadata.clusterFormat < .second, try await !self.jobs().contains(where: { $0.id == id }) { return nil }
         return try await self.change(.cancel(id))
     }
 

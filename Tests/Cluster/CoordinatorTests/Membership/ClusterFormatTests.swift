@@ -96,6 +96,37 @@ struct ClusterFormatTests {
         }
     }
 
+    @Test("A node that has not learned the format yet finds the sign-outs and the servers that others have stored")
+    func unknownFormat() throws {
+        try TestCluster.run { cluster in
+            await cluster[0].membership.raiseFormat()
+            let session = SignOutsRecord.Entry(accessKey: "root", session: 7, expiry: 100)
+            try await cluster[0].signOut(session, at: 1)
+            try await cluster[0].changeServers { $0.webhooks["hook"] = WebhookRecord(url: "http://hook", buckets: []) }
+            cluster.nodes[0].machine.crash()
+            #expect(try await cluster[1].signOuts().contains(session))
+            #expect(try await cluster[1].servers().webhooks.keys.sorted() == ["hook"])
+            #expect(cluster.nodes[1].storage.clusterFormat == .first)
+
+            cluster.nodes[2].machine.crash()
+            await #expect(throws: ClusterError.self) { try await cluster[1].signOuts() }
+            await #expect(throws: ClusterError.self) { try await cluster[1].servers() }
+        }
+    }
+
+    @Test("A member that responds as the first release is known, also while another one is down")
+    func olderMember() throws {
+        try TestCluster.run(settings: Self.old) { cluster in
+            var cluster = cluster
+            try await Self.restart(0, reading: .newest, in: &cluster)
+            cluster.nodes[2].machine.crash()
+            #expect(await cluster[0].metadata.hasOlderMember())
+            try await Self.restart(1, reading: .newest, in: &cluster)
+            #expect(await !cluster[0].metadata.hasOlderMember())
+            #expect(try await cluster[0].metadata.jobs().isEmpty)
+        }
+    }
+
     @Test("A node of an older release is not added to the layout")
     func oldNode() throws {
         try TestCluster.run { cluster in

@@ -1,6 +1,7 @@
 import Coordinator
 import Jobs
 import Membership
+import MetadataClient
 import NIOCore
 import Node
 import ObjectStore
@@ -200,6 +201,21 @@ struct JobTests {
                 try await cluster.features(0).jobs.start(Self.definition(.copy), in: photos, for: sender)
                     == .failure(.olderRelease)
             )
+        }
+    }
+
+    @Test("A node that has not learned the cluster format yet finds and cancels the jobs of the others")
+    func unknownFormat() throws {
+        try TestCluster.run { cluster in
+            await cluster[0].membership.raiseFormat()
+            let id = try await cluster.start(Self.definition(.copy))
+            #expect(try await cluster.features(1).jobs.jobs().map(\.id) == [id])
+
+            // Now no running node knows the format.
+            cluster.nodes[0].machine.crash()
+            #expect(try await cluster.features(1).jobs.jobs().map(\.id) == [id])
+            #expect(try await cluster.features(1).jobs.cancel(id)?.id == id)
+            #expect(cluster[1].metadata.clusterFormat == .first)
         }
     }
 
