@@ -201,11 +201,11 @@ struct SalvageOutput {
             )
         }
         Terminal.print("found \(Self.text(summary))")
+        if summary.losses > 0 { Terminal.print("If a node has data disks (node.disks), name their directories, too.") }
         guard summary.lostPartitions == 0 else {
             throw Failure("the keys of \(summary.lostPartitions) partitions are missing, without a list", .degraded)
         }
         guard summary.losses == 0 else {
-            Terminal.print("If a node has data disks (node.disks), name their directories, too.")
             throw Failure("\(summary.losses) items are missing, as listed", .degraded)
         }
         guard !summary.lacksSettings else {
