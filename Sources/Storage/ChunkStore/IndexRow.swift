@@ -84,7 +84,8 @@ struct VolumeRow: Hashable, Sendable, BinaryRecord {
     init(from reader: inout ByteReader) throws(RecordError) {
         self.nonce = try reader.read()
         self.checkpoint = try reader.read()
-        self.isScanning = reader.left > 0 ? try reader.readBool() : false
+        self.isScanning = reader.left > 0
+        if self.isScanning, try !reader.readBool() { throw .trailingBytes(1) }
     }
 
     func encode(into writer: inout ByteWriter) {

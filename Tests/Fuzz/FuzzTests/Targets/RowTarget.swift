@@ -76,6 +76,7 @@ enum RowTarget {
         Sort(RemoteCopyAttributes.self),
         Sort(ResyncProgress.self),
         Sort(ReplicationSettings.self) { _ = $0.document },
+        Sort(ServersRecord.self),
     ]
 
     static func check(_ bytes: [UInt8]) throws {
