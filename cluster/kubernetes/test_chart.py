@@ -214,12 +214,25 @@ def test_the_token_of_a_service_account_reads_a_bucket(empty):
 
     url = json.loads(empty.kubectl("get", "--raw=/.well-known/openid-configuration"))["issuer"]
     claims = ["sub=system:serviceaccount:*:web", f"kubernetes.io/namespace={empty.namespace}"]
+    role = {"name": "web", "issuer": "k8s", "audience": "triolet", "claims": claims}
     identities = {
         "policies": [{"name": "read-data", "document": json.loads(policy(allow("s3:GetObject", "data/*")))}],
-        "issuers": [{"name": "k8s", "url": url, "kubernetes": True}],
-        "roles": [{"name": "web", "issuer": "k8s", "audience": "triolet", "claims": claims, "policies": ["read-data"]}],
+        "users": [{"name": "moved", "minio": True}],
+        "groups": [{"name": "former", "members": ["moved"], "disabled": True}],
+        "issuers": [
+            {"name": "k8s", "url": url, "kubernetes": True},
+            {"name": "corp", "url": "https://id.example.com", "discovery_url": "http://id.inner", "allow_http": True},
+        ],
+        "roles": [role | {"policies": ["read-data"], "passed_claims": ["sub"]}],
     }
     empty.install("auth.rootSecretKey=secret-of-root", "zones.label=", identities=identities)
+    for kind, name, field, value in [
+        ("user", "moved", "minio", True),
+        ("group", "former", "disabled", True),
+        ("issuer", "corp", "discovery_url", "http://id.inner"),
+        ("role", "web", "passed_claims", ["sub"]),
+    ]:
+        assert json.loads(empty.triolet(kind, "show", name, "--json"))[field] == value
     empty.start_client_pod()
     empty.kubectl("create", "serviceaccount", "web")
     s3("--user root:secret-of-root -X PUT --data-binary hello")
@@ -229,8 +242,10 @@ def test_the_token_of_a_service_account_reads_a_bucket(empty):
     assert s3(session) == "hello" and "AccessDenied" in s3(f"{session} -X DELETE")
 
     # An upgrade keeps the sessions, and does not undo what an administrator has disabled.
-    empty.upgrade("webhooks[0].name=app,webhooks[0].url=http://app/events,webhooks[0].buckets={data}")
-    assert "http://app/events" in empty.triolet("webhook", "list")
+    webhook = ["name=app", "url=http://app/events", "buckets={data}", "format=minio"]
+    empty.upgrade(*(f"webhooks[0].{field}" for field in webhook))
+    shown = json.loads(empty.triolet("webhook", "show", "app", "--json"))
+    assert (shown["url"], shown["format"]) == ("http://app/events", "minio")
     assert s3(session) == "hello"
     empty.triolet("role", "disable", "web")
     empty.upgrade()
