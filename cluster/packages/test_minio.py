@@ -71,8 +71,13 @@ STYLES = {
             "entrypoint": ["/bin/sh", "-c", "minio server /data --address ':9000' --console-address ':9001' & wait"],
             "environment": {"MINIO_API_CORS_ALLOW_ORIGIN": "*"},
         },
-        ["mb s/files", "anonymous set download s/files", "admin user svcacct add s admin"],
-        ["admin user svcacct list s admin"],
+        [
+            "mb s/files",
+            "anonymous set download s/files",
+            "admin user svcacct add s admin",
+            "admin user svcacct list s admin",
+        ],
+        [],
         200,
     ),
     "chart": (
