@@ -8,7 +8,7 @@ import uuid
 
 import pytest
 import urllib3
-from lib.cluster import code, new_key, started, wait_until
+from lib.cluster import code, new_key, started
 from lib.fast import FastClient, Refused
 from ways import CUSTOMER, begin_upload, refusal
 
@@ -23,7 +23,7 @@ def node(tmp_path_factory):
         "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
     }
     for node in started(directory / "node", nodes=1, environment=settings):
-        wait_until(lambda: "current" in str(node.status().get("encryption_keys")), "the key becomes active")
+        node.wait_for_keys()
         yield node
 
 

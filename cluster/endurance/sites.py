@@ -20,7 +20,7 @@ from botocore.exceptions import (
     IncompleteReadError,
 )
 from botocore.exceptions import ConnectionError as ConnectError
-from lib.cluster import BINARY, new_key, started, wait_until
+from lib.cluster import BINARY, new_key, started
 from lib.disks import with_disks
 from lib.identities import Key, allow, new_policy
 from lib.moves import MIB, add_remote
@@ -40,7 +40,7 @@ LIBRARY_OBJECTS = {f"a/k{seed}": Object(((seed, size),)) for seed, size in enume
 # No fault lasts so many seconds, so a longer wait is a hang.
 HANG_SECONDS = 900
 # What the commands print after a fault, and while another client rolls the same bucket back.
-EXPLANATIONS = r"cannot connect|no response|no end|503|Unavailable|may or may not|still rolls the bucket back"
+EXPLANATIONS = r"cannot connect|no response|no end|\b503\b|Unavailable|may or may not|still rolls the bucket back"
 SETTINGS = {
     "TRIOLET_ENCRYPTION_CUSTOMER_KEYS_WITHOUT_TLS": "true",
     "TRIOLET_LIFECYCLE_DAY": "5s",
@@ -113,7 +113,7 @@ class Sites:
         self.second = stack.enter_context(running(directory / "second", nodes=1, environment=settings))
         self.receiver = stack.enter_context(Receiver(directory))
         for cluster in self.first, self.second:
-            wait_until(lambda: "current" in str(cluster.status().get("encryption_keys")), "no key is current")
+            cluster.wait_for_keys()
         self.root = Key.root(self.first)
         self.here = self.client(self.root)
         self.there = self.second.s3(1)

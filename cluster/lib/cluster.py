@@ -153,6 +153,13 @@ class Cluster:
     def status(self, node=1):
         return json.loads(self.admin(node, "/v1/status"))
 
+    def wait_for_keys(self):
+        """Waits until all keys of encryption of a new cluster are current."""
+        wait_until(
+            lambda: {key["state"] for key in self.status().get("encryption_keys") or []} == {"current"},
+            "a key of encryption is not current",
+        )
+
     def data(self, node):
         return self.directory / f"n{node}" / "data"
 

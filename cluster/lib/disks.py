@@ -43,15 +43,14 @@ def with_disks(directory, count, environment, image_size=None, adding=None, node
             cluster.kill(node)
         start_again(cluster, *disks)
         for node in adding or disks:
-            paths = disks[node]
-            # A new cluster learns its format shortly after it has formed.
-            wait_until(
-                lambda: (
-                    cluster.command("disk", "add", *map(str, paths), "--node", f"n{node}", check=False).returncode == 0
-                ),
-                "the disks are added",
-            )
+            add_disks(cluster, node)
         yield cluster
+
+
+def add_disks(cluster, node):
+    """Puts all data disks of a node in service. A new cluster refuses that until it has learned its format."""
+    command = "disk", "add", *map(str, cluster.disks[node]), "--node", f"n{node}"
+    wait_until(lambda: cluster.command(*command, check=False).returncode == 0, "the disks are not added")
 
 
 def disk_list(cluster, node):

@@ -15,15 +15,14 @@ import tarfile
 import tempfile
 from pathlib import Path
 
-from .cluster import BINARY, QUICK, digest, started, wait_until
+from .cluster import BINARY, QUICK, digest, started
 from .dataset import text
-from .disks import start_again
-from .frames import version_of
+from .disks import add_disks, start_again
 from .identities import Key, allow, deny, policy_file
 from .inventory import CUSTOMER_KEY, inventory, line, optional
 from .moves import add_remote
 from .receiver import ALL_EVENTS, subscribe
-from .releases import BASE_PORT, RELEASES, pack, release_ports, write_secrets
+from .releases import BASE_PORT, RELEASES, pack, release_ports, version_of, write_secrets
 from .sites import accept, root_key
 
 NODES = (1, 2, 3)
@@ -57,12 +56,9 @@ def running(directory, program=BINARY, version=None):
 
 
 def write_content(cluster, s3):
-    for node, disks in cluster.disks.items():
-        wait_until(
-            lambda: cluster.command("disk", "add", *map(str, disks), node=node, check=False).returncode == 0,
-            "no disk is added",
-        )
-    wait_until(lambda: "current" in str(cluster.status().get("encryption_keys")), "no key is current")
+    for node in NODES:
+        add_disks(cluster, node)
+    cluster.wait_for_keys()
     cluster.command("code", "enable", "4+2", "--no-default")
     s3.create_bucket(Bucket="coded")
     cluster.command("bucket", "set", "coded", "--code", "4+2")

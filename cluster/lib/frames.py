@@ -13,14 +13,13 @@ import json
 import socket
 import socketserver
 import struct
-import subprocess
 import tempfile
 import threading
 import time
 
 from .cluster import QUIET, content, started, wait_until
 from .ports import are_free
-from .releases import BASE_PORT, RELEASES, SECRETS, release_ports, unpack
+from .releases import BASE_PORT, RELEASES, SECRETS, release_ports, unpack, version_of
 
 PEER = ("127.0.0.1", BASE_PORT + 2)
 BEHIND_PROXY = ("127.0.0.1", BASE_PORT + 3)
@@ -29,10 +28,6 @@ REQUEST, REPLY, DATA, REQUEST_WITH_ID = 1, 2, 3, 9
 REGISTER, DIGESTS, BALLOTS = 1, 10, 11
 PART_ROW = 0x18
 WINDOW_BYTES = 128 << 10
-
-
-def version_of(program):
-    return subprocess.check_output([program, "version"], text=True).split()[-1]
 
 
 def recording(version):

@@ -1,7 +1,7 @@
 """The source of these moves is a second Triolet; matrix/test_moves.py has other stores."""
 
 import pytest
-from lib.cluster import new_key, started, wait_until
+from lib.cluster import new_key, started
 from lib.identities import Key
 from lib.moves import Move, Tap
 
@@ -10,10 +10,7 @@ def with_keys(directory, nodes, *names, **environment):
     for name in "default", *names:
         environment["TRIOLET_ENCRYPTION_KEY_FILE"] = new_key(directory / "keys", name)
     for cluster in started(directory / "nodes", nodes=nodes, environment=environment):
-        wait_until(
-            lambda: {key["state"] for key in cluster.status().get("encryption_keys") or []} == {"current"},
-            "the keys are active",
-        )
+        cluster.wait_for_keys()
         yield cluster
 
 

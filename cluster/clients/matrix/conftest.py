@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from bench.systems import MINIO_VERSION, from_conda, minio_variables
-from lib.cluster import BINARY, new_key, started, wait_until
+from lib.cluster import BINARY, new_key, started
 from lib.identities import server
 from store import Store
 
@@ -27,10 +27,7 @@ def secure_cluster(tmp_path_factory):
     }
     for cluster in started(tmp_path_factory.mktemp("secure"), environment=environment):
         cluster.authority = files / "ca.pem"
-        wait_until(
-            lambda: [key["state"] for key in cluster.status().get("encryption_keys") or []] == ["current"],
-            "the key is active",
-        )
+        cluster.wait_for_keys()
         yield cluster
 
 

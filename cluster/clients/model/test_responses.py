@@ -7,7 +7,7 @@ import json
 
 import botocore
 import pytest
-from lib.cluster import code, new_key, started, wait_until
+from lib.cluster import code, new_key, started
 from lib.moves import add_remote
 from lib.sites import accept
 from service_model import ServiceModel, read_table
@@ -256,7 +256,7 @@ def sent(tmp_path_factory):
             found.add(f"{model.name}.DeleteMarker")
 
     for node in started(directory / "node", nodes=1, environment=settings):
-        wait_until(lambda: "current" in str(node.status().get("encryption_keys")), "the key becomes active")
+        node.wait_for_keys()
         node.command("webhook", "add", "app", "http://127.0.0.1:1", "--bucket", "*")
         s3 = node.s3(1)
         s3.meta.events.register("after-call.s3", record)

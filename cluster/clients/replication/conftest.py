@@ -1,7 +1,7 @@
 """Two sites, and a pair of buckets at them."""
 
 import pytest
-from lib.cluster import new_key, started, wait_until
+from lib.cluster import new_key, started
 from lib.sites import Link, Pair
 
 
@@ -13,9 +13,7 @@ def site(directory, nodes):
         "TRIOLET_LIFECYCLE_DAY": "1s",
     }
     for cluster in started(directory / "cluster", nodes=nodes, environment=settings):
-        wait_until(
-            lambda cluster=cluster: "current" in str(cluster.status().get("encryption_keys")), "no key is current"
-        )
+        cluster.wait_for_keys()
         yield cluster
 
 
