@@ -113,6 +113,17 @@ extension ObjectRecord {
         }
     }
 
+    /// The record that a change of `value` has decided to write as `body`, for a later step that adds to it.
+    ///
+    /// A tombstone stores neither time nor fence. The step may keep the key from becoming one, so they come from `value`.
+    init(body: [UInt8]?, replacing value: RegisterValue?) throws(RecordError) {
+        try self.init(body: body)
+        guard body == nil else { return }
+        let old = try ObjectRecord(value)
+        self.modified = old.modified
+        self.fence = old.fence
+    }
+
     /// A new version without its kept time if the newest one shows a later time (rule JOB-5).
     ///
     /// A cache would take an earlier time for proof that the key is unchanged. Replicas that follow each other show the

@@ -71,7 +71,7 @@ package struct ObjectMutation<Base: RegisterChange>: RegisterChange {
         }
         // 5. Add its events and its pending replication, so that they are chosen with it.
         if let feed = self.context.feed {
-            guard let announced = try feed.announce(decision, of: self.base, at: ballot) else {
+            guard let announced = try feed.announce(decision, of: self.base, after: value, at: ballot) else {
                 return .keep(.outboxFull)
             }
             decision = announced

@@ -175,6 +175,23 @@ struct RenameChangeTests {
         }
     }
 
+    @Test("A deleted key keeps its time and its fence while a snapshot, an import or an event keeps its record")
+    func fenceOfDeletedKey() throws {
+        var importing = WriteContext()
+        importing.importStates = .marked
+        var rules = NotificationRules([NotificationRule(webhook: "hook", types: EventTypes(of: EventType.allCases))])
+        rules.subscribers["hook"] = SubscriberID(generation: 1, index: 0)
+        var subscribed = WriteContext()
+        subscribed.feed = FeedContext(of: Self.source, rules: rules, at: Self.now)
+        let value = Self.value([version(1)], fence: 3)
+        for context in [WriteContext(generation: 2, closed: 1), importing, subscribed] {
+            let delete = ObjectMutation(DeleteChange(condition: .none, now: Self.now), context: context)
+            let record = try Self.record(try delete.apply(to: value, ballot: ballot(20)))
+            #expect(record.versions.isEmpty && record.fence == 3)
+            #expect(record.modified >= (try ObjectRecord(value)).modified)
+        }
+    }
+
     @Test("Every other change waits for the end of a rename, and is forwarded with that outcome")
     func pending() throws {
         let put = ObjectMutation(PutChange(version(9), condition: .none))

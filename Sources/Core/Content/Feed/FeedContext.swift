@@ -47,6 +47,7 @@ package final class FeedContext: Sendable, BinaryRecord {
     func announce<Change: RegisterChange>(
         _ decision: ChangeDecision<Change.Outcome>,
         of change: Change,
+        after value: RegisterValue?,
         at ballot: Ballot
     ) throws(RecordError) -> ChangeDecision<Change.Outcome>? {
         guard case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome) = decision else {
@@ -55,7 +56,7 @@ package final class FeedContext: Sendable, BinaryRecord {
         let entries = change.effects(of: outcome).compactMap(self.entry)
         let effect = self.replication == nil ? nil : change.replicationEffect(of: outcome)
         guard !entries.isEmpty || effect != nil else { return decision }
-        var record = try ObjectRecord(body: body)
+        var record = try ObjectRecord(body: body, replacing: value)
         guard entries.isEmpty || !record.outbox.isFull else { return nil }
         if let effect { self.replication?.record(effect, in: &record, ballot: ballot, at: self.time) }
         if record.incoming != nil {

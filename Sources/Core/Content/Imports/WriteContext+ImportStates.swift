@@ -42,7 +42,7 @@ extension WriteContext {
             }
             return old.decision(outcome).recording(request, after: value, at: delete.now)
         case .write(let body, let hasGarbage, let nextAbove, let requests, let outcome):
-            var record = try ObjectRecord(body: body)
+            var record = try ObjectRecord(body: body, replacing: value)
             if self.importStates == .removed {
                 record.importState = nil
             } else if record.versions != old.versions || record.archive != old.archive {

@@ -20,11 +20,10 @@ extension WriteContext {
     ) throws(RecordError) -> ChangeDecision<Outcome>? {
         guard case .write(let body, _, let nextAbove, let requests, let outcome) = decision else { return decision }
         let old = try ObjectRecord(value)
-        var record = try ObjectRecord(body: body)
+        var record = try ObjectRecord(body: body, replacing: value)
         // The offer of a rename stands for its arrival, which knows no bucket (rule S5).
         guard record.incoming != nil || !Self.isSame(old.current, record.current) else { return decision }
         guard self.closed < self.generation else { throw .invalid("generation of a change") }
-        record.modified = max(record.modified, old.modified)
         if let version = old.current, self.closed > 0, old.since <= self.closed {
             let isDropped = !record.versions.contains { $0.id == version.id }
             if isDropped {
