@@ -25,7 +25,8 @@ PEER = ("127.0.0.1", BASE_PORT + 2)
 BEHIND_PROXY = ("127.0.0.1", BASE_PORT + 3)
 HELLO_BYTES, MARK_BYTES, PROOF_BYTES, HEADER_BYTES, PREFIX_BYTES = 56, 20, 32, 24, 17
 REQUEST, REPLY, DATA, REQUEST_WITH_ID = 1, 2, 3, 9
-REGISTER, DIGESTS, BALLOTS = 1, 10, 11
+REGISTER, DIGESTS, BALLOTS, ANNOUNCE = 1, 10, 11, 12
+DONE, SEEN_START = 64, 84
 PART_ROW = 0x18
 WINDOW_BYTES = 128 << 10
 
@@ -156,6 +157,14 @@ def message_of(exchange):
     """The request without the header of its first frame, and without the id of its S3 request."""
     frames = bytes.fromhex(exchange["request"])
     return frames[HEADER_BYTES + (8 if frames[5] == REQUEST_WITH_ID else 0) :]
+
+
+def is_expected(reply, exchange):
+    """Whether a replay has got the recorded reply, or another one that the release gives, too."""
+    if message_of(exchange)[0] == ANNOUNCE:
+        # Node 1 accepts the recorded start of node 2 only if node 2 was killed before node 1 heard of its real start.
+        return int(reply[:2], 16) in (DONE, SEEN_START)
+    return reply.startswith(exchange["reply"])
 
 
 def is_anti_entropy(exchange):

@@ -192,7 +192,7 @@ def test_recorded_frames_of_a_release_get_its_replies(version):
     assert exchanges
     replies = frames.replay(version, BINARY, exchanges)
     for exchange, reply in zip(exchanges, replies, strict=True):
-        assert reply[: len(exchange["reply"])] == exchange["reply"], exchange["request"]
+        assert frames.is_expected(reply, exchange), (exchange, reply)
 
 
 class Load:
