@@ -115,7 +115,7 @@ extension ObjectRecord {
 
     /// The record that a change of `value` has decided to write as `body`, for a later step that adds to it.
     ///
-    /// A tombstone stores neither time nor fence. The step may keep the key from becoming one, so they come from `value`.
+    /// A tombstone stores neither time nor fence. The step may keep the key from being one, so both come from `value`.
     init(body: [UInt8]?, replacing value: RegisterValue?) throws(RecordError) {
         try self.init(body: body)
         guard body == nil else { return }
