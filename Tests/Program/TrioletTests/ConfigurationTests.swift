@@ -186,7 +186,8 @@ struct ConfigurationTests {
     @Test("The settings that a local cluster generates for its nodes are valid")
     func localCluster() throws {
         let directory = ClusterDirectory(self.directory.path)
-        let plan = ClusterPlan(nodes: 3, basePort: 20_000)
+        // A new cluster checks that its ports are free. The tests with real nodes take those from 20000 on.
+        let plan = ClusterPlan(nodes: 3, basePort: 19_400)
         let cluster = try LocalCluster.openOrCreate(directory, plan: plan, environment: [:])
         for number in plan.numbers {
             let text = plan.settings(of: number, in: directory, accessKey: cluster.root.accessKey)
