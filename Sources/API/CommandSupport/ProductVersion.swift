@@ -1,6 +1,6 @@
 /// The version of the program.
 package enum ProductVersion {
-    package static let text = "0.3.0"
+    package static let text = "0.4.0"
 
     /// The warning that a debug build prints.
     ///

@@ -20,7 +20,7 @@ from store import Program, Store
 deltalake = pytest.importorskip("deltalake")
 PEERS = {"Garage": systems.Garage, "SeaweedFS": systems.SeaweedFS}
 VERSIONS = {
-    "Triolet": "0.3.0",
+    "Triolet": "0.4.0",
     "MinIO": "2025-01-20",
     "Garage": systems.GARAGE_VERSION,
     "SeaweedFS": systems.SEAWEEDFS_VERSION,

@@ -9,12 +9,14 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let first = ClusterFormat(6)
     /// The format of release 0.3.0, which adds zstd, jobs, locks, encryption, snapshots and codes.
     package static let second = ClusterFormat(8)
-    /// The format of the development builds between the two releases, whose records have other versions.
+    /// The format of release 0.4.0, which adds byte planes, and manifests that state what they borrow.
+    package static let third = ClusterFormat(9)
+    /// The format of the development builds between 0.2.0 and 0.3.0, whose records have other versions.
     ///
     /// No node writes this format, and none starts on a directory that has it.
     package static let unreleased = ClusterFormat(7)
     /// The newest format that this release reads.
-    package static let newest = second
+    package static let newest = third
 
     package let number: UInt8
 
@@ -28,6 +30,11 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
 
     /// The runs of one manifest that all members read: ``Limit/segmentRuns`` at most.
     package var segmentRuns: Int { self < .second ? 30_000 : Limit.segmentRuns }
+
+    /// Whether all members read a manifest with this many runs and extents.
+    package func holds(runs: Int, extents: Int) -> Bool {
+        runs <= (extents == 0 ? self.segmentRuns : Limit.encryptedRuns) && extents <= Limit.extents
+    }
 
     /// The runs of one part that all members read: ``Limit/partRuns`` at most.
     package var partRuns: Int { self < .second ? 1_024 : Limit.partRuns }
