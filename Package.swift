@@ -70,7 +70,9 @@ let package = Package(
         ),
         .target(
             name: "Wire",
-            dependencies: ["CChecksum", "CErasure", "CLibdeflate", "CZstd", "Cryptography", "StoreModel", .nioCore],
+            dependencies: [
+                "CChecksum", "CErasure", "CLibdeflate", "CPlanes", "CZstd", "Cryptography", "StoreModel", .nioCore,
+            ],
             path: "Sources/Base/Wire"
         ),
         .target(
@@ -592,6 +594,11 @@ let package = Package(
         ),
         .target(name: "CConsoleFiles", path: "Sources/C/CConsoleFiles"),
         .target(name: "CErasure", path: "Sources/C/CErasure", linkerSettings: [.linkedLibrary("isal")]),
+        .target(
+            name: "CPlanes",
+            path: "Sources/C/CPlanes",
+            cSettings: [.unsafeFlags(["-O2"], .when(traits: ["OptimizedCore"]))]
+        ),
         .target(name: "CPlatform", path: "Sources/C/CPlatform"),
         .target(name: "CRocksReads", path: "Sources/C/CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
         .systemLibrary(name: "CZlib", path: "Sources/C/CZlib", pkgConfig: "zlib", providers: [.apt(["libz-dev"])]),

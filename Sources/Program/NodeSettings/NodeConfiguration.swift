@@ -194,7 +194,7 @@ package struct NodeConfiguration: Sendable {
         self.users = users
         self.buckets = buckets
         self.coordinator = coordinator
-        self.codec = compression == "none" ? .raw : compression == "deflate" ? .deflate : .zstd
+        self.codec = compression == "none" ? .raw : compression == "deflate" ? .deflate : .planes
         self.code = code == "\(ErasureCode.standard)" ? .standard : nil
         if let diskReserve { self.diskReserveBytes = diskReserve }
         if let rowCache { self.rowCacheBytes = Int(rowCache) }

@@ -37,7 +37,7 @@ package struct StorageNodeSettings: Hashable, Sendable {
     /// No further source is tried after this time.
     package var pullTimeout: Duration
     /// The codec of new blocks; blocks of every codec are read.
-    package var codec = BlockCodec.zstd
+    package var codec = BlockCodec.planes
     /// Whether a start adds the data disks that are empty, without an operator.
     package var addsDisks = false
     /// Settings of the chunk store.

@@ -7,7 +7,8 @@ import Testing
 @testable import Wire
 
 struct BlockCodecTests {
-    static let codecs = BlockCodec.allCases.filter { $0 != .raw }
+    /// `BytePlanesTests` has the codec that only suits numbers.
+    static let codecs = BlockCodec.allCases.filter { $0 != .raw && $0 != .planes }
 
     /// A chunk of one compressed block whose table lies about what the block holds.
     private func lie(_ stored: ByteBuffer, codec: BlockCodec, contentBytes: Int) throws -> StoredChunk {
@@ -92,7 +93,7 @@ struct BlockCodecTests {
         var random = SplitMix64(seed: 5)
         // Seven random bits in each byte pass the sample, and do not save an eighth.
         var content = ByteBuffer(bytes: (0..<Limit.blockBytes).map { _ in UInt8(random.next() >> 57) })
-        #expect(!BlockEncoder.looksRandom(content))
+        #expect(!BlockSample(content).looksRandom)
         content.writeImmutableBuffer(random.text(5_000))
         let chunk = StoredChunk.encode(content, with: codec)
         #expect(chunk.table.map(\.codec) == [.raw, codec])
@@ -116,11 +117,11 @@ struct BlockCodecTests {
     func sample(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let count = Int.random(in: 512...Limit.blockBytes, using: &random)
-        #expect(BlockEncoder.looksRandom(random.bytes(count)))
-        #expect(!BlockEncoder.looksRandom(random.text(count)))
-        #expect(!BlockEncoder.looksRandom(ByteBuffer(repeating: 0, count: count)))
+        #expect(BlockSample(random.bytes(count)).looksRandom)
+        #expect(!BlockSample(random.text(count)).looksRandom)
+        #expect(!BlockSample(ByteBuffer(repeating: 0, count: count)).looksRandom)
         var numbers = ByteBuffer()
         for number in 0..<UInt32(count / 4) { numbers.writeInteger(number) }
-        #expect(!BlockEncoder.looksRandom(numbers))
+        #expect(!BlockSample(numbers).looksRandom)
     }
 }

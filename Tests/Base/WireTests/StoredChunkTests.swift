@@ -120,7 +120,7 @@ struct StoredChunkTests {
         let entry = StoredChunk.encode(content, with: .zstd).table[0]
         switch entry.codec {
         case .raw: #expect(entry.storedBytes == Limit.blockBytes)
-        case .deflate, .zstd: #expect(entry.storedBytes * 8 < Limit.blockBytes * 7)
+        case .deflate, .zstd, .planes: #expect(entry.storedBytes * 8 < Limit.blockBytes * 7)
         }
         #expect(entry.codec == (share >= 0.2 ? .zstd : .raw))
     }

@@ -12,7 +12,7 @@ struct ImportTests {
     /// Further libraries of single modules.
     static let own: [String: Set<String>] = [
         "Cryptography": ["CArgon2", "CLibcrypto", "CXxhash"],
-        "Wire": ["CChecksum", "CErasure", "CLibdeflate", "CZstd"],
+        "Wire": ["CChecksum", "CErasure", "CLibdeflate", "CPlanes", "CZstd"],
         "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
         "PeerCertificates": ["NIOSSL"],

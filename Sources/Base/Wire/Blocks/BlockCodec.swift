@@ -10,12 +10,20 @@ package enum BlockCodec: UInt8, Hashable, Sendable, CaseIterable {
     case deflate = 1
     /// One Zstandard frame.
     case zstd = 2
-
-    /// The codec that a node writes if it is set to this one.
+    /// The byte planes of an array of numbers, in one Zstandard frame.
     ///
-    /// Nodes of 0.2.0 cannot read zstd, so deflate replaces it until all members are upgraded.
+    /// An encoder with this codec chooses for each block between it and ``zstd``.
+    case planes = 3
+
+    /// The codec with which a node encodes if it is set to this one.
+    ///
+    /// Nodes of 0.2.0 cannot read zstd, and those of 0.3.0 no planes, so an older codec replaces each until all members
+    /// are upgraded.
     package func written(under format: ClusterFormat) -> BlockCodec {
-        self == .zstd && format < .second ? .deflate : self
+        switch self {
+        case .raw, .deflate: self
+        case .zstd, .planes: format < .second ? .deflate : format < .third ? .zstd : self
+        }
     }
 }
 

@@ -83,7 +83,7 @@ package struct ChunkHeader: Hashable, Sendable, BinaryRecord {
             let isSound =
                 switch entry.codec {
                 case .raw: entry.storedBytes == rawBytes
-                case .deflate, .zstd: entry.storedBytes < rawBytes
+                case .deflate, .zstd, .planes: entry.storedBytes < rawBytes
                 }
             guard isSound else { throw .invalid("stored bytes of a block") }
             table.append(entry)
