@@ -65,6 +65,15 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case sealIgnoresFreedParts = "a completion seals a replaced part whose chunks are freed (H6)"
     case noRepair = "missing and corrupt chunks are not repaired"
 
+    // Lenders and appends.
+    case ownerSkippedAsLender = "a manifest skips a lender whose own chunks it lists (R12)"
+    case lenderReferencedAfterCommit = "a manifest is committed before its lenders have its references (R1)"
+    case fullLenderTakenForReferenced = "a lender without room for a reference counts as referenced (R1)"
+    case appendIgnoresVersion = "an append commits although its key has another version (APPEND-1)"
+    case appendKeepsStaleTags = "an append undoes a change of tags that has overtaken it (APPEND-2)"
+    case mergeReadsOtherRange = "a merge stores other bytes than those of the runs that it replaces (APPEND-3)"
+    case appendRetryIgnoresBytes = "an append with other bytes counts as a retry (APPEND-4)"
+
     // Relays, and steps that run at the same time.
     case relayAnswersForFollowers = "the reply of a relay counts for its followers, too (RELAY-1)"
     case earlyBallotIsEvidence = "a ballot that was prepared before a request counts as its read"

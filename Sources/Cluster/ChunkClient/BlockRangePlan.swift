@@ -9,7 +9,7 @@ struct BlockRangePlan: Sendable {
         let part: Range<Int>
     }
 
-    private let segments: [SegmentRun]
+    let segments: [SegmentRun]
     private let blocksMax: Int
     /// The rest of the range, as offsets in the object.
     private var rest: Range<UInt64>

@@ -17,11 +17,11 @@ package protocol ChunkedContent: Sendable {
     func explain(_ error: ClusterError) async -> ClusterError
 
     /// Is called once if a read is longer than its read-ahead; the reader retains the result.
-    func beginLongRead() -> (any ReadObserver)?
+    func beginLongRead(of segments: [SegmentRun]) -> (any ReadObserver)?
 }
 
 extension ChunkedContent {
-    package func beginLongRead() -> (any ReadObserver)? { nil }
+    package func beginLongRead(of segments: [SegmentRun]) -> (any ReadObserver)? { nil }
 }
 
 /// Follows a long read, and is released at its end.
@@ -112,7 +112,7 @@ package final class ChunkReader: BodyReader {
                 return wasShort && state.startedBlocks > state.window.minimum
             }
             guard becomesLong else { continue }
-            let observer = self.content.beginLongRead()
+            let observer = self.content.beginLongRead(of: self.state.withLock { $0.plan?.segments } ?? [])
             self.state.withLock { $0.observer = observer }
         }
     }

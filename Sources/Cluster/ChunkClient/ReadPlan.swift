@@ -63,6 +63,8 @@ package struct ReadPlan: Sendable {
         self.blocks = BlockRangePlan(segments, first, blocks: blocks)
     }
 
+    var segments: [SegmentRun] { self.blocks.segments }
+
     /// The next step; nil at the end.
     package mutating func next() -> Step? {
         guard var step = self.blocks.next().map(Step.init) else { return nil }

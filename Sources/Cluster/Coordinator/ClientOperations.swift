@@ -15,6 +15,7 @@ package struct ClientOperations: Sendable {
     package let versions: VersionWriter
     package let redundancy: RedundancyMonitor
     let writer: ObjectWriter
+    let appender: ObjectAppender
     package let deleter: ObjectDeleter
     package let copier: ObjectCopier
     let renamer: ObjectRenamer
@@ -44,6 +45,12 @@ package struct ClientOperations: Sendable {
         self.lister = ObjectLister(archive: manifests.archive, lifecycleDay: lifecycleDay, upstream: upstream)
         self.opener = ObjectOpener(manifests: manifests, lifecycleDay: lifecycleDay, upstream: upstream)
         self.writer = ObjectWriter(versions: self.versions, lifecycleDay: lifecycleDay, upstream: upstream)
+        self.appender = ObjectAppender(
+            versions: self.versions,
+            membership: membership,
+            lifecycleDay: lifecycleDay,
+            upstream: upstream
+        )
         self.deleter = ObjectDeleter(archive: manifests.archive, idempotency: idempotency, upstream: upstream)
         self.copier = ObjectCopier(
             versions: self.versions,

@@ -70,6 +70,11 @@ extension Coordinator: ObjectStore {
         return try await self.operations.writer.put(request, body: body)
     }
 
+    package func append(_ request: AppendRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
+        self.recordRequest()
+        return try await self.operations.appender.append(request, body: body)
+    }
+
     package func open(_ name: ObjectName, version: VersionName?) async throws(ClusterError) -> any ObjectHandle {
         self.recordRequest()
         return try await self.operations.opener.open(name, version: version)

@@ -98,8 +98,8 @@ extension Coordinator {
             guard segments.count <= runsMax, lenders.count <= Limit.borrows else { return nil }
         }
 
-        guard let borrows = try await self.borrow(from: lenders, for: writer) else { return nil }
-        let sealed = try await self.manifests.finish(writer, segments, .open, parts: chunks.parts, borrows: borrows)
+        guard let referenced = try await self.borrow(from: lenders, for: writer) else { return nil }
+        let sealed = try await self.manifests.finish(writer, segments, .open, parts: chunks.parts, lenders: referenced)
         try await self.manifests.ensureReplicated(written, as: writer.storageClass, since: epoch)
         return draft.keep(DraftContent(of: version), in: segments, by: sealed)
     }
@@ -136,11 +136,11 @@ extension Coordinator {
 
     /// References manifests, given with their digests, as the parts of an upload do.
     ///
-    /// - Returns: the manifests that have the references, sorted; nil if one is deleted.
+    /// - Returns: the manifests that have the references; nil if one is deleted.
     private func borrow(
         from lenders: [ManifestID: UInt64],
         for writer: ManifestWriter
-    ) async throws(ClusterError) -> [ManifestID]? {
+    ) async throws(ClusterError) -> Lenders? {
         var borrows: Set<ManifestID> = []
         for (lender, digest) in lenders.sorted(by: { $0.key < $1.key }) {
             let content = SharedContent(
@@ -152,12 +152,12 @@ extension Coordinator {
             guard
                 let added = try await self.manifests.addReference(
                     to: content,
-                    for: ReferenceRequest(upload: writer.manifest)
+                    for: ReferenceRequest(borrower: writer.manifest)
                 )
             else { return nil }
             borrows.insert(added.manifest)
         }
-        return borrows.sorted()
+        return Lenders(borrows)
     }
 }
 

@@ -161,12 +161,13 @@ extension Version {
 
 extension ClusterError.Code {
     /// Whether clients do not retry this error, although an earlier try may have succeeded.
-    fileprivate var dependsOnObjects: Bool {
+    var dependsOnObjects: Bool {
         switch self {
         case .objectNotFound, .versionNotFound, .versionIsMarker, .sourceBucketNotFound, .sourceNotFound,
             .sourceIsMarker, .preconditionFailed, .sourcePreconditionFailed, .entityTooLarge, .tooManyVersions,
             .bucketKeepsVersions, .uploadNotFound, .uploadConflict, .keyChanged, .quotaExceeded, .wrongCustomerKey,
-            .snapshotNotFound, .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked, .replicaOnly:
+            .snapshotNotFound, .bucketMovesLive, .rollbackInProgress, .customerKeyBlocked, .replicaOnly,
+            .invalidWriteOffset, .notAppendable:
             true
         case .needsUpstream, .bucketNotFound, .bucketAlreadyOwned, .bucketNotEmpty, .tooManyBuckets, .versionGone,
             .tokenReused, .tooFragmented, .bodyInvalid, .busy, .quorumUnavailable, .cancelled, .outcomeUnknown,

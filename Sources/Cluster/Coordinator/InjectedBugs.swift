@@ -12,17 +12,6 @@ import StoreModel
 
 // Bugs that tests inject, to prove that they are found.
 
-extension ManifestStore {
-    /// Rule R1: a part is visible before its source is referenced.
-    func referenceLater(_ content: SharedContent, wanted: ReferenceRequest) -> ManifestID {
-        self.metadata.environment.background.run {
-            await self.metadata.environment.time.sleep(for: .seconds(8))
-            _ = try? await self.addReference(to: content, for: wanted)
-        }
-        return content.manifest
-    }
-}
-
 extension ObjectCopier {
     /// Rule R1: a copy names a manifest without a reference to it; nil without such a bug.
     func shareWithoutReference(

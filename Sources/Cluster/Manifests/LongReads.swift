@@ -26,6 +26,8 @@ package final class LongReads: Sendable {
         let content: SharedContent
         let bytes: UInt64
         let target: ObjectLocation
+        /// Whether the read needs its reference at once.
+        let isUrgent: Bool
         let start: MonotonicInstant
         var progress: MonotonicInstant
     }
@@ -34,6 +36,8 @@ package final class LongReads: Sendable {
         /// By number; there is at most one for each request in flight.
         var reads: [UInt64: Read] = [:]
         var count: UInt64 = 0
+        /// How long other reads last before they get a reference.
+        var age = LongReads.durationMax
         var references: [ManifestID: TemporaryReference] = [:]
     }
 
@@ -57,27 +61,40 @@ package final class LongReads: Sendable {
 
     private let time: any TimeSource
     private let state = Mutex(State())
+    private let renewal = AsyncMutex()
 
     init(time: any TimeSource) { self.time = time }
 
-    fileprivate func register(_ content: SharedContent, bytes: UInt64, at target: ObjectLocation) -> any ReadObserver {
+    fileprivate func register(
+        _ content: SharedContent,
+        bytes: UInt64,
+        at target: ObjectLocation,
+        isUrgent: Bool
+    ) -> any ReadObserver {
         let now = self.time.now
+        let read = Read(content: content, bytes: bytes, target: target, isUrgent: isUrgent, start: now, progress: now)
         let number = self.state.withLock { state in
             state.count += 1
-            state.reads[state.count] = Read(content: content, bytes: bytes, target: target, start: now, progress: now)
+            state.reads[state.count] = read
             return state.count
         }
         return Registration(number, in: self)
     }
 
-    /// Adds and releases references; calls must not overlap.
-    fileprivate func renew(in manifests: ManifestStore, olderThan age: Duration) async {
+    /// Adds and releases references; nil keeps the age of the last call.
+    fileprivate func renew(in manifests: ManifestStore, olderThan age: Duration?) async {
+        if let age { self.state.withLock { $0.age = age } }
+        await self.renewal.run { await self.renew(in: manifests) }
+    }
+
+    private func renew(in manifests: ManifestStore) async {
         let now = self.time.now
         let (added, released) = self.state.withLock { state in
             var wanted: [ManifestID: Read] = [:]
             var held: [QuotaSubject: UInt64] = [:]
             for (_, read) in state.reads.sorted(by: { $0.key < $1.key })
-            where (age..<max(age, Self.durationMax)).contains(now.elapsed(since: read.start))
+            where (read.isUrgent || now.elapsed(since: read.start) >= state.age)
+                && now.elapsed(since: read.start) < Self.durationMax
                 && now.elapsed(since: read.progress) < Self.stallMax && wanted[read.content.manifest] == nil
             {
                 // The oldest read under a quota always fits, also if the quota was lowered.
@@ -107,11 +124,14 @@ package final class LongReads: Sendable {
 extension ManifestStore {
     /// Registers a long read of a version; it lasts as long as the result is retained.
     ///
+    /// If it `isUrgent`, it gets its reference at once: the garbage of a key that changes often is not kept for long.
+    ///
     /// - Returns: nil for inline content.
-    package func beginLongRead(of version: Version, at target: ObjectLocation) -> (any ReadObserver)? {
-        SharedContent(of: version).map {
-            self.longReads.register($0, bytes: version.size, at: target)
-        }
+    package func beginLongRead(of version: Version, at target: ObjectLocation, isUrgent: Bool) -> (any ReadObserver)? {
+        guard let content = SharedContent(of: version) else { return nil }
+        let read = self.longReads.register(content, bytes: version.size, at: target, isUrgent: isUrgent)
+        if isUrgent { self.environment.background.run { await self.longReads.renew(in: self, olderThan: nil) } }
+        return read
     }
 
     /// Holds references for the reads that have lasted for `age`, and releases all others.

@@ -5,7 +5,7 @@ import Content
 import MetadataClient
 import ObjectStore
 import Register
-import StoreModel
+package import StoreModel
 
 /// Manifests with injected bugs.
 ///
@@ -78,6 +78,17 @@ extension ManifestStore {
         let state = try? await self.metadata.writer.proposer.read(.manifest(manifest), generation: 0)
         guard let body = state?.body else { return nil }
         return try? ManifestRecord(decoding: body)
+    }
+}
+
+extension ManifestStore {
+    /// Rule R1: a part is visible before its source is referenced.
+    package func referenceLater(_ content: SharedContent, wanted: ReferenceRequest) -> ManifestID {
+        self.metadata.environment.background.run {
+            await self.metadata.environment.time.sleep(for: .seconds(8))
+            _ = try? await self.addReference(to: content, for: wanted)
+        }
+        return content.manifest
     }
 }
 

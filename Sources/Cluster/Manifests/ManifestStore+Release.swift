@@ -13,6 +13,14 @@ extension ManifestStore {
     private static let releasesMax = 2
     /// Borrowed manifests that one deletion releases at the same time.
     private static let parallelBorrows = 16
+    /// Lenders whose deletion one call finishes after it has deleted them; garbage collection finds further ones.
+    private static let cascadeMax = 1_024
+
+    /// A manifest whose deletion is chosen.
+    private struct DeletedManifest: Sendable {
+        let id: ManifestID
+        let borrows: [ManifestID]
+    }
 
     /// Releases a reference; the last one deletes the manifest (rule R6).
     ///
@@ -28,23 +36,36 @@ extension ManifestStore {
         sparesConfirmed: Bool = false,
         leavesChunks: Bool = false
     ) async throws(ClusterError) -> Ballot? {
+        let (ceiling, deleted) = try await self.remove(owner, of: manifest, fence, sparesConfirmed: sparesConfirmed)
+        if let deleted, !leavesChunks || !deleted.borrows.isEmpty {
+            // If it fails, garbage collection finds the deleted manifest in its row.
+            await self.bestEffort("finish deletion", manifest: manifest) { () throws(ClusterError) in
+                try await self.finishDeletion(of: manifest, borrows: deleted.borrows, leavesBorrowed: leavesChunks)
+            }
+        }
+        return ceiling
+    }
+
+    /// Removes a reference.
+    ///
+    /// - Returns: the ceiling of a reference that stays, or the manifest if this call has deleted it.
+    private func remove(
+        _ owner: ReferenceOwner,
+        of manifest: ManifestID,
+        _ fence: Ballot,
+        sparesConfirmed: Bool = false
+    ) async throws(ClusterError) -> (ceiling: Ballot?, deleted: DeletedManifest?) {
         #if INJECTED_BUGS
-        if try await self.releaseWithBugs(manifest, owner: owner, fence: fence) { return nil }
+        if try await self.releaseWithBugs(manifest, owner: owner, fence: fence) { return (nil, nil) }
         #endif
         await self.environment.failpoint(.release)
         let change = ReleaseChange(owner, fence: fence, sparesConfirmed: sparesConfirmed)
         let changed = try await self.change(manifest, change)
         switch changed.outcome {
-        case .removed, .absent, .gone: return nil
-        case .kept(let ceiling): return ceiling
+        case .removed, .absent, .gone: return (nil, nil)
+        case .kept(let ceiling): return (ceiling, nil)
         case .deleted:
-            // If it fails, garbage collection finds the deleted manifest in its row.
-            await self.bestEffort("finish deletion", manifest: manifest) { () throws(ClusterError) in
-                let borrows = try Self.record(in: changed.state)?.borrows ?? []
-                if leavesChunks, borrows.isEmpty { return }
-                try await self.finishDeletion(of: manifest, borrows: borrows, leavesBorrowed: leavesChunks)
-            }
-            return nil
+            return (nil, DeletedManifest(id: manifest, borrows: try Self.record(in: changed.state)?.borrows ?? []))
         }
     }
 
@@ -59,7 +80,8 @@ extension ManifestStore {
     /// Finishes the deletion of a manifest: releases what it borrows, has every node delete its chunks, and then writes
     /// its tombstone.
     ///
-    /// With `leavesBorrowed` the chunks of borrowed manifests are left to garbage collection.
+    /// Lenders that lose their last reference follow. With `leavesBorrowed` those of them that borrow nothing are left
+    /// to garbage collection.
     ///
     /// - Precondition: the deletion is chosen (rules R7 and R8).
     /// - Throws: `quorumUnavailable` if a node has not confirmed; garbage collection repeats it.
@@ -68,19 +90,38 @@ extension ManifestStore {
         borrows: [ManifestID],
         leavesBorrowed: Bool = false
     ) async throws(ClusterError) {
-        try await self.environment.background.map(borrows, width: Self.parallelBorrows) { source in
+        // A chain of lenders is as long as its object has pieces, so it is walked in a loop, and not by recursion.
+        var deleted = [DeletedManifest(id: manifest, borrows: borrows)]
+        var unreleased = try await self.releaseLenders(of: deleted[0])
+        while deleted.count <= Self.cascadeMax, let lender = unreleased.popLast() {
+            if leavesBorrowed, lender.borrows.isEmpty { continue }
+            let next = await self.bestEffort("release lenders", manifest: lender.id) { () throws(ClusterError) in
+                try await self.releaseLenders(of: lender)
+            }
+            guard let next else { break }
+            deleted.append(lender)
+            unreleased += next
+        }
+        // A node that hangs ends the loop after one timeout.
+        for start in stride(from: 0, to: deleted.count, by: Self.parallelBorrows) {
+            let batch = Array(deleted[start...].prefix(Self.parallelBorrows))
+            try await self.environment.background.map(batch, width: batch.count) { manifest in
+                await outcome { () throws(ClusterError) in
+                    try await self.deleteChunks(of: manifest.id)
+                    _ = try await self.change(manifest.id, WriteTombstoneChange(released: manifest.borrows))
+                }
+            }.values()
+        }
+    }
+
+    /// - Returns: the lenders that this has deleted.
+    private func releaseLenders(of borrower: DeletedManifest) async throws(ClusterError) -> [DeletedManifest] {
+        try await self.environment.background.map(borrower.borrows, width: Self.parallelBorrows) { lender in
             await outcome { () throws(ClusterError) in
                 // The ceiling of a manifest's reference is below every ballot: any fence will do.
-                try await self.release(
-                    source,
-                    .manifest(manifest),
-                    fence: manifest.creationBallot,
-                    leavesChunks: leavesBorrowed
-                )
+                try await self.remove(.manifest(borrower.id), of: lender, borrower.id.creationBallot).deleted
             }
-        }.values()
-        try await self.deleteChunks(of: manifest)
-        _ = try await self.change(manifest, WriteTombstoneChange(released: borrows))
+        }.values().compactMap(\.self)
     }
 
     private func deleteChunks(of manifest: ManifestID) async throws(ClusterError) {

@@ -65,7 +65,7 @@ extension ManifestStore {
 
     /// Gives the manifest its segments: creates it, or seals it if it was opened before.
     ///
-    /// Only an open manifest can borrow.
+    /// No version may name it before it has references to its `lenders` (rule R1).
     ///
     /// - Returns: the reference of the new version.
     package func finish(
@@ -73,7 +73,7 @@ extension ManifestStore {
         _ segments: [SegmentRun],
         _ progress: ManifestProgress,
         parts: PartList? = nil,
-        borrows: [ManifestID] = []
+        lenders: Lenders = .none
     ) async throws(ClusterError) -> ManifestReference {
         switch progress {
         case .open:
@@ -81,7 +81,7 @@ extension ManifestStore {
                 writer.manifest,
                 segments,
                 parts: parts,
-                borrows: borrows,
+                lenders: lenders,
                 for: writer.reference
             )
             guard outcome == .added else {
@@ -90,8 +90,10 @@ extension ManifestStore {
         case .absent:
             var record = ManifestRecord(writer.storageClass, segments: segments, for: writer.reference)
             record.parts = parts
+            record.borrow(from: lenders)
             try await self.create(writer.manifest, record)
         case .proposed(let creation, let stored):
+            assert(lenders == .none, "A manifest that travels with its chunk borrows nothing.")
             let isChosen = self.metadata.proposer.isChosen(
                 .manifest(writer.manifest),
                 by: stored.acceptors,
@@ -158,6 +160,46 @@ extension ManifestStore {
                 await self.abandon(ManifestReference(writer, to: []), target: writer.target)
             } else {
                 await self.deleteUncreated(manifest)
+            }
+        }
+    }
+}
+
+/// Pieces: manifests that list only the chunks of one append, and borrow what precedes these.
+///
+/// Source: docs/protocol/appends.md.
+extension ManifestStore {
+    /// A new piece, which the manifest of `version` references.
+    package func pieceWriter(for version: ManifestWriter) -> ManifestWriter {
+        ManifestWriter(
+            manifest: self.metadata.ballots.manifest(in: version.manifest.partition),
+            storageClass: version.storageClass,
+            reference: ReferenceRequest(borrower: version.manifest).reference,
+            target: version.target
+        )
+    }
+
+    /// Deletes the piece of an append that has failed before its commit, and releases the piece's `lenders`.
+    ///
+    /// The cleanup runs in the background, after `stragglers` has returned.
+    package func discard(
+        piece: ManifestWriter,
+        lenders: Lenders,
+        after stragglers: @escaping @Sendable () async -> Void
+    ) {
+        guard case .manifest(let owner) = piece.reference.owner else { preconditionFailure("The writer is no piece.") }
+        let manifest = piece.manifest
+        self.environment.background.run {
+            await stragglers()
+            await self.bestEffort("delete piece", manifest: manifest) { () throws(ClusterError) in
+                if case .alive = try await self.preventCreation(manifest) {
+                    // The deletion of an owner that exists releases the piece (rule R8).
+                    if case .alive = try await self.preventCreation(owner) { return }
+                    try await self.release(manifest, .manifest(owner), fence: owner.creationBallot)
+                }
+                guard case .alive = try await self.preventCreation(manifest) else {
+                    return try await self.finishDeletion(of: manifest, borrows: lenders.manifests)
+                }
             }
         }
     }

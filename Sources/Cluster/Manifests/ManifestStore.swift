@@ -190,12 +190,12 @@ extension ManifestStore {
         _ manifest: ManifestID,
         _ segments: [SegmentRun],
         parts: PartList? = nil,
-        borrows: [ManifestID] = [],
+        lenders: Lenders = .none,
         ifOpenAt changeNumber: UInt64? = nil,
         for reference: Reference
     ) async throws(ClusterError) -> ManifestRecord.ReferenceOutcome {
         await self.environment.failpoint(.reference)
-        var change = AddReferenceChange(reference, .seal(segments, parts: parts, borrows: borrows))
+        var change = AddReferenceChange(reference, .seal(segments, parts: parts, lenders: lenders))
         change.openAt = changeNumber
         #if INJECTED_BUGS
         if self.settings.injects(.sealIgnoresFreedParts) { change.openAt = nil }

@@ -1,11 +1,11 @@
 package import StoreModel
 
-/// A request to reference content: for a new version, or for the parts of an upload.
+/// A request to reference content: for a new version, or for a manifest that borrows.
 package struct ReferenceRequest: Sendable {
     package let reference: Reference
     /// Where a child manifest is created if the existing ones are full.
     let partition: PartitionID
-    /// The generation of the version's bucket; 0 for an upload.
+    /// The generation of the version's bucket; 0 for a manifest.
     package let generation: UInt64
 
     package var ceiling: Ballot { self.reference.ceiling }
@@ -17,8 +17,8 @@ package struct ReferenceRequest: Sendable {
         self.generation = generation
     }
 
-    /// Requests a reference for the parts of an upload, which all belong to `manifest`.
-    package init(upload manifest: ManifestID) {
+    /// Requests a reference for a manifest that borrows: that of an upload's parts, or of an append.
+    package init(borrower manifest: ManifestID) {
         self.reference = Reference(owner: .manifest(manifest), ceiling: Reference.uploadCeiling)
         self.partition = manifest.partition
         self.generation = 0

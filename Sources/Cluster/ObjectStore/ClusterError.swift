@@ -45,6 +45,10 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         case preconditionFailed
         /// A condition on the source of a copy is false.
         case sourcePreconditionFailed
+        /// The offset of an append is not the size of the object, or another write has overtaken the append.
+        case invalidWriteOffset
+        /// The bucket's versioning or the object's encryption forbids an append: see ``ClusterError/detail``.
+        case notAppendable
         /// The object or part exceeds the limit for one request.
         case entityTooLarge
         /// The record of the key is full, and its old versions cannot be archived now. Retry.
@@ -222,6 +226,8 @@ extension ClusterError.Code {
         case .sourceIsMarker: "the source is a delete marker"
         case .preconditionFailed: "a condition on the target is false"
         case .sourcePreconditionFailed: "a condition on the source is false"
+        case .invalidWriteOffset: "the object does not end at the offset of the append"
+        case .notAppendable: "the object takes no append"
         case .entityTooLarge: "the object exceeds the size limit of one request"
         case .tooManyVersions: "old versions of the key cannot be archived now"
         case .bucketKeepsVersions: "objects of a bucket with versions cannot be renamed"

@@ -24,6 +24,8 @@ package struct CompleteUploadRequest: Sendable {
     /// Set if replication sends the request; ``condition`` is then its condition.
     package var replica: RemoteCopyAttributes?
     package var accessCheck: AccessCheck = { _, _ in }
+    /// Whether parts before the last one may be smaller than ``Limit/partBytesMin``.
+    package var allowsSmallParts = false
     /// The size that the object must have, in bytes; nil if the client did not send one.
     package var size: UInt64?
     /// Computes the object's checksums from the listed parts, in order; its errors fail the completion.

@@ -53,6 +53,12 @@ package protocol ObjectStore: Sendable {
     /// Stores an object; it is not visible before this returns.
     func put(_ request: PutRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary
 
+    /// Adds bytes to the end of an object in one change; of two appends at one offset one succeeds.
+    ///
+    /// - Throws: `invalidWriteOffset` if the object has another size, or is replaced meanwhile; `objectNotFound` for an
+    ///   offset above 0; `notAppendable`; `tooFragmented`; `olderRelease`.
+    func append(_ request: AppendRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary
+
     /// Opens a version of an object for reading; the current one if `version` is nil.
     ///
     /// - Throws: `objectNotFound`; for a named version `versionNotFound` or `versionIsMarker`. The error has the delete

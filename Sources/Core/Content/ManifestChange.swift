@@ -9,7 +9,7 @@ package struct AddReferenceChange: RegisterChange {
         /// The digest of the segments that the owner will name.
         case segments(digest: UInt64)
         /// The segments that the open manifest gets.
-        case seal([SegmentRun], parts: PartList? = nil, borrows: [ManifestID] = [])
+        case seal([SegmentRun], parts: PartList? = nil, lenders: Lenders = .none)
     }
 
     package let reference: Reference
@@ -42,8 +42,8 @@ package struct AddReferenceChange: RegisterChange {
             switch self.want {
             case .segments(let digest):
                 record.addReference(self.reference, digest: digest, versionsMax: self.versionsMax)
-            case .seal(let segments, let parts, let borrows):
-                record.seal(segments, parts: parts, borrows: borrows, for: self.reference)
+            case .seal(let segments, let parts, let lenders):
+                record.seal(segments, parts: parts, lenders: lenders, for: self.reference)
             }
         guard outcome == .added, record != before else { return .keep(outcome) }
         assert(record.follows(before))

@@ -118,20 +118,15 @@ extension ManifestRecord {
     /// - Parameters:
     ///   - segments: The segments of the content.
     ///   - parts: The parts that consist of these segments.
-    ///   - borrows: Manifests that own borrowed segments, sorted, without duplicates. They have references from this
-    ///     manifest already.
+    ///   - lenders: They keep the borrowed segments, and have references from this manifest already.
     ///   - reference: The reference of the future version.
     /// - Returns: the outcome.
     package mutating func seal(
         _ segments: [SegmentRun],
         parts: PartList? = nil,
-        borrows: [ManifestID] = [],
+        lenders: Lenders = .none,
         for reference: Reference
     ) -> ReferenceOutcome {
-        assert(
-            zip(borrows, borrows.dropFirst()).allSatisfy { $0 < $1 },
-            "Borrowed manifests are sorted, without duplicates."
-        )
         switch self.state {
         case .deleted: return .gone
         case .sealed:
@@ -143,7 +138,7 @@ extension ManifestRecord {
             self.state = .sealed
             self.list = SegmentList(segments)
             self.parts = parts
-            self.borrows = borrows
+            self.borrow(from: lenders)
             return self.addReference(reference, digest: self.list.digest)
         }
     }

@@ -54,13 +54,16 @@ package struct PutChange: RegisterChange {
         self.request = request
     }
 
+    /// The earlier try of the request that has changed the key; nil if there is none.
+    func firstTry(in value: RegisterValue?) throws(RecordError) -> RecentRequest? {
+        guard let request = self.request else { return nil }
+        let etag = request.kind == .put ? self.version.etag : nil
+        return try value.firstTry(of: request.attempt, etag: etag, at: min(self.version.modified, request.began))
+    }
+
     package func apply(to value: RegisterValue?, ballot: Ballot) throws(RecordError) -> ChangeDecision<Outcome> {
         let now = self.version.modified
-        let etag = self.request?.kind == .put ? self.version.etag : nil
-        let began = min(now, self.request?.began ?? now)
-        if let first = try value.firstTry(of: self.request?.attempt, etag: etag, at: began) {
-            return .keep(.repeated(first))
-        }
+        if let first = try self.firstTry(in: value) { return .keep(.repeated(first)) }
         var record = try ObjectRecord(value)
         if let refusal = self.condition.refusal(in: record) ?? self.condition.refusal(on: record.newest) {
             return .keep(.refused(refusal))

@@ -114,7 +114,7 @@ struct UploadManifestTests {
         var record = Self.open()
         let reference = reference(owner("k", 1), upTo: 30)
         let lender = manifestID(3)
-        #expect(record.seal(segments(of: Self.manifest), borrows: [lender], for: reference) == .added)
+        #expect(record.seal(segments(of: Self.manifest), lenders: Lenders([lender]), for: reference) == .added)
         #expect(record.references.map(\.owner) == [owner("k", 1), Self.upload])
         #expect(record.borrows == [lender])
         #expect(record.release(owner("k", 1), fence: ballot(99)) == .removed)

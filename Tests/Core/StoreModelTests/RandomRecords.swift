@@ -236,7 +236,7 @@ extension SplitMix64 {
 
     mutating func manifestRecord() -> ManifestRecord {
         let state: ManifestRecord.State = [.open, .sealed, .deleted].randomElement(using: &self) ?? .open
-        return ManifestRecord(
+        var record = ManifestRecord(
             state: state,
             storageClass: self.storageClass(),
             segments: state == .open ? [] : self.list(1...4) { $0.segmentRun() },
@@ -244,6 +244,8 @@ extension SplitMix64 {
             borrows: self.list(0...3) { $0.manifestID() }.sorted(),
             references: state == .deleted ? [] : self.list(1...6) { $0.reference() }.sorted { $0.owner < $1.owner }
         )
+        record.borrowedBytes = self.optional { $0.next() }
+        return record
     }
 
     mutating func metadata() -> ObjectMetadata {

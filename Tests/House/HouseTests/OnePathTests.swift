@@ -14,7 +14,9 @@ struct OnePathTests {
     @Test("Only a draft builds a change that adds a version")
     func draft() throws {
         let draft = "VersionDraft+Commit.swift"
-        for change in ["CompleteUploadChange(", "PrepareRenameChange(", "RestoreChange(", "ImportChange(.add"] {
+        for change in [
+            "CompleteUploadChange(", "PrepareRenameChange(", "RestoreChange(", "ImportChange(.add", "AppendChange(",
+        ] {
             #expect(try self.files(with: change) == [draft], "\(change)")
         }
         // The receiver decodes what the draft of another node has built.
@@ -28,7 +30,7 @@ struct OnePathTests {
         #expect(
             try self.files(with: ".withDraft(") == [
                 "ObjectWriter.swift", "ObjectCopier.swift", "ObjectCopier+Jobs.swift", "ObjectRenamer.swift",
-                "UploadCompleter.swift", "Coordinator+Restore.swift", "VersionTransfer.swift",
+                "UploadCompleter.swift", "Coordinator+Restore.swift", "VersionTransfer.swift", "ObjectAppender.swift",
             ]
         )
     }

@@ -246,7 +246,35 @@ final class PartCopier: Sendable {
         }
         var part = Self.part(sharing: chunks, of: lender, digests: digests, plan: plan)
         part.extents = extents
+        do throws(ClusterError) { try await self.mergeTail(of: &part, plan: plan) } catch {
+            if error.code == .versionGone { return .sourceGone }
+            throw error
+        }
         return .copied(part)
+    }
+
+    /// Stores the small runs at the end of a part again as one, if they end the source and a merge is due.
+    ///
+    /// Clients append by a copy of the whole object and one further part, which adds a run each time.
+    private func mergeTail(of part: inout CopiedPart, plan: Plan) async throws(ClusterError) {
+        guard plan.request.mode == .automatic, plan.range.upperBound == plan.version.size else { return }
+        let merge = TailMerge(part.segments, extents: part.extents, skippedBytes: UInt64(part.range?.skippedBytes ?? 0))
+        guard merge.keptBytes < plan.size else { return }
+        let tail = try await self.writer.store(
+            self.body(plan, from: merge.keptBytes),
+            announced: plan.size - merge.keptBytes,
+            at: self.place(of: plan),
+            key: plan.keys.target
+        )
+        part.bytesMoved = tail.size
+        if merge.keptBytes > 0 {
+            (part.segments, part.extents) = merge.followed(by: tail.segments, extents: tail.extents)
+        } else {
+            // The part keeps the source's reference, which the upload has to release.
+            part.segments = tail.segments
+            part.extents = tail.extents
+            part.range?.skippedBytes = 0
+        }
     }
 
     /// Refuses a part with which the upload would have more runs than an object can.
@@ -264,9 +292,10 @@ final class PartCopier: Sendable {
         }
     }
 
-    private func body(_ plan: Plan) -> ObjectBody {
+    /// The bytes of the part, from an offset in it on.
+    private func body(_ plan: Plan, from offset: UInt64 = 0) -> ObjectBody {
         ObjectReader(manifests: self.manifests, target: plan.source, version: plan.version).body(
-            plan.range,
+            plan.range.lowerBound + offset..<plan.range.upperBound,
             key: plan.request.sourceKey,
             progress: plan.progress
         )

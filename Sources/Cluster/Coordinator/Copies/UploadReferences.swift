@@ -30,7 +30,7 @@ final class UploadReferences: Sendable {
     /// - Returns: the manifest that keeps the chunks: that of the source, or a child of it; nil if the source's content
     ///   has been deleted.
     func add(_ content: SharedContent, for upload: Upload) async throws(ClusterError) -> ManifestID? {
-        let wanted = ReferenceRequest(upload: upload.manifest)
+        let wanted = ReferenceRequest(borrower: upload.manifest)
         #if INJECTED_BUGS
         if self.manifests.metadata.settings.injects(.partRowBeforeReference) {
             return self.manifests.referenceLater(content, wanted: wanted)

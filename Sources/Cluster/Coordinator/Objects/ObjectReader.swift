@@ -73,8 +73,8 @@ package final class ObjectReader: ObjectHandle, ChunkedContent {
 
     var storageClass: StorageClass { self.version.storageClass }
 
-    func beginLongRead() -> (any ReadObserver)? {
-        self.manifests.beginLongRead(of: self.version, at: self.target)
+    func beginLongRead(of segments: [SegmentRun]) -> (any ReadObserver)? {
+        self.manifests.beginLongRead(of: self.version, at: self.target, isUrgent: TailMerge.mayReplaceEnd(of: segments))
     }
 
     func segments() async throws(ClusterError) -> [SegmentRun] {

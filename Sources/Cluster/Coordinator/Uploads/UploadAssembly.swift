@@ -16,8 +16,8 @@ struct UploadAssembly: Hashable, Sendable {
     let segments: [SegmentRun]
     /// Where the object is in its segments; empty unless a part has extents.
     let extents: [Extent]
-    /// The manifests that keep chunks of other objects among the segments: sorted, each once.
-    let borrows: [ManifestID]
+    /// The manifests that keep chunks of other objects among the segments.
+    let sources: Set<ManifestID>
     let size: UInt64
 
     /// Validates a list of parts.
@@ -44,7 +44,7 @@ struct UploadAssembly: Hashable, Sendable {
             found.append((claim, part))
         }
         for (claim, part) in found {
-            guard part.size >= least || claim.number == last.number else {
+            guard part.size >= least || request.allowsSmallParts || claim.number == last.number else {
                 throw .tooSmall(claim, size: part.size, least: least)
             }
         }
@@ -54,7 +54,7 @@ struct UploadAssembly: Hashable, Sendable {
         self.records = records
         self.plan = ReferencePlan(records, keptBytes: keptBytes)
         (self.segments, self.extents) = self.plan.isEmpty ? Self.content(of: records) : ([], [])
-        self.borrows = Set(records.compactMap(\.source)).sorted()
+        self.sources = Set(records.compactMap(\.source))
         self.size = parts.reduce(0) { $0 + $1.size }
         if let size = request.size, size != self.size { throw .otherSize(self.size) }
     }
@@ -85,10 +85,7 @@ struct UploadAssembly: Hashable, Sendable {
     }
 
     /// Whether one manifest can list the object.
-    func fits(_ format: ClusterFormat) -> Bool {
-        self.segments.count <= (self.extents.isEmpty ? format.segmentRuns : Limit.encryptedRuns)
-            && self.extents.count <= Limit.extents
-    }
+    func fits(_ format: ClusterFormat) -> Bool { format.holds(runs: self.segments.count, extents: self.extents.count) }
 
     /// The encryption of the object; nil if it needs neither a key nor extents.
     func encryption(of upload: Upload) -> VersionEncryption? {

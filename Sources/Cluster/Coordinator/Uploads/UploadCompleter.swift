@@ -31,8 +31,8 @@ final class UploadCompleter: Sendable {
         /// Nil unless it is open.
         let upload: Upload?
         let parts: [PartNumber: PartRecord]
-        /// The bytes that sources keep on disk, as far as a hint has named the sources.
-        let keptBytes: [ManifestID: UInt64]
+        /// The sources of the parts; at first only those that a hint has named.
+        var lineage: Lineage
         /// The layout in force before any of it was read, if no layout change was in progress.
         var stableEpoch: UInt64?
         /// Identifies the tries of the request; nil if it has no token.
@@ -133,7 +133,7 @@ final class UploadCompleter: Sendable {
         }
         let settings = plan.revalidated ?? plan.target.bucket.settings
         try request.accessCheck(upload.attributes.access, settings)
-        let keptBytes = try await self.keptBytes(bySourcesOf: plan)
+        let keptBytes = try await self.keptBytes(bySourcesOf: &plan)
         let assembly: UploadAssembly
         do throws(PartRefusal) {
             assembly = try UploadAssembly(request, of: plan.parts, least: self.partBytesMin, keptBytes: keptBytes)
@@ -193,14 +193,14 @@ final class UploadCompleter: Sendable {
         }
     }
 
-    /// The bytes that each source of the parts keeps on disk, read unless the plan has them.
-    private func keptBytes(bySourcesOf plan: Plan) async throws(ClusterError) -> [ManifestID: UInt64] {
+    /// The bytes that each source of the parts keeps on disk; reads the sources that the plan lacks.
+    private func keptBytes(bySourcesOf plan: inout Plan) async throws(ClusterError) -> [ManifestID: UInt64] {
+        var sources = Set(plan.parts.values.compactMap(\.range?.manifest))
         #if INJECTED_BUGS
-        if self.metadata.settings.injects(.completionTrustsHint) { return plan.keptBytes }
+        if self.metadata.settings.injects(.completionTrustsHint) { sources = sources.filter(plan.lineage.contains) }
         #endif
-        let sources = Set(plan.parts.values.compactMap(\.range?.manifest))
-        if sources == Set(plan.keptBytes.keys) { return plan.keptBytes }
-        return try await self.manifests.keptBytes(by: sources)
+        try await self.manifests.read(sources, into: &plan.lineage)
+        return Dictionary(uniqueKeysWithValues: sources.map { ($0, plan.lineage.keptBytes(by: [$0]).bytes) })
     }
 
     /// The first part of which all members together lack a chunk (rule F6).
@@ -242,7 +242,7 @@ final class UploadCompleter: Sendable {
     private func plan(_ request: CompleteUploadRequest, in bucket: BucketRecord) async throws(ClusterError) -> Plan {
         let target = ObjectLocation(name: request.upload.object, bucket: bucket)
         async let promise = self.metadata.promise(target.key)
-        async let keptBytes = self.prefetch(request.upload.id, at: target)
+        async let lineage = self.prefetch(request.upload.id, at: target)
         async let read = outcome { () throws(ClusterError) in
             try await self.read(request.upload.id, of: target)
         }
@@ -257,7 +257,7 @@ final class UploadCompleter: Sendable {
             record: record,
             upload: upload,
             parts: try parts.get().filter { $0.value.manifest == upload?.manifest },
-            keptBytes: await keptBytes
+            lineage: await lineage
         )
     }
 
@@ -266,14 +266,15 @@ final class UploadCompleter: Sendable {
     /// The two changes find their ballots in the cache, where these count as no read. So a fence of replaced parts that
     /// follows the prepare still stops the seal (trap H6).
     ///
-    /// - Returns: the bytes that the hinted sources keep on disk; nothing after an error.
-    private func prefetch(_ id: UploadID, at target: ObjectLocation) async -> [ManifestID: UInt64] {
-        guard let hint = self.hints.take(id, at: target) else { return [:] }
+    /// - Returns: the hinted sources; after an error some are missing.
+    private func prefetch(_ id: UploadID, at target: ObjectLocation) async -> Lineage {
+        var lineage = Lineage()
+        guard let hint = self.hints.take(id, at: target) else { return lineage }
         async let seal = self.metadata.promise(.manifest(hint.manifest))
         async let entry = self.metadata.promise(target.upload(id).key)
-        let keptBytes = try? await self.manifests.keptBytes(by: hint.sources)
+        try? await self.manifests.read(hint.sources, into: &lineage)
         _ = await (seal, entry)
-        return keptBytes ?? [:]
+        return lineage
     }
 
     /// The key's record, and the upload if it is open; otherwise the record is from a later time.
@@ -383,11 +384,21 @@ final class UploadCompleter: Sendable {
             digest: ManifestRecord.digest(of: assembly.segments),
             ceiling: plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
         )
+        // The upload keeps its sources until the manifest is final, also those that are no lenders (rule R8).
+        let lenders = try await self.manifests.borrow(
+            assembly.segments,
+            from: assembly.sources,
+            referenced: assembly.sources,
+            for: upload.manifest,
+            known: plan.lineage
+        )
+        // A source is gone only if the upload is closed; the caller then reads it again.
+        guard let lenders else { throw ClusterError(.uploadNotFound) }
         let outcome = try await self.manifests.seal(
             upload.manifest,
             assembly.segments,
             parts: parts,
-            borrows: assembly.borrows,
+            lenders: lenders,
             ifOpenAt: plan.manifestChange,
             for: Reference(owner: reference.owner, ceiling: reference.ceiling)
         )

@@ -89,6 +89,10 @@ extension VersionDraft {
                 return put
             }
         }
+        return try self.committed(version, outcome)
+    }
+
+    private func committed(_ version: Version, _ outcome: PutChange.Outcome) throws(ClusterError) -> CommittedVersion {
         switch outcome {
         case .stored(let stored): return CommittedVersion(version: stored, firstTry: nil)
         case .repeated(let first):
@@ -98,6 +102,53 @@ extension VersionDraft {
             return CommittedVersion(version: answered, firstTry: first)
         case .refused(let refusal): throw ClusterError(refusal)
         }
+    }
+
+    /// Times that an append is proposed while edits of its object overtake it.
+    private static let appendAttemptsMax = 4
+
+    /// Replaces `base` by longer content, with the attributes that it has inside the change (rule APPEND-2).
+    ///
+    /// - Throws: `versionGone` if the key has another object than `base`, and as ``commit(_:if:request:isCopy:)``.
+    func commit(
+        _ content: DraftContent,
+        of request: AppendRequest,
+        extending base: Version?,
+        attempt: RequestTry?,
+        began: HybridTime
+    ) async throws(ClusterError) -> CommittedVersion {
+        let new = try self.version(of: content, attributes: request.attributes, modified: self.metadata.ballots.now())
+        var base = base
+        let outcome = try await self.propose(new) { terms throws(ClusterError) -> PutChange.Outcome in
+            for _ in 0..<Self.appendAttemptsMax {
+                let outcome = try await self.metadata.change(self.target, terms) { [base] bucket in
+                    try bucket.checkAcceptsAppends()
+                    var version = new
+                    if let base {
+                        try request.objectCheck(base.summary(in: bucket), bucket.settings)
+                        version.inherit(from: base)
+                    }
+                    try self.checkStillValid(version, in: bucket)
+                    try self.checkEncryption(of: version, in: bucket)
+                    try await self.metadata.applySettings(of: bucket, to: &version)
+                    let change = AppendChange(version, extending: base, attempt: attempt, began: began)
+                    #if INJECTED_BUGS
+                    var broken = change
+                    broken.ignoresVersion = self.metadata.settings.injects(.appendIgnoresVersion)
+                    broken.ignoresEdits = self.metadata.settings.injects(.appendKeepsStaleTags)
+                    if broken.ignoresVersion || broken.ignoresEdits { return broken }
+                    #endif
+                    return change
+                }
+                switch outcome {
+                case .executed(let outcome): return outcome
+                case .overtaken: throw ClusterError(.versionGone)
+                case .edited(let current): base = current
+                }
+            }
+            throw ClusterError(.busy, "the object is edited too often")
+        }
+        return try self.committed(new, outcome)
     }
 
     /// Adds the version and closes its upload, in one change.
@@ -286,6 +337,17 @@ extension VersionDraft {
             // The client sends the content again, and the new default then applies.
             throw ClusterError(.busy, "the bucket has got a default encryption")
         }
+    }
+}
+
+extension Version {
+    /// Takes what an append keeps of the version that it extends; an empty object may get other metadata.
+    fileprivate mutating func inherit(from base: Version) {
+        if base.size > 0 || self.metadata == ObjectMetadata() { self.metadata = base.metadata }
+        self.storageClass = base.storageClass
+        self.tags = base.tags
+        self.access = base.access
+        if let key = base.encryption?.key { self.encryption?.key = key }
     }
 }
 

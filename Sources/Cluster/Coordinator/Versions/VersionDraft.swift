@@ -113,10 +113,15 @@ package final class VersionDraft {
             at: self.target,
             ceiling: self.metadata.ceiling(for: self.target.key)
         )
-        self.inFlight.append(.manifest(writer.manifest))
-        self.manifests.begin([.manifest(writer.manifest)])
+        self.begin(.manifest(writer.manifest))
         self.unfinished = writer
         return writer
+    }
+
+    /// Has orphan searches skip an operation until the draft is closed.
+    func begin(_ operation: InFlightOperation) {
+        self.inFlight.append(operation)
+        self.manifests.begin([operation])
     }
 
     /// Delays the deletion of the draft's chunks until `stragglers` has returned.

@@ -13,6 +13,8 @@ package final class VersionWriter: Sendable {
         /// If an earlier try of the request `retrying` has used up the quota, the draft is admitted all the same, but
         /// can only commit content with the ETag of that try.
         case quota(bytes: UInt64?, retrying: RequestTry? = nil)
+        /// The quotas count only these bytes, by which it is longer than the version that it replaces and frees.
+        case growth(bytes: UInt64)
         /// No quota counts it.
         case diskOnly
     }
@@ -64,6 +66,10 @@ package final class VersionWriter: Sendable {
     ) async throws(ClusterError) -> VersionDraft.Room {
         guard case .quota(let bytes, let attempt) = admission else {
             try await self.metadata.checkFreeze(at: target)
+            if case .growth(let bytes) = admission {
+                let reservation = try await self.metadata.admit(.init(bytes: bytes), at: target) { .init() }
+                return VersionDraft.Room(reservation: reservation)
+            }
             try self.metadata.checkRoom(in: target.key.partition)
             return VersionDraft.Room()
         }

@@ -25,7 +25,7 @@ import Synchronization
 package final class GarbageCollector: MaintenancePart {
     /// Additional delay of each further replica of a register, which works only if the ones before it do not.
     private static let turnDelay = Duration.seconds(20)
-    /// With more garbage than this a key's is released at once, without ``releaseGrace``.
+    /// A key keeps only this many of its newest entries for ``releaseGrace``; older ones are released at once.
     private static let keyGarbageMax = 100
     /// How long a full garbage list is left to the coordinator that has filled it.
     private static let writerTurn = Duration.seconds(2)
@@ -263,12 +263,13 @@ extension GarbageCollector {
         let isCrowded =
             record.garbage.count > Self.keyGarbageMax
             && (generation != nil || self.metadata.turn(of: key) == 0 && !self.isJustFilled(record))
-        let due = record.garbage.filter { isCrowded || self.isDue(dropped($0), key: key) }
+        let surplus = record.garbage.dropLast(isCrowded ? Self.keyGarbageMax : record.garbage.count)
+        let due = surplus + record.garbage.dropFirst(surplus.count).filter { self.isDue(dropped($0), key: key) }
         guard !due.isEmpty else {
             summary.postponed += 1
             return
         }
-        let outcomes = await self.environment.background.map(due, width: Self.parallelReleases) { garbage in
+        let outcomes = await self.environment.background.map(Array(due), width: Self.parallelReleases) { garbage in
             await outcome { () throws(ClusterError) in
                 try await self.collect(garbage, of: key, leavingChunks: isCrowded)
             }

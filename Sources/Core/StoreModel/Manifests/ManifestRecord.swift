@@ -96,13 +96,12 @@ package struct Reference: Hashable, Sendable, BinaryRecord {
 
 /// The record of a manifest: the segments of one content, and the references that keep it alive.
 ///
-///     version u8 = 1 or 2 | state u8 (1 open, 2 sealed, 3 deleted) | storage class u8
-///     | segments: u32 count, each | version 2: part list | borrows: u32 count, each
-///     | references: u32 count, each
+///     version u8 = 1 to 4 | state u8 (1 open, 2 sealed, 3 deleted) | storage class u8
+///     | segments: u32 count, each | versions 2 and 4: part list | borrows: u32 count, each
+///     | versions 3 and 4: borrowed bytes u64 | references: u32 count, each
 ///
-/// Version 2 has a part list. Segments and parts never change once sealed. A deleted manifest keeps them, so that the
-/// deletion of its chunks can be repeated until every node has confirmed it. Source: docs/protocol/content.md,
-/// "Manifests".
+/// Segments and parts never change once sealed. A deleted manifest keeps them, so that the deletion of its chunks can
+/// be repeated until every node has confirmed it. Source: docs/protocol/content.md, "Manifests".
 package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
     package enum State: UInt8, Hashable, Sendable {
         case open = 1
@@ -118,8 +117,13 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
     ///
     /// Nil while open, and for content that was not uploaded in parts.
     package var parts: PartList?
-    /// Manifests that own borrowed segments, sorted, without duplicates.
+    /// The lenders, sorted, without duplicates: they, or their lenders in turn, own the borrowed segments.
     package var borrows: [ManifestID]
+    /// The bytes of content that the lenders keep on disk, with all that they borrow in turn.
+    ///
+    /// It is stated from ``ClusterFormat/third`` on, so that no request has to read a long chain of lenders. Nil if it
+    /// is not stated.
+    package var borrowedBytes: UInt64?
     /// Sorted by owner, without duplicates, at most ``Limit/references``.
     ///
     /// Empty if and only if deleted.
@@ -143,16 +147,15 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == Self.versionWithParts else {
-            throw .unsupportedVersion(version)
-        }
+        guard (1...4).contains(version) else { throw .unsupportedVersion(version) }
         let tag: UInt8 = try reader.read()
         guard let state = State(rawValue: tag) else { throw .unknownTag(tag) }
         self.state = state
         self.storageClass = try StorageClass(from: &reader)
         self.list = try SegmentList(from: &reader)
-        self.parts = version == Self.versionWithParts ? try PartList(from: &reader) : nil
+        self.parts = Self.hasParts(version: version) ? try PartList(from: &reader) : nil
         self.borrows = try reader.readList(limit: Limit.borrows)
+        self.borrowedBytes = version > 2 ? try reader.read(UInt64.self) : nil
         self.references = try reader.readList(limit: Limit.references)
         guard self.references.isEmpty == (state == .deleted) else {
             throw .invalid("references and state")
@@ -162,17 +165,18 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
         }
     }
 
-    /// The format version of a record with a part list.
-    static let versionWithParts: UInt8 = 2
+    /// Whether a record of this format version has a part list.
+    static func hasParts(version: UInt8) -> Bool { version == 2 || version == 4 }
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.parts == nil ? UInt8(1) : Self.versionWithParts)
+        writer.write(UInt8((self.parts == nil ? 1 : 2) + (self.borrowedBytes == nil ? 0 : 2)))
         assert(self.borrows.count <= Limit.borrows, "Borrowed manifests are bounded.")
         writer.write(self.state.rawValue)
         self.storageClass.encode(into: &writer)
         self.list.encode(into: &writer)
         self.parts?.encode(into: &writer)
         writer.writeList(self.borrows)
+        if let bytes = self.borrowedBytes { writer.write(bytes) }
         writer.writeList(self.references)
     }
 
@@ -189,5 +193,27 @@ package struct ManifestRecord: Hashable, Sendable, BinaryRecord {
     /// The digest of a list of segments (``SegmentList/digest``).
     package static func digest(of segments: [SegmentRun]) -> UInt64 {
         SegmentList(segments).digest
+    }
+}
+
+/// The lenders of a new manifest.
+package struct Lenders: Hashable, Sendable {
+    package static let none = Lenders([])
+
+    /// Sorted, without duplicates.
+    package let manifests: [ManifestID]
+    /// See ``ManifestRecord/borrowedBytes``.
+    package let bytes: UInt64?
+
+    package init(_ manifests: Set<ManifestID>, bytes: UInt64? = nil) {
+        self.manifests = manifests.sorted()
+        self.bytes = manifests.isEmpty ? nil : bytes
+    }
+}
+
+extension ManifestRecord {
+    package mutating func borrow(from lenders: Lenders) {
+        self.borrows = lenders.manifests
+        self.borrowedBytes = lenders.bytes
     }
 }

@@ -94,7 +94,7 @@ extension ManifestRecord {
         guard count <= Limit.segmentRuns else { return nil }
         let end = Self.listStart + count * SegmentList.runBytes
         guard end <= body.count else { return nil }
-        let partBytes = body[0] == Self.versionWithParts ? PartList.byteCount(in: body[end...]) ?? 0 : 0
+        let partBytes = Self.hasParts(version: body[0]) ? PartList.byteCount(in: body[end...]) ?? 0 : 0
         return Self.listStart..<end + partBytes
     }
 }

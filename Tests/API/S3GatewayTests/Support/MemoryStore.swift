@@ -210,6 +210,11 @@ actor MemoryStore: ObjectStore {
         )
     }
 
+    /// Appends are tested on real clusters, in `cluster/clients/appends`.
+    func append(_ request: AppendRequest, body: any BodySource) async throws(ClusterError) -> ObjectSummary {
+        throw ClusterError(.notAppendable)
+    }
+
     func edit(
         _ name: ObjectName,
         _ version: VersionName?,

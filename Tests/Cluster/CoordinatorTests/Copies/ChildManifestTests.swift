@@ -160,7 +160,7 @@ struct ChildManifestTests {
                 segments: record.segments,
                 digest: ManifestRecord.digest(of: record.segments)
             )
-            let wanted = ReferenceRequest(upload: manifest)
+            let wanted = ReferenceRequest(borrower: manifest)
             let made = try await cluster[1].manifests.createChild(of: root, shared, for: wanted)
             guard case .gone = made else {
                 Issue.record("\(made)")

@@ -248,7 +248,7 @@ struct ReferencePartTests {
             let sealed = try await cluster[0].manifests.seal(
                 found.upload.manifest,
                 assembly.segments,
-                borrows: assembly.borrows,
+                lenders: Lenders(assembly.sources),
                 for: Reference(owner: owner, ceiling: cluster[0].metadata.ceiling(for: found.target.key))
             )
             #expect(sealed == .added)

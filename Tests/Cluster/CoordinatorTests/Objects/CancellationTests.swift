@@ -62,9 +62,14 @@ struct CancellationTests {
             try await cluster[0].put(object("a"), content(20_000))
             let manifest = try #require(cluster.manifests().first)
             let manifests = cluster[0].manifests
-            #expect(try await manifests.keptBytes(by: [manifest]) == [manifest: 20_000])
+            var lineage = Lineage()
+            try await manifests.read([manifest], into: &lineage)
+            #expect(lineage.keptBytes(by: [manifest]).bytes == 20_000)
             let refusal = try await Self.cancelled {
-                await code { _ = try await manifests.keptBytes(by: [manifest]) }
+                await code {
+                    var lineage = Lineage()
+                    try await manifests.read([manifest], into: &lineage)
+                }
             }
             #expect(refusal == .cancelled)
         }
