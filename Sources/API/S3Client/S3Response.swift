@@ -19,6 +19,9 @@ package struct S3Response: Sendable {
     /// The value of a header; the name is not case-sensitive.
     package subscript(header name: String) -> String? { self.headers.first(name: name) }
 
+    /// All headers, in their order.
+    package var fields: [HeaderField] { self.headers.map { HeaderField($0.name, $0.value) } }
+
     /// The ETag without quotes.
     ///
     /// It is taken from the header, or for a copy from the body.

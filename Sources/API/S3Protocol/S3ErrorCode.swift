@@ -40,6 +40,7 @@ extension S3Error {
         case invalidTag = "InvalidTag"
         case invalidToken = "InvalidToken"
         case invalidURI = "InvalidURI"
+        case invalidWriteOffset = "InvalidWriteOffset"
         case keyTooLong = "KeyTooLongError"
         case malformedACLError = "MalformedACLError"
         case malformedPolicy = "MalformedPolicy"
@@ -170,6 +171,8 @@ extension S3Error {
             case .invalidRedirectLocation:
                 "The website redirect location must have a prefix of 'http://' or 'https://' or " + "'/'."
             case .invalidRequest: "Invalid Request"
+            case .invalidWriteOffset:
+                "The write offset value that you specified does not match the current object size."
             case .invalidStorageClass: "The storage class you specified is not valid"
             case .invalidTag: "The TagKey you have provided is invalid"
             case .invalidURI: "Couldn't parse the specified URI."

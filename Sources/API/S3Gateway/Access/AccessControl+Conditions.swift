@@ -15,7 +15,7 @@ extension AccessControl {
         let comparesObject: Bool
         switch operation.effect {
         case .createsObject:
-            comparesObject = try TargetCondition(request.headers).comparesObject
+            comparesObject = try TargetCondition(request.headers).comparesObject || request.extendsObject(by: operation)
         case .deletesObject:
             comparesObject = try DeleteCondition(request.headers).comparesObject
         case .renamesObject:

@@ -20,7 +20,9 @@ extension AccessControl {
             }
             context.set(upload, bucketOwner: access.owner)
             context.set(PolicyEncryption(of: upload.encryption, in: self.store))
-        } else if operation != .renameObject, context.pending.contains(.encryption) {
+        } else if operation != .renameObject, !request.extendsObject(by: operation),
+            context.pending.contains(.encryption)
+        {
             let encryption =
                 PolicyEncryption(askedBy: request.headers)
                 ?? PolicyEncryption(defaultOf: access.bucket, encryptsAll: self.encryptsAll)

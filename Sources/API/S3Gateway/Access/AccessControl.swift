@@ -229,19 +229,22 @@ package final class AccessControl: StoreClient {
             bucketOwner: settings.access.owner
         )
         guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
-        if !list.grants.isEmpty, isByPolicy || request.access?.rules.boundaries.isEmpty == false {
-            // With a grant the sender could give itself, or the public, what its policy withholds.
-            try request.authorize(
-                .init(
-                    name: "s3:PutObjectAcl",
-                    authority: isByPolicy ? .bucketOwner : .authenticatedUsers,
-                    purpose: .grant
-                ),
-                key: request.resource.key,
-                context: request.authorization.context
-            )
-        }
+        if !list.grants.isEmpty { try Self.checkGrants(of: request, context: request.authorization.context) }
         return list
+    }
+
+    /// Throws unless the sender may write an object that has grants.
+    ///
+    /// With a grant it could give itself, or the public, what its policy withholds.
+    static func checkGrants(of request: GatewayRequest, context: PolicyContext) throws(S3Error) {
+        guard let access = request.access else { return }
+        let isByPolicy = access.isWrittenByPolicy(of: request.sender.user, context: context)
+        guard isByPolicy || !access.rules.boundaries.isEmpty else { return }
+        try request.authorize(
+            .init(name: "s3:PutObjectAcl", authority: isByPolicy ? .bucketOwner : .authenticatedUsers, purpose: .grant),
+            key: request.resource.key,
+            context: context
+        )
     }
 
     /// The ACL that the headers describe.

@@ -75,12 +75,12 @@ extension GatewayRequest {
         return context
     }
 
-    /// What the new object takes from its source or its upload, whatever the headers say.
+    /// What the new object takes from its source, its upload or the object that it extends, whatever the headers say.
     func inheritance(of operation: S3Operation) -> Set<PolicyContext.Inheritance> {
         if operation.continuesUpload {
             return [.tags, .acl, .storageClass, .websiteRedirect, .lock]
         }
-        if operation == .renameObject {
+        if operation == .renameObject || self.extendsObject(by: operation) {
             return [.tags, .acl, .storageClass, .websiteRedirect]
         }
         return operation == .copyObject && self.headers.first("x-amz-tagging-directive") != "REPLACE" ? [.tags] : []

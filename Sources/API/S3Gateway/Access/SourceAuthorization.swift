@@ -72,20 +72,16 @@ final class SourceAuthorization: Sendable {
         var context = self.request.authorization.context
         // A part takes none of these properties from its source.
         let inherited = self.operation.continuesUpload ? [] : context.pending
-        let takesTags = inherited.contains(.tags) && !object.tags.isEmpty
-        if takesTags { try self.checkReadingTags(of: object) }
+        if inherited.contains(.tags), !object.tags.isEmpty { try self.checkReadingTags(of: object) }
         guard target.hasPolicy else { return }
 
         var action = Authorizer.Action(self.operation)
         action.further = self.operation.furtherActions(self.request, hasVersion: false)
-        if takesTags { action.further.append("s3:PutObjectTagging") }
-        if inherited.contains(.acl), !self.reading.list(of: object).grants.isEmpty {
-            action.further.append("s3:PutObjectAcl")
-            action.purpose = .moveOfGrants
-        }
-        for property in inherited {
-            self.set(property, of: object, in: &context, bucketOwner: target.owner)
-        }
+        var encryption = PolicyEncryption(of: object.encryption, in: self.control.store)
+        // A copy decrypts content under a customer's key, and a rename carries it as it is.
+        if encryption == .customer, self.operation == .copyObject { encryption = .unencrypted }
+        InheritedAttributes(object: object, list: self.reading.list(of: object), encryption: encryption)
+            .add(inherited, to: &action, &context, bucketOwner: target.owner)
         let key = self.request.resource.key
         if !inherited.isEmpty { try self.request.authorize(action, key: key, context: context) }
         if self.operation.continuesUpload, context.isUnencrypted, let kind = object.encryption?.kind, kind != .customer
@@ -99,33 +95,6 @@ final class SourceAuthorization: Sendable {
         // A policy that refuses copies from a bucket also refuses those from its snapshots.
         context[PolicyConditionKey.copySource] = [self.name.description]
         try self.request.authorize(action, key: key, context: context)
-    }
-
-    /// Gives the condition keys of a property the values that the target inherits.
-    private func set(
-        _ property: PolicyContext.Inheritance,
-        of object: ObjectSummary,
-        in context: inout PolicyContext,
-        bucketOwner: String
-    ) {
-        context.pending.remove(property)
-        switch property {
-        case .tags: context.set(requestTags: object.tags)
-        case .acl: context.set(self.reading.list(of: object), bucketOwner: bucketOwner)
-        case .storageClass:
-            let key = "s3:x-amz-storage-class"
-            if object.storageClass != .standard || context[key] != nil {
-                context[key] = [object.storageClass.rawValue]
-            }
-        case .websiteRedirect:
-            let location = object.metadata.websiteRedirect
-            context["s3:x-amz-website-redirect-location"] = location.map { [$0] }
-        case .encryption:
-            // A copy decrypts content under a customer's key, and a rename carries it as it is.
-            let source = PolicyEncryption(of: object.encryption, in: self.control.store)
-            context.set(source == .customer && self.operation == .copyObject ? .unencrypted : source)
-        case .lock: assertionFailure("No object inherits the lock of its source.")
-        }
     }
 
     /// A copy needs the permission to read the tags, as in S3; a rename only must not be denied it.

@@ -17,6 +17,7 @@ extension MultipartOperations {
         let list = try await self.completedParts(request)
         var complete = Self.completion(of: upload, list: list, condition: condition, expected: expected, key: key)
         complete.token = request.invocationID
+        complete.allowsSmallParts = try SmallPartsHeader.read(request.headers)
         if let replica = try request.replica() {
             complete.replica = replica
             complete.condition = replica.condition

@@ -8,8 +8,15 @@ extension ObjectOperations {
     func putObject(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
         let condition = try TargetCondition(request.headers)
         let body = try request.body(bytesMax: Limit.objectBytes, checks: try BodyChecks.ofObject(request.headers))
-        let summary = try await self.put(body, condition, request)
+        let offset = try request.writeOffset()
+        let summary =
+            if let offset {
+                try await self.append(body, at: offset, condition, request)
+            } else {
+                try await self.put(body, condition, request)
+            }
         var headers = ResponseHeaders(ofNew: summary)
+        if offset != nil { headers.add(name: "x-amz-object-size", value: String(summary.size)) }
         headers.addEncryption(summary.encryption, in: self.store, for: request)
         if summary.storageClass != .standard {
             headers.add(name: "x-amz-storage-class", value: summary.storageClass.rawValue)

@@ -7,13 +7,13 @@ import S3Protocol
 enum RefusedHeaders {
 
     /// - Throws: `NotImplemented`.
-    static func check(_ headers: [HeaderField], of operation: S3Operation) throws(S3Error) {
+    static func check(_ headers: [HeaderField], of operation: S3Operation, isForm: Bool = false) throws(S3Error) {
         for index in headers.indices where headers[index].prefix == .amazon {
             // Fast path: these belong to the signature.
             let name = headers[index].name
             if name == "x-amz-date" || name == "x-amz-content-sha256" { continue }
             let header = headers[index]
-            guard let what = Self.missing(header, in: operation) else { continue }
+            guard let what = Self.missing(header, in: operation, isForm: isForm) else { continue }
             throw S3Error(
                 .notImplemented,
                 "\(what) (the header \(header.name)) is not implemented.",
@@ -22,7 +22,7 @@ enum RefusedHeaders {
         }
     }
 
-    /// Refuses encryption and locks in the query of a request that is not presigned.
+    /// Refuses encryption, locks and appends in the query of a request that is not presigned.
     ///
     /// Only a presigned request takes headers from its query; other requests would ignore them.
     ///
@@ -31,16 +31,19 @@ enum RefusedHeaders {
         if case .user(let verified, _) = request.sender, verified.isPresigned { return }
         for parameter in request.target.query {
             let name = parameter.name.lowercased()
-            guard name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(LockHeaders.prefix) else { continue }
+            guard
+                name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(LockHeaders.prefix)
+                    || name == GatewayRequest.writeOffsetHeader
+            else { continue }
             throw S3Error(
                 .invalidRequest,
-                "Encryption and object lock are requested by headers, or in a presigned URL."
+                "Encryption, object lock and appends are requested by headers, or in a presigned URL."
             )
         }
     }
 
     /// The unsupported feature that the header requests; nil if there is none.
-    private static func missing(_ header: HeaderField, in operation: S3Operation) -> String? {
+    private static func missing(_ header: HeaderField, in operation: S3Operation, isForm: Bool) -> String? {
         let name = header.name
         let takesAttributes = !operation.traits.contains(.keepsAttributes)
         if name.hasPrefix(EncryptionHeaders.algorithm) || name.hasPrefix(EncryptionHeaders.customerOfSource) {
@@ -62,7 +65,9 @@ enum RefusedHeaders {
         {
             return "Unpacking an archive"
         }
-        if name == "x-amz-write-offset-bytes" { return "Appending to an object" }
+        if name == GatewayRequest.writeOffsetHeader, operation != .putObject || isForm {
+            return "Appending by another operation than PutObject"
+        }
         return nil
     }
 }

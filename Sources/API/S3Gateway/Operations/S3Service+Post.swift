@@ -76,7 +76,7 @@ extension S3Service {
 
     private func putFile(_ reader: FormReader, request: GatewayRequest) async throws(S3Error) -> ObjectSummary {
         let headers = request.headers
-        try RefusedHeaders.check(headers, of: .putObject)
+        try RefusedHeaders.check(headers, of: .putObject, isForm: true)
         let condition = try TargetCondition(headers)
         let checks = try BodyChecks.ofObject(headers)
         let body = CheckedBody(file: reader, checks, of: request)

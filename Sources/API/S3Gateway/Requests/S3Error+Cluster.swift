@@ -78,7 +78,7 @@ extension S3Error {
     /// The errors whose details are meant for clients.
     private static let explained: [ClusterError.Code] = [
         .quotaExceeded, .tooManyBuckets, .tooManyVersions, .bucketNotEmpty, .snapshotConflict, .snapshotUnavailable,
-        .rollbackInProgress, .replicaOnly,
+        .rollbackInProgress, .replicaOnly, .notAppendable, .olderRelease,
     ]
 
     /// Headers that identify the delete marker that an operation found.
@@ -108,6 +108,8 @@ extension S3Error {
                 "The source of a copy request may not specifically refer to a delete marker by " + "version id."
             )
         case .preconditionFailed, .sourcePreconditionFailed: (.preconditionFailed, nil)
+        case .invalidWriteOffset: (.invalidWriteOffset, nil)
+        case .notAppendable: (.invalidRequest, nil)
         case .entityTooLarge: (.entityTooLarge, nil)
         case .tooManyVersions:
             (.slowDown, "Old versions of the key cannot be archived now: too few nodes are available.")
@@ -166,8 +168,8 @@ extension S3Error {
         case .tooFragmented:
             (
                 .invalidRequest,
-                "The object would consist of too many pieces: each part of a source is one. "
-                    + "Join fewer sources, or upload some parts."
+                "The object would consist of too many pieces: each part of a source is one, and so is each append "
+                    + "of 1 MiB or more. Join fewer sources, upload some parts, or begin another object."
             )
         case .bodyInvalid: (.incompleteBody, nil)
         case .versionGone:
