@@ -55,7 +55,7 @@ struct Triolet: AsyncParsableCommand {
             CommandGroup(
                 name: "Object",
                 subcommands: [
-                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self,
+                    ListCommand.self, CopyCommand.self, MoveCommand.self, RemoveCommand.self, ConcatCommand.self,
                     JobsFeature.command(showing: NodeSelection.self),
                 ]
             ),

@@ -102,7 +102,7 @@ extension CopyCommand {
     /// Runs `work`, and cancels it at a signal, so that it removes its partial files and uploads.
     ///
     /// The process then dies of that signal, by which a shell knows to end its script, too.
-    private static func untilInterrupted(
+    static func untilInterrupted(
         clearing line: ProgressLine,
         _ work: @escaping @Sendable () async throws -> Void
     ) async throws {

@@ -118,7 +118,7 @@ struct ObjectDigest: Sendable {
 
 extension S3Response {
     /// The value of `Content-Length`; nil if it is missing, or larger than any object.
-    fileprivate var contentBytes: UInt64? {
+    var contentBytes: UInt64? {
         let bytes = self[header: "content-length"].flatMap { UInt64($0) }
         return bytes.flatMap { $0 <= Limit.assembledBytes ? $0 : nil }
     }

@@ -94,6 +94,22 @@ final class TransferClient: Sendable {
         }
     }
 
+    /// Tries once to delete the parts of an upload.
+    func abort(_ upload: MultipartUpload, of key: String) async {
+        var client = self.s3
+        client.http.idleTimeout = .seconds(10)
+        do {
+            _ = try await client.send(upload.abortRequest)
+            return
+        } catch let failure as S3Failure where failure.status == 404 { return } catch {}
+        Terminal.warn(
+            Terminal.printable(
+                "the upload \(upload.id) of s3://\(self.bucket)/\(key) could not be"
+                    + " aborted, so its parts still take space"
+            )
+        )
+    }
+
     /// Calls `visit` for each object of a folder, with its key after `prefix`, and its size.
     func list(_ prefix: String, visit: (_ path: String, _ bytes: UInt64) async throws -> Void) async throws {
         var token: String?

@@ -5,7 +5,7 @@ import NodeSettings
 import StoreModel
 
 /// An address `s3://bucket/key`.
-struct S3Address: CustomStringConvertible {
+struct S3Address: Equatable, CustomStringConvertible {
     let bucket: String
     /// Empty for the whole bucket.
     let key: String
@@ -32,6 +32,11 @@ struct S3Address: CustomStringConvertible {
 
     /// The prefix of the folder of this name.
     var prefix: String { KeyPrefix.folder(self.key) }
+
+    /// Keys are equal only if their bytes are.
+    static func == (left: Self, right: Self) -> Bool {
+        left.bucket == right.bucket && left.key.utf8.elementsEqual(right.key.utf8)
+    }
 
     var description: String { "s3://\(self.bucket)/\(self.key)" }
 

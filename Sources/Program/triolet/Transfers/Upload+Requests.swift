@@ -90,7 +90,7 @@ extension Upload {
             in: self.client.bucket,
             headers: self.headers(of: key) + [algorithm, Self.checksumType],
             create: { try await self.client.send($0).document() },
-            abort: { await self.abort($0, of: key) },
+            abort: { await self.client.abort($0, of: key) },
             body: { try await self.store(file, in: $0, meter: meter) }
         )
     }
@@ -149,21 +149,5 @@ extension Upload {
             throw Failure("the server has stored other content than was sent")
         }
         return (etag, checksums[1])
-    }
-
-    /// Tries once to delete the parts of an upload.
-    private func abort(_ upload: MultipartUpload, of key: String) async {
-        var client = self.client.s3
-        client.http.idleTimeout = .seconds(10)
-        do {
-            _ = try await client.send(upload.abortRequest)
-            return
-        } catch let failure as S3Failure where failure.status == 404 { return } catch {}
-        Terminal.warn(
-            Terminal.printable(
-                "the upload \(upload.id) of s3://\(self.client.bucket)/\(key) could not be"
-                    + " aborted, so its parts still take space"
-            )
-        )
     }
 }

@@ -1,0 +1,107 @@
+"""`triolet concat`: docs/reference/appends.md, "Join objects"."""
+
+import pytest
+from lib.cluster import QUIET, code, content, started
+from lib.fast import Refused
+from lib.identities import Key
+
+MIB = 1 << 20
+
+
+def put(s3, bucket, **bodies):
+    """Stores objects, and returns their addresses."""
+    for key, body in bodies.items():
+        s3.put_object(Bucket=bucket, Key=key, Body=body)
+    return [f"s3://{bucket}/{key}" for key in bodies]
+
+
+def read(s3, bucket, key):
+    return s3.get_object(Bucket=bucket, Key=key)["Body"].read()
+
+
+@pytest.mark.quick
+def test_objects_of_any_size_are_joined_in_their_order(triolet, s3, bucket):
+    bodies = {f"a b+{size}%": content(size, size) for size in (100, 0, 6 * MIB + 1, 1, 20_000)}
+    sources = put(s3, bucket, **bodies)
+    s3.put_object(Bucket=bucket, Key="header", Body=b"a,b", ContentType="text/csv", Metadata={"a": "b"})
+    assert "joined 7 objects" in triolet("concat", f"s3://{bucket}/header", *sources, sources[0], f"s3://{bucket}/all")
+    found = s3.get_object(Bucket=bucket, Key="all")
+    assert found["Body"].read() == b"a,b" + b"".join(bodies.values()) + content(100, 100)
+    assert (found["ContentType"], found["Metadata"]) == ("text/csv", {"a": "b"})
+
+
+def test_a_target_that_is_a_source_keeps_its_metadata_and_tags(triolet, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="log", Body=b"log", ContentType="text/x", Tagging="a=b%20c")
+    [header], log = put(s3, bucket, header=b"header "), f"s3://{bucket}/log"
+    triolet("concat", header, log, log)
+    assert (read(s3, bucket, "log"), s3.head_object(Bucket=bucket, Key="log")["ContentType"]) == (
+        b"header log",
+        "text/x",
+    )
+    assert s3.get_object_tagging(Bucket=bucket, Key="log")["TagSet"] == [{"Key": "a", "Value": "b c"}]
+
+
+@pytest.mark.parametrize(("changed", "before"), [("piece", "uploads"), ("log", "uploads"), ("log", "uploadId")])
+def test_a_change_meanwhile_leaves_the_target_and_no_upload(triolet, s3, bucket, proxy, changed, before):
+    log, piece = put(s3, bucket, log=b"log", piece=b"piece")
+
+    def change(exchange):
+        if exchange.command == "POST" and before in exchange.path:
+            put(s3, bucket, **{changed: b"changed"})
+
+    proxy.hook = change
+    assert f"{changed}: it has changed meanwhile" in triolet("concat", log, piece, log, exits=1)
+    assert read(s3, bucket, "log") == (b"changed" if changed == "log" else b"log")
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
+
+
+def test_a_change_of_the_tags_of_the_target_is_not_undone(triolet, s3, bucket, proxy):
+    log, piece = put(s3, bucket, log=b"log", piece=b"piece")
+    tags = {"TagSet": [{"Key": "class", "Value": "secret"}]}
+    proxy.hook = lambda sent: sent.command == "PUT" and s3.put_object_tagging(Bucket=bucket, Key="log", Tagging=tags)
+    assert "log: it has changed meanwhile" in triolet("concat", log, piece, log, exits=1)
+    assert s3.get_object_tagging(Bucket=bucket, Key="log")["TagSet"] == tags["TagSet"]
+
+
+def test_wrong_arguments_are_named(triolet, s3, bucket):
+    [source], target = put(s3, bucket, source=b"x"), f"s3://{bucket}/target"
+    assert "at least one source" in triolet("concat", source, exits=2)
+    assert "is a folder" in triolet("concat", f"s3://{bucket}/", target, exits=2)
+    assert "absent: no such object" in triolet("concat", source, f"s3://{bucket}/absent", target, exits=4)
+    assert code(s3.head_object, Bucket=bucket, Key="target") == "404"
+
+
+def test_only_the_header_lifts_the_minimum_size_of_parts(cluster, s3, bucket):
+    upload = {"Bucket": bucket, "Key": "key"}
+    upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+    etags = {number: s3.upload_part(**upload, PartNumber=number, Body=b"x")["ETag"] for number in (1, 2)}
+    parts = "".join(f"<Part><PartNumber>{n}</PartNumber><ETag>{etag}</ETag></Part>" for n, etag in etags.items())
+    body = f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>".encode()
+
+    def complete(value):
+        query, headers = {"uploadId": upload["UploadId"]}, {"x-triolet-small-parts": value}
+        Key.root(cluster).request("POST", f"/{bucket}/key", query, body, headers)
+
+    for value, error in ("false", "EntityTooSmall"), ("yes", "InvalidArgument"):
+        with pytest.raises(Refused, match=error):
+            complete(value)
+    complete("true")
+    assert read(s3, bucket, "key") == b"xx"
+
+
+def test_a_hundred_objects_of_16_mib_behind_a_header_store_less_than_1_mib(triolet, tmp_path):
+    for node in started(tmp_path / "node", nodes=1, environment=QUIET):
+        s3, triolet.variables = node.s3(1), triolet.variables | node.keys()
+        s3.create_bucket(Bucket="logs")
+        sources = put(s3, "logs", header=b"h" * 100)
+        for number in range(100):
+            sources += put(s3, "logs", **{f"{number}": b"%04d" % number * (4 * MIB)})
+        before = node.total("triolet_chunks_stored_bytes"), node.total("triolet_chunks_stored")
+        triolet("concat", *sources, "s3://logs/all")
+        stored = node.total("triolet_chunks_stored_bytes") - before[0]
+        print(f"stored {stored:.0f} bytes")
+        assert stored < MIB and node.total("triolet_chunks_stored") == before[1] + 1
+        for number in range(100):
+            end = 100 + number * 16 * MIB
+            found = s3.get_object(Bucket="logs", Key="all", Range=f"bytes={end - 4}-{end + 3}")["Body"].read()
+            assert found == (b"%04d" % (number - 1) if number else b"hhhh") + b"%04d" % number
