@@ -43,6 +43,7 @@ package struct World: Sendable {
     private let replication: ReplicationClient?
     private let points: PointClient?
     private let locks: LockClient?
+    private let appends: AppendClient?
     private let snapshots: SnapshotClient?
     private let drill: Drill
     private let remote: SimulatedRemote
@@ -102,6 +103,7 @@ package struct World: Sendable {
             PointClient(cluster, target: $0, thirdSite: thirdSite, history: history, seed: scenario.seed)
         }
         self.locks = scenario.hasLocks ? LockClient(cluster, history: history, scenario: scenario) : nil
+        self.appends = scenario.hasAppends ? AppendClient(cluster, history: history, seed: scenario.seed) : nil
         self.snapshots = scenario.hasSnapshots ? SnapshotClient(cluster, history: history, scenario: scenario) : nil
         self.expiry =
             scenario.expiresObjects
@@ -309,6 +311,7 @@ package struct World: Sendable {
         await self.jobs?.check()
         await self.imports?.check()
         await self.locks?.check()
+        await self.appends?.check()
         await self.snapshots?.check()
         await self.events?.check(self.inspection)
         await self.points?.check()
@@ -319,12 +322,17 @@ package struct World: Sendable {
             await self.keyOperator?.retire(version: 1, self.inspection, keys: self.workload.allKeys)
             await self.runDrills()
         }
-        await self.abortUploads()
+        await self.abortUploads(in: self.cluster.bucket)
+        if let appends = self.appends {
+            await self.abortUploads(in: AppendClient.bucket)
+            await appends.deleteLog()
+        }
         // Replicas collect garbage in turn; this is the delay of the last one.
         await self.simulator.sleep(nanoseconds: 65_000_000_000)
         await self.readEverything()
         await self.expiry?.check(self.inspection)
         await self.locks?.check()
+        await self.appends?.check()
         await self.snapshots?.check()
         await self.events?.check(self.inspection)
         let inspection = self.inspection
@@ -401,6 +409,7 @@ package struct World: Sendable {
                 if await self.replication?.createBucket() == false { continue }
                 if await self.points?.createBuckets() == false { continue }
                 if await self.locks?.createBucket() == false { continue }
+                if await self.appends?.createBucket() == false { continue }
                 if await self.snapshots?.createBucket() == false { continue }
                 if await self.finalClient.createBucket(at: member) { return true }
             }
@@ -420,7 +429,7 @@ package struct World: Sendable {
                 + [
                     self.jobs != nil, self.imports != nil, self.snapshots != nil, self.events != nil,
                     self.replication != nil, self.points != nil,
-                ].count { $0 }
+                ].count { $0 } + (self.appends == nil ? 0 : AppendClient.writers)
         )
         if let imports = self.imports {
             environment.background.run {
@@ -481,6 +490,14 @@ package struct World: Sendable {
             for writer in 1...LockClient.writers {
                 environment.background.run {
                     await locks.run(writer: writer, until: start + 3 * phase)
+                }
+            }
+        }
+        if let appends = self.appends {
+            for writer in 0..<AppendClient.writers {
+                environment.background.run {
+                    await appends.run(writer: writer, until: start + 3 * phase)
+                    finished.add()
                 }
             }
         }
@@ -612,11 +629,11 @@ package struct World: Sendable {
         }
     }
 
-    /// Aborts all open uploads.
-    private func abortUploads() async {
+    /// Aborts all open uploads of a bucket.
+    private func abortUploads(in bucket: BucketName) async {
         await self.inspection.checkUploads(keys: self.scenario.workload.allKeys)
         // With retries, as clients do: an old promise can leave one write uncertain.
-        for _ in 0..<3 where await self.finalClient.abortUploads(at: self.cluster.members[0]) {
+        for _ in 0..<3 where await self.finalClient.abortUploads(in: bucket, at: self.cluster.members[0]) {
             return
         }
         self.history.report(Violation(.noProgress, "uploads cannot be aborted"))

@@ -48,6 +48,8 @@ struct TrioletSim: AsyncParsableCommand {
 
     @Flag(help: "A move from another store in every run.") var imports = false
 
+    @Flag(help: "Writers that append to one object in every run.") var appends = false
+
     @Flag(help: "Subscriptions to webhooks in every run.") var events = false
 
     @Flag(help: "Replication to a second site in every run.") var replication = false
@@ -143,6 +145,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.retries { scenario.retryWrites() }
         if self.folderJobs { scenario.hasJobs = true }
         if self.imports { scenario.hasImports = true }
+        if self.appends { scenario.hasAppends = true }
         if self.events { scenario.hasEvents = true }
         if self.replication { scenario.replicates = true }
         if self.points { scenario.hasPoints = true }

@@ -60,7 +60,7 @@ extension Inspection {
         ]
         for name in JobClient.buckets + SnapshotClient.buckets + [
             LockClient.bucket, DrillClient.bucket, ImportClient.bucket, EventClient.bucket, ReplicationClient.bucket,
-            ReplicationClient.otherBucket, PointClient.bucket,
+            ReplicationClient.otherBucket, PointClient.bucket, AppendClient.bucket,
         ] {
             existing.append(await self.bucket(name))
         }

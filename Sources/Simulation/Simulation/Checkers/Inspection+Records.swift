@@ -31,7 +31,7 @@ extension Inspection {
         let replicated = [ReplicationClient.bucket, ReplicationClient.otherBucket].map { bucket in
             ReplicationClient.all.filter { $0.bucket.name == bucket }
         }
-        for names in [EventClient.names, PointClient.rewritten] + replicated {
+        for names in [EventClient.names, PointClient.rewritten, AppendClient.logs + AppendClient.copies] + replicated {
             guard let bucket = await self.bucket(names[0].bucket.name) else { continue }
             let first = keys + registers.count
             registers += names.enumerated().map {

@@ -8,8 +8,8 @@ import StorageNode
 import StoreModel
 
 extension Inspection {
-    /// Checks that every live version has a reference to its manifest, and that the manifest is sealed and has
-    /// references to those it borrows from.
+    /// Checks that every live version has a reference to its manifest, that the manifest is sealed, and that a
+    /// chain of references leads from it to the owner of each of its chunks.
     ///
     /// Holds at any time, also during operations. A missing reference is reported only if no machine was down and the
     /// version is still live afterwards.
@@ -57,14 +57,19 @@ extension Inspection {
         else {
             return "has no reference to its manifest \(manifest), which is \(Self.text(record))"
         }
-        for source in record.borrows {
-            let lent = await self.record(of: source)
-            if lent?.references.contains(where: { $0.owner == .manifest(manifest) }) ?? false {
-                continue
+        var keepers: Set = [manifest]
+        var borrowers = [(manifest: manifest, record: record)]
+        while let borrower = borrowers.popLast() {
+            for lender in borrower.record.borrows {
+                let lent = await self.record(of: lender)
+                guard let lent, lent.references.contains(where: { $0.owner == .manifest(borrower.manifest) }) else {
+                    return "borrows from manifest \(lender) without a reference; it is \(Self.text(lent))"
+                }
+                if keepers.insert(lender).inserted { borrowers.append((lender, lent)) }
             }
-            return "borrows from manifest \(source) without a reference; it is \(Self.text(lent))"
         }
-        return nil
+        let stray = record.segments.first { !keepers.contains($0.manifest) }
+        return stray.map { "lists chunks of manifest \($0.manifest), which none of its lenders keeps" }
     }
 
     private static func text(_ record: ManifestRecord?) -> String {

@@ -17,8 +17,8 @@ package struct BodyOracle: Sendable {
     /// The body of one put.
     package func body(of put: Int, bytes: Int) -> ByteBuffer {
         var random = SplitMix64(seed: self.seed ^ (UInt64(put) << 20))
-        // Half of the bodies are compressible.
-        let mask: UInt64 = put % 2 == 0 ? .max : 0x0F0F_0F0F_0F0F_0F0F
+        // Half of the bodies are compressible, and half of those look like arrays of numbers.
+        let mask: UInt64 = put % 2 == 0 ? .max : put % 4 == 1 ? 0x0F0F_0F0F_0F0F_0F0F : 0x01FF_FFFF_01FF_FFFF
         let words = (0..<(min(Self.blockBytes, bytes + 8) / 8)).map { _ in random.next() & mask }
         var block = ByteBuffer()
         _ = unsafe words.withUnsafeBytes { unsafe block.writeBytes($0) }

@@ -311,13 +311,12 @@ extension Client {
         }
     }
 
-    /// Aborts all open uploads.
+    /// Aborts all open uploads of a bucket.
     ///
     /// - Returns: False if that fails.
-    func abortUploads(at member: Member) async -> Bool {
+    func abortUploads(in bucket: BucketName, at member: Member) async -> Bool {
         let number = self.history.begin("abort all uploads at \(member.name)")
         let call = Call(number, "abort all uploads", member, self.simulator.nanoseconds)
-        let bucket = self.cluster.bucket
         let result = await self.execute(call) { coordinator throws(ClusterError) in
             while true {
                 let page = try await coordinator.listUploads(ListUploadsRequest(bucket: bucket, limit: 3))

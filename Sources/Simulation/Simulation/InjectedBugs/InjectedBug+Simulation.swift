@@ -59,7 +59,8 @@ extension InjectedBug {
             .finishWithoutAllNodes, .runnerNotConfirmed, .interruptedPageNotDecided, .absenceNotCommitted,
             .ownReadNotHedged, .stalledDiskCounted, .unscannedReportedLost, .surveyOutlastsScan,
             .unscannedVolumeRemoved, .redoLogLeftToScan, .movedBatchNotSynced, .holesBeforeMovedRows,
-            .zeroesOverRecords:
+            .zeroesOverRecords, .ownerSkippedAsLender, .lenderReferencedAfterCommit, .fullLenderTakenForReferenced,
+            .appendIgnoresVersion, .appendKeepsStaleTags, .mergeReadsOtherRange, .appendRetryIgnoresBytes:
             true
         default: false
         }

@@ -36,6 +36,7 @@ extension Scenario {
         }
         self.nodes = min(self.nodes, 5)
         self.hasLocks = false
+        self.hasAppends = false
         self.faults.hasFastClock = false
         let isExposed =
             self.exposeRegisterBug(bug) || self.exposeDiskBug(bug) || self.exposeReferenceBug(bug)
@@ -45,6 +46,7 @@ extension Scenario {
             || self.exposeJobBug(bug) || self.exposeLockBug(bug) || self.exposeEncryptionBug(bug)
             || self.exposeEventBug(bug) || self.exposeReplicationBug(bug) || self.exposePointBug(bug)
             || self.exposeSnapshotBug(bug) || self.exposeStripeBug(bug) || self.exposeDrillBug(bug)
+            || self.exposeAppendBug(bug)
         precondition(isExposed, "\(bug) has no scenario.")
     }
 }

@@ -6,7 +6,7 @@ import StoreModel
 package enum Feature: String, Hashable, Sendable, CaseIterable {
     case codes, disks, zones, encryption, snapshots, locks, jobs, lifecycle
     case longTransfers = "long"
-    case imports, events, replication, points
+    case imports, events, replication, points, appends
 }
 
 extension Scenario {
@@ -30,6 +30,7 @@ extension Scenario {
             case .events: self.hasEvents
             case .replication: self.replicates
             case .points: self.hasPoints
+            case .appends: self.hasAppends
             case .lifecycle: self.expiresObjects
             case .longTransfers: self.hasLongTransfers
             }
@@ -40,7 +41,8 @@ extension Scenario {
     mutating func drawFeatures() {
         var random = SplitMix64(seed: self.seed ^ 0x6665_6174_7572_6573)
         let drawn = Feature.allCases.filter {
-            ![.imports, .events, .replication, .points].contains($0) && random.chance(permille: Self.featurePermille)
+            ![.imports, .events, .replication, .points, .appends].contains($0)
+                && random.chance(permille: Self.featurePermille)
         }
         for feature in drawn where self.nodes >= 3 || ![.codes, .zones, .longTransfers].contains(feature) {
             self.add(feature)
@@ -70,6 +72,7 @@ extension Scenario {
         if random.chance(permille: self.faults.has(.drains) ? 700 : 150) {
             self.injectedDelays[.batch] = InjectedDelay(200, 100...20_000, crashPermille: 300)
         }
+        if random.chance(permille: Self.featurePermille) { self.add(.appends) }
     }
 
     /// Adds a feature to any seed.
@@ -88,6 +91,7 @@ extension Scenario {
         case .events: self.hasEvents = true
         case .replication: self.replicates = true
         case .points: self.hasPoints = true
+        case .appends: self.hasAppends = true
         case .lifecycle: self.expiresObjects = true
         case .longTransfers: self.hasLongTransfers = true
         }

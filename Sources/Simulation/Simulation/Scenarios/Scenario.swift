@@ -64,6 +64,8 @@ package struct Scenario: Sendable {
     package var hasPoints = false
     /// Whether a further bucket has object lock: see ``LockClient``.
     package var hasLocks = false
+    /// Whether a further bucket has logs that grow: see ``AppendClient``.
+    package var hasAppends = false
     /// Whether nodes encrypt objects, and their key is rotated: see ``KeyOperator``.
     package var encrypts = false
     /// Whether a further bucket has snapshots, rollbacks and forks: see ``SnapshotClient``.

@@ -202,6 +202,7 @@ extension Scenario {
             "scenario.hasImports = \(self.hasImports)",
             "scenario.movesLive = \(self.movesLive)",
             "scenario.hasLocks = \(self.hasLocks)",
+            "scenario.hasAppends = \(self.hasAppends)",
             "scenario.encrypts = \(self.encrypts)",
             "scenario.hasSnapshots = \(self.hasSnapshots)",
             "scenario.codesContent = \(self.codesContent)",
