@@ -159,6 +159,13 @@ def listing(scene, bucket):
     return scene.root.list_objects_v2(Bucket=bucket).get("Contents", [])
 
 
+def size(scene):
+    """The size of the written object; None if it is absent."""
+    if code(scene.root.head_object, **scene.result) == "404":
+        return None
+    return next(entry["Size"] for entry in listing(scene, scene.result["Bucket"]) if entry["Key"] == "object")
+
+
 def snapshot_state(scene):
     return "unchanged" if listing(scene, f"{scene.bucket}--before") == scene.before else "changed"
 
@@ -178,19 +185,25 @@ def event_of_the_write(scene):
 def state_of_the_replica(scene):
     scene.node.command("replication", "status", scene.bucket, "--wait")
     scene.node.command("replication", "delete", scene.bucket, "--yes")
-    return code(scene.root.head_object, Bucket="replicas", Key="{Bucket}/{Key}".format(**scene.result)) or "sent"
+    replica = {"Bucket": "replicas", "Key": "{Bucket}/{Key}".format(**scene.result)}
+    if refused := code(scene.root.head_object, **replica):
+        return refused
+    return "sent" if scene.root.head_object(**replica)["ContentLength"] == size(scene) else "stale"
 
 
 def state_after_a_run(scene):
     """Whether the object survives a run of the import which finds newer content for its key."""
     scene.root.put_object(Bucket=scene.upstream, Key="object", Body=b"newer")
     scene.run_import()
-    return {BODY: "kept", b"newer": "replaced"}[scene.root.get_object(**scene.result)["Body"].read()]
+    return {BODY: "kept", BODY + b"more": "kept", b"newer": "replaced"}[
+        scene.root.get_object(**scene.result)["Body"].read()
+    ]
 
 
 # The table of writes
 
-REQUESTS = "put form copy upload part-copy"
+NEW_OBJECTS = "put form copy upload part-copy"
+REQUESTS = f"{NEW_OBJECTS} append"
 ABOVE_POLICIES = [
     ("rollback import", OK, "only the admin API starts it, and no policy binds that"),
     ("fork", OK, "the owner writes a new bucket, which has no policy"),
@@ -237,9 +250,9 @@ WRITE_RULES = [
         properties={"ServerSideEncryption": "aws:kms"},
     ),
     Rule(
-        "policy: demands the default key, which a rename and an older upload do not get",
+        "policy: demands the default key, which an older object or upload does not get",
         [encrypt_by_default, deny("s3:PutObject", ONLY_BILLING)],
-        {OK: f"{REQUESTS} job remote-copy", DENIED: "completion rename"},
+        {OK: f"{NEW_OBJECTS} job remote-copy", DENIED: "append completion rename"},
         ABOVE_POLICIES,
     ),
     Rule(
@@ -287,7 +300,7 @@ WRITE_RULES = [
     Rule(
         "default encryption",
         [encrypt_by_default],
-        {"aws:kms": f"{REQUESTS} job import remote-copy"},
+        {"aws:kms": f"{NEW_OBJECTS} job import remote-copy", "InvalidRequest": "append"},
         [
             ("completion", "plain", "the creation of an upload decides its encryption, as in S3"),
             ("rename rollback fork", "plain", "it stores no content, but names bytes that are older than the default"),
@@ -305,8 +318,9 @@ WRITE_RULES = [
     Rule(
         "lock",
         [retain_by_default],
-        {"COMPLIANCE": f"{REQUESTS} completion job remote-copy rollback"},
+        {"COMPLIANCE": f"{NEW_OBJECTS} completion job remote-copy rollback"},
         [
+            ("append", "InvalidRequest", "a bucket with versions has no appends"),
             ("rename", "NotImplemented", "a bucket with versions has no renames"),
             ("fork", "unlocked", "a new bucket has no lock, and the source keeps its versions"),
             ("import", "unlocked", "a version arrives with the retention that it had"),
@@ -352,7 +366,7 @@ WRITE_RULES = [
         "events",
         [subscribe_to_all],
         {
-            "Put": "put remote-copy",
+            "Put": "put append remote-copy",
             "Post": "form",
             "Copy": "copy rename job rollback",
             "CompleteMultipartUpload": "upload part-copy completion",
@@ -532,10 +546,10 @@ WRITE_RULES += [
     Rule(
         "user's policy: demands the ACL that the object has",
         [deny("s3:PutObject", {"StringNotEquals": {"s3:x-amz-acl": "bucket-owner-full-control"}})],
-        {OK: f"{REQUESTS} completion"},
+        {OK: f"{NEW_OBJECTS} completion"},
         [
             *ABOVE_POLICIES,
-            ("rename job", DENIED, "the source belongs to the bucket's owner, and so has no such grant"),
+            ("append rename job", DENIED, "the object belongs to the bucket's owner, and so has no such grant"),
             ("remote-copy", DENIED, NO_GRANTS[2]),
         ],
         properties=FOR_OWNER,
@@ -651,8 +665,7 @@ def test_every_way_to_write_obeys(node, rule):
     outcomes = {}
     for way, scene in scenes.items():
         refused = refusal(writes[way])
-        is_absent = code(scene.root.head_object, **scene.result) == "404"
-        assert is_absent == bool(refused), f"{way} has answered {refused}"
+        assert (size(scene) == scene.old_size) == bool(refused), f"{way} has answered {refused}"
         outcomes[way] = refused or rule.observe(scene)
     assert outcomes == dict(rule.expected())
 

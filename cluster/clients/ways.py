@@ -38,6 +38,8 @@ class Scene:
         self.name = {"Bucket": self.bucket, "Key": "object"}
         # A fork has the written object in another bucket.
         self.result = dict(self.name)
+        # The size of the object before the write; None if it is absent.
+        self.old_size = None
         self.alice.s3.create_bucket(Bucket=self.bucket)
         if holder == "user":
             self.policy = new_policy(node, allow("s3:*"))
@@ -132,6 +134,15 @@ WRITES = {}
 @way(WRITES, "put", "PutObject")
 def put(scene, properties):
     return lambda: scene.bob.s3.put_object(**scene.name, Body=BODY, **properties)
+
+
+@way(WRITES, "append")
+def append(scene, properties):
+    """The object is older than the rule, and the request repeats none of its properties but a customer's key."""
+    put(scene, properties)()
+    scene.old_size = len(BODY)
+    customer = {name: properties[name] for name in CUSTOMER if name in properties}
+    return lambda: scene.bob.s3.put_object(**scene.name, Body=b"more", WriteOffsetBytes=len(BODY), **customer)
 
 
 @way(WRITES, "form", "PostObject")

@@ -66,6 +66,21 @@ def test_conditions_and_copies_see_the_source(move):
     assert [key for key, text in move.contents().items() if text == "new"] == ["absent", "delete", "put"]
 
 
+def test_an_append_extends_the_object_of_the_source(move):
+    move.put("log", "other", body=LONG, Tagging="k=v")
+    move.put("grown", body=LONG)
+    move.put("grown", body="more", WriteOffsetBytes=len(LONG))
+    move.begin_live()
+    s3, at = move.new, move.at
+    for offset in 0, 1:
+        assert code(s3.put_object, **at("other"), Body="x", WriteOffsetBytes=offset) == "InvalidWriteOffset"
+    s3.put_object(**at("log"), Body="more", WriteOffsetBytes=len(LONG))
+    move.finish()
+    assert [read(s3, at(key)) for key in ("log", "grown", "other")] == [LONG + b"more", LONG + b"more", LONG]
+    assert s3.get_object_tagging(**at("log"))["TagSet"] == [{"Key": "k", "Value": "v"}]
+    assert describe(s3, move.bucket, "grown") == describe(move.old, move.bucket, "grown")
+
+
 def test_a_source_that_fails_gives_503_for_what_only_it_knows(move, new):
     move.put("there", "arrived", "deleted", "replaced")
     move.begin_live()

@@ -344,3 +344,14 @@ def test_the_tutorial_fails_over_in_the_middle_of_a_backup_and_goes_back(second,
         run(second, way_back[1], KEY=new_key(run(rebuilt, way_back[0]), "site1"))
         assert "2 / 2 snapshots" in run(rebuilt, way_back[2])
         run(second, "triolet replication delete backups --yes")
+
+
+def test_an_object_that_grows_arrives_as_it_is_and_an_append_at_the_target_is_no_replica(pair):
+    pair.start()
+    for key, properties in ("plain", {}), ("secret", {"ServerSideEncryption": "AES256"}):
+        pair.put(key, content(1, 50_000), Tagging="k=v", **properties)
+        for number in range(10):
+            pair.put(key, "0123456789", WriteOffsetBytes=50_000 + 10 * number)
+    pair.assert_equal()
+    pair.there.put_object(**pair.at("plain"), Body="there", WriteOffsetBytes=50_100)
+    assert "ReplicationStatus" not in pair.there.head_object(**pair.at("plain"))
