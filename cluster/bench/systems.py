@@ -15,6 +15,7 @@ import socket
 import subprocess
 import sys
 import time
+import urllib.request
 from pathlib import Path
 
 from lib.fast import FastClient
@@ -178,6 +179,11 @@ class Triolet(Store):
         client = FastClient(f"127.0.0.1:{self.base_port}", dict(zip(names, (*self.keys(), "local"))))
         client.connect()
         return client
+
+    def metric(self, name):
+        """The sum of the series of a metric on the first node."""
+        lines = urllib.request.urlopen(f"http://127.0.0.1:{self.base_port + 1}/metrics").read().decode().splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith((f"{name} ", f"{name}{{")))
 
     def version(self):
         version = subprocess.run([self.binary, "version"], stdout=subprocess.PIPE, text=True)
