@@ -48,8 +48,8 @@ struct NotImplementedTests {
             for (name, value, what) in [
                 ("x-amz-server-side-encryption-future", "k", "This feature of encryption"),
                 ("x-amz-object-lock-event-hold", "ON", "This feature of object lock"),
-                ("x-amz-write-offset-bytes", "5", "Appending to an object"),
-            ] {
+                ("x-amz-write-offset-bytes", "5", "Appending by another operation than PutObject"),
+            ] where (target, name) != ("/src/n", "x-amz-write-offset-bytes") {
                 let response = try await server.send(method, target, [(name): value])
                 #expect(response.status == 501, "\(name)")
                 if method == "HEAD" { continue }

@@ -36,7 +36,7 @@ struct CancellationTests {
             let refusal = try await Self.cancelled {
                 await code { try await manifests.finishDeletion(of: manifest, borrows: []) }
             }
-            #expect(refusal == .quorumUnavailable)
+            #expect(refusal == .cancelled)
             #expect(try await manifests.preventCreation(manifest) == .deleted(borrows: []))
         }
     }
