@@ -263,6 +263,8 @@ def sent(tmp_path_factory):
         visit_buckets(s3)
         visit_replication(node, s3)
         s3.put_object(**BUCKET, Key="source", Body=b"content", ACL="public-read")
+        s3.create_bucket(Bucket="appends")
+        s3.put_object(Bucket="appends", Key="log", Body=b"content", WriteOffsetBytes=0)
         for algorithm in ALGORITHMS:
             visit_object(s3, algorithm, ATTRIBUTES | KMS, {})
         visit_object(s3, "CRC32", {}, CUSTOMER)
