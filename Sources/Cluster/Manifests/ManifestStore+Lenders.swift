@@ -49,6 +49,7 @@ extension ManifestStore {
     ///   - known: The manifests that have been read.
     /// - Returns: its lenders; nil if one is deleted. The caller releases references that are not among them, and all
     ///   of them after a failure; otherwise the orphan search does.
+    /// - Throws: the error of a read or a change of a lender's register.
     package func borrow(
         _ segments: [SegmentRun],
         from sources: Set<ManifestID>,

@@ -8,7 +8,7 @@ package struct AppendRequest: Sendable {
     package let offset: UInt64
     /// The length of the body, in bytes.
     package let bytes: UInt64
-    /// For an object that is created. An empty object takes only the metadata, and only if there is any.
+    /// A new object gets these; an empty object takes only the metadata, and only if there is any.
     package var attributes: ObjectAttributes
     package var condition = WriteCondition.none
     package var token: ClientToken?

@@ -35,7 +35,7 @@ final class AppendClient: Sendable {
     static let writers = 3
     /// About this many operations of each writer fit into a run, at most.
     private static let operations = 50
-    /// The first log has only appends by offset, and a tag. The second one also grows by part copies.
+    /// The first log has only appends by offset, and a tag; the second one also grows by part copies.
     static let logs = ["tagged", "mixed"].map(AppendClient.name)
     /// One key for each writer, which gets copies of the logs and appends of its own.
     static let copies = (0..<AppendClient.writers).map { AppendClient.name("copy-\($0)") }

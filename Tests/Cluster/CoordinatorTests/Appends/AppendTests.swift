@@ -140,7 +140,8 @@ struct AppendTests {
 
     @Test("Appends are refused while a member may still run release 0.3.0")
     func olderRelease() throws {
-        try TestCluster.run(settings: { $0.membership.newestFormat = .second }) { cluster in
+        let settings: @Sendable (inout CoordinatorSettings) -> Void = { $0.membership.newestFormat = .second }
+        try TestCluster.run(settings: settings) { cluster in
             var log = try await GrowingObject(50_000, in: cluster)
             #expect(await code { try await log.append(10) } == .olderRelease)
         }
@@ -171,7 +172,8 @@ struct AppendTests {
 
     @Test("A download keeps its bytes while appends merge the pieces that it has yet to read", .slow)
     func download() throws {
-        try TestCluster.run(settings: { $0.maintenance.releaseGrace = .seconds(60) }) { cluster in
+        let settings: @Sendable (inout CoordinatorSettings) -> Void = { $0.maintenance.releaseGrace = .seconds(60) }
+        try TestCluster.run(settings: settings) { cluster in
             var log = try await GrowingObject(12 << 20, in: cluster)
             try await log.append(100, times: 7)
             for node in cluster.nodes { node.start() }

@@ -73,7 +73,8 @@ struct LenderTests {
 
     @Test("Part copies under the format of 0.3.0 give manifests that a later append can extend")
     func olderManifests() throws {
-        try TestCluster.run(settings: { $0.membership.newestFormat = .second }) { cluster in
+        let settings: @Sendable (inout CoordinatorSettings) -> Void = { $0.membership.newestFormat = .second }
+        try TestCluster.run(settings: settings) { cluster in
             var cluster = cluster
             var log = try await GrowingObject(50_000, in: cluster)
             for _ in 0..<3 { try await log.appendByPartCopy(100) }
