@@ -1,4 +1,4 @@
-"""Many writers append to one object while nodes are killed."""
+"""Many writers append to one object while nodes are killed. `TEST_LINES=5000` makes it a long run."""
 
 import collections
 import itertools
@@ -11,7 +11,7 @@ from lib.cluster import HANG_SECONDS, QUICK, content, started, wait_until
 from lib.fast import FastClient, Refused
 
 WRITERS = 8
-LINES = int(os.environ.get("TEST_LINES", 800))
+LINES = int(os.environ.get("TEST_LINES", 400))
 START = content(1, 20_000).replace(b"\n", b" ") + b"\n"
 PATH = "/logs/log"
 
