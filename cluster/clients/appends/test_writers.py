@@ -51,6 +51,7 @@ class Writer:
                 assert is_refused or getattr(error, "status", 503) in (409, 500, 503), error
                 self.lost_answers += not is_refused and not isinstance(error, ConnectionRefusedError)
                 is_uncertain |= not is_refused
+            time.sleep(self.draw.random() / 5)
             # A try without an answer may still succeed, but only at its offset. So that offset is left only once
             # it has some line.
             if rest := self.read_from(offset):
@@ -59,7 +60,6 @@ class Writer:
                     return offset
                 offset += len(rest)
                 is_uncertain = False
-            time.sleep(self.draw.random() / 100)
 
 
 def test_each_acknowledged_line_is_there_once_although_nodes_are_killed(tmp_path):
@@ -79,7 +79,8 @@ def test_each_acknowledged_line_is_there_once_although_nodes_are_killed(tmp_path
         with ThreadPoolExecutor(WRITERS) as pool:
             runs = [pool.submit(write, number) for number in range(WRITERS)]
             for kills, node in zip(range(1, 7), itertools.cycle((1, 2, 3))):
-                wait_until(lambda: len(offsets) >= kills * LINES // 7 or all(run.done() for run in runs), "no progress")
+                while (count := len(offsets)) < kills * LINES // 7 and not all(run.done() for run in runs):
+                    wait_until(lambda: len(offsets) > count or all(run.done() for run in runs), "no progress")
                 cluster.kill(node)
                 time.sleep(0.3)
                 cluster.restart(node)
