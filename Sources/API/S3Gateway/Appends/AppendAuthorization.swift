@@ -64,14 +64,15 @@ final class AppendAuthorization: Sendable {
         var context = request.authorization.context
         // MinIO has no appends, so its policies, too, see what the object has and not what was sent.
         context.sent = nil
+        let list = request.authorization.list(of: object)
         InheritedAttributes(
             object: object,
-            list: request.authorization.list(of: object),
+            list: list,
             encryption: PolicyEncryption(of: object.encryption, in: self.control.store)
         ).add(kept, to: &action, &context, bucketOwner: bucket.owner)
         try request.authorize(action, key: request.object.key, context: context)
         // The grants publish the new bytes, too, so the sender needs the right to give them.
-        guard !request.authorization.list(of: object).grants.isEmpty else { return }
+        guard !list.grants.isEmpty else { return }
         guard !request.withholdsGrant("s3:PutObjectAcl", in: .init(.putObject)) else { throw S3Error(.accessDenied) }
         try AccessControl.checkGrants(of: request, context: context)
     }

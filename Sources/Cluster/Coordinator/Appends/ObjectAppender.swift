@@ -1,6 +1,5 @@
 import Content
 import Encryption
-import Manifests
 import Membership
 import MetadataClient
 import ObjectStore
@@ -18,7 +17,6 @@ import StoreModel
 /// docs/protocol/appends.md.
 final class ObjectAppender: Sendable {
     private let metadata: MetadataClient
-    private let manifests: ManifestStore
     private let versions: VersionWriter
     private let idempotency: Idempotency
     private let membership: Membership
@@ -27,7 +25,6 @@ final class ObjectAppender: Sendable {
 
     init(versions: VersionWriter, membership: Membership, lifecycleDay: LifecycleDay, upstream: any UpstreamSource) {
         self.metadata = versions.metadata
-        self.manifests = versions.manifests
         self.versions = versions
         self.idempotency = versions.idempotency
         self.membership = membership
@@ -89,9 +86,9 @@ final class ObjectAppender: Sendable {
         to record: ObjectRecord,
         in bucket: BucketRecord
     ) -> VersionWriter.Admission {
-        guard let base = record.current, base.isNull,
-            !bucket.snapshots.contains(where: { record.version(at: $0.generation)?.id == base.id })
-        else { return .quota(bytes: request.size) }
+        guard let base = record.current, base.isNull, !record.hasInSnapshot(base, of: bucket) else {
+            return .quota(bytes: request.size)
+        }
         return .growth(bytes: request.bytes)
     }
 

@@ -92,7 +92,8 @@ extension VersionDraft {
         let pieceWriter = manifests.pieceWriter(for: writer)
         self.begin(.manifest(pieceWriter.manifest))
         let borrowed = AsyncPromise<Result<Lenders, ClusterError>>()
-        // The references travel while the body arrives. They are not cancelled, so that a failure knows all of them.
+        // The references travel while the body arrives. A failed upload waits for them, so that it can release them.
+        // If only some of them are added, the orphan search releases those.
         manifests.metadata.environment.background.run {
             let result = await outcome { () throws(ClusterError) in
                 var lineage = Lineage()

@@ -35,9 +35,7 @@ final class ObjectRenamer: Sendable {
 
         /// A rename adds nothing to a quota, unless a snapshot keeps the source beside the target.
         var admission: VersionWriter.Admission {
-            let isKept = self.source.bucket.snapshots.contains {
-                self.record.version(at: $0.generation)?.id == self.version.id
-            }
+            let isKept = self.record.hasInSnapshot(self.version, of: self.source.bucket)
             return isKept ? .quota(bytes: self.version.size) : .diskOnly
         }
     }

@@ -64,22 +64,31 @@ package final class VersionWriter: Sendable {
         _ admission: Admission,
         at target: ObjectLocation
     ) async throws(ClusterError) -> VersionDraft.Room {
-        guard case .quota(let bytes, let attempt) = admission else {
-            try await self.metadata.checkFreeze(at: target)
-            if case .growth(let bytes) = admission {
-                let reservation = try await self.metadata.admit(.init(bytes: bytes), at: target) { .init() }
+        switch admission {
+        case .quota(let bytes, let attempt):
+            do throws(ClusterError) {
+                try await self.metadata.checkFreeze(at: target)
+                let reservation = try await self.metadata.admitVersion(of: bytes, at: target)
                 return VersionDraft.Room(reservation: reservation)
+            } catch {
+                let first = try await self.idempotency.firstTry(of: attempt, at: target.name, after: error)
+                return VersionDraft.Room(onlyForRetry: (etag: first.version.etag, refusal: error))
             }
+        case .growth(let bytes):
+            try await self.metadata.checkFreeze(at: target)
+            let reservation = try await self.metadata.admit(.init(bytes: bytes), at: target) { .init() }
+            return VersionDraft.Room(reservation: reservation)
+        case .diskOnly:
+            try await self.metadata.checkFreeze(at: target)
             try self.metadata.checkRoom(in: target.key.partition)
             return VersionDraft.Room()
         }
-        do throws(ClusterError) {
-            try await self.metadata.checkFreeze(at: target)
-            let reservation = try await self.metadata.admitVersion(of: bytes, at: target)
-            return VersionDraft.Room(reservation: reservation)
-        } catch {
-            let first = try await self.idempotency.firstTry(of: attempt, at: target.name, after: error)
-            return VersionDraft.Room(onlyForRetry: (etag: first.version.etag, refusal: error))
-        }
+    }
+}
+
+extension ObjectRecord {
+    /// Whether a snapshot of the bucket shows this version, so that replacing it frees nothing in a quota.
+    func hasInSnapshot(_ version: Version, of bucket: BucketRecord) -> Bool {
+        bucket.snapshots.contains { self.version(at: $0.generation)?.id == version.id }
     }
 }
