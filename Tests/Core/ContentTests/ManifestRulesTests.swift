@@ -158,11 +158,12 @@ struct ManifestRulesTests {
         #expect(bytes <= Limit.referenceBytes)
     }
 
-    @Test("A ceiling lies one second of rounds above its ballot, and never above the highest round")
+    @Test("A ceiling lies one second ahead of the clock, but above its ballot and never above the highest round")
     func ceilings() {
-        #expect(ballot(5).ceiling.round == 1_000_005)
-        #expect(ballot(Ballot.highestRound).ceiling.round == Ballot.highestRound)
-        let held = ballot(5).ceiling
+        #expect(ballot(5).ceiling(at: 7).round == 1_000_007)
+        #expect(ballot(2_000_000).ceiling(at: 7).round == 2_000_500)
+        #expect(ballot(Ballot.highestRound).ceiling(at: 7).round == Ballot.highestRound)
+        let held = ballot(5).ceiling(at: 5)
         #expect(ballot(1_000_000).ceiling(atLeast: held) == held, "A ballot below the ceiling needs no new reference.")
         #expect(ballot(2_000_000).ceiling(atLeast: held) == ballot(2_000_000).ceiling)
     }

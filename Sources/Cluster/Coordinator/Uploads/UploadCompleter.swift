@@ -355,7 +355,7 @@ final class UploadCompleter: Sendable {
     /// Enters the completion in the upload's register (rule U2).
     private func enter(_ version: VersionID, in upload: Upload, plan: Plan) async throws(ClusterError) -> ReferenceGuard
     {
-        let ceiling = plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
+        let ceiling = self.metadata.ceiling(for: plan.target.key, promised: plan.promised?.ballot)
         let completion = UploadRecord.Completion(version: version, ceiling: ceiling)
         guard let entry = try await self.metadata.uploads.enter(completion, upload.id, of: plan.target) else {
             throw ClusterError(.uploadNotFound)
@@ -382,7 +382,7 @@ final class UploadCompleter: Sendable {
             manifest: upload.manifest,
             owner: .version(plan.target.key, version),
             digest: ManifestRecord.digest(of: assembly.segments),
-            ceiling: plan.promised?.ballot.ceiling ?? self.metadata.ceiling(for: plan.target.key)
+            ceiling: self.metadata.ceiling(for: plan.target.key, promised: plan.promised?.ballot)
         )
         // The upload keeps its sources until the manifest is final, also those that are no lenders (rule R8).
         let lenders = try await self.manifests.borrow(

@@ -43,9 +43,9 @@ extension MetadataClient {
         return (ObjectLocation(name: name, bucket: found.bucket), found.result ?? nil)
     }
 
-    /// Returns a reference ceiling that should cover the ballot of the key's next proposal.
-    package func ceiling(for key: RegisterKey) -> Ballot {
-        self.ballots.ballot(above: .zero, for: key).ceiling
+    /// Returns a reference ceiling that should cover the ballot of the key's next proposal, or the `promised` one.
+    package func ceiling(for key: RegisterKey, promised: Ballot? = nil) -> Ballot {
+        (promised ?? self.ballots.ballot(above: .zero, for: key)).ceiling(at: self.environment.time.wallMicroseconds)
     }
 
     /// Changes the register of an object or a part.

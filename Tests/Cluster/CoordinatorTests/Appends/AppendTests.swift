@@ -2,8 +2,11 @@ import Coordinator
 import Encryption
 import Maintenance
 import Membership
+import MetadataClient
 import NIOCore
 import ObjectStore
+import Runtime
+import SimulatedRuntime
 import StoreModel
 import TestSupport
 import Testing
@@ -100,6 +103,29 @@ struct AppendTests {
             #expect(cluster.chunks == 3)
             try await log.delete()
             #expect(await cluster.leftManifests().isEmpty)
+        }
+    }
+
+    enum Rewrite: CaseIterable { case append, partCopy, put, rename }
+
+    @Test("A busy key does not drive the ballots away from the clock", arguments: Rewrite.allCases)
+    func ballotsFollowClock(rewrite: Rewrite) throws {
+        try TestCluster.run { cluster in
+            var log = try await GrowingObject(50_000, in: cluster)
+            for node in 0..<8 {
+                switch rewrite {
+                case .append: try await log.append(10, times: 2)
+                case .partCopy: try await log.appendByPartCopy(10)
+                case .put: try await cluster[node].put(log.name, log.bytes)
+                case .rename:
+                    _ = try await cluster[node].rename(RenameRequest(log.name.key, to: object("b").key, in: photos))
+                    _ = try await cluster[node].rename(RenameRequest(object("b").key, to: log.name.key, in: photos))
+                }
+            }
+            let now = cluster.nodes[0].machine.environment.time.wallMicroseconds
+            for node in cluster.nodes.indices {
+                #expect(cluster[node].metadata.ballots.ballot(above: .zero, for: .quotas).round < now + 1_100_000)
+            }
         }
     }
 
