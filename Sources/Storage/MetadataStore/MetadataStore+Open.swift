@@ -12,13 +12,14 @@ extension MetadataStore {
 
     /// Opens the rows of a directory, or creates them, and starts a new incarnation, durably.
     ///
-    /// Without a `logger` nothing is logged.
+    /// Without a `logger` nothing is logged, and without a `time` the directory does not say when it was written.
     ///
     /// - Throws: ``MetadataError/damaged(_:)`` if the identity, the layout, a fence or a floor is damaged, or if there
     ///   are rows but no identity: such a directory has lost promises and must not be used.
     package static func open(
         engine: any KeyValueEngine,
         random: any RandomSource,
+        time: (any TimeSource)? = nil,
         settings: RowSettings = RowSettings(),
         logger: Logger = Logger(label: "rows") { _ in SwiftLogNoOpLogHandler() }
     ) async throws(MetadataError) -> MetadataStore {
@@ -46,6 +47,7 @@ extension MetadataStore {
             identity: identity,
             start: start,
             state: try await StateLoader.state(in: engine, format: format),
+            time: time,
             settings: settings,
             logger: logger
         )

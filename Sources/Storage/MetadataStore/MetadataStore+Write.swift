@@ -193,11 +193,12 @@ extension MetadataStore {
 
     /// Commits a promise, and raises the ceiling in the same batch if the promise reaches it.
     private func commit(_ batch: RowBatch, promising ballot: Ballot) async throws(MetadataError) {
+        var batch = batch
+        self.writeClock?.stamp(&batch)
         if ballot.round >= self.stored.withLock({ $0.ceiling.round }) {
             let isDone = try await self.ceilingLock.run { () async throws(MetadataError) in
                 guard ballot.round >= self.stored.withLock({ $0.ceiling.round }) else { return false }
                 let ceiling = PromiseCeiling(above: ballot.round, step: self.settings.ceilingStep)
-                var batch = batch
                 batch.put(.node, NodeRow.ceiling, ceiling.sealed(under: NodeRow.ceiling))
                 try await self.commit(batch)
                 self.stored.withLock { $0.raiseCeiling(to: ceiling) }

@@ -34,6 +34,7 @@ package final class MetadataStore: Sendable {
     let countLock = AsyncMutex()
     let stored: Mutex<NodeState>
     let promises: PromiseMemory
+    let writeClock: WriteClock?
     let settings: RowSettings
     private let logger: Logger
     /// Maximum number of known damaged rows that are logged individually.
@@ -44,6 +45,7 @@ package final class MetadataStore: Sendable {
         identity: Identity,
         start: NodeIncarnation,
         state: consuming NodeState,
+        time: (any TimeSource)?,
         settings: RowSettings,
         logger: Logger
     ) {
@@ -58,6 +60,7 @@ package final class MetadataStore: Sendable {
         #endif
         self.promises = PromiseMemory(least: promised, countMax: settings.promisesMax)
         self.stored = Mutex(state)
+        self.writeClock = time.map(WriteClock.init)
         self.settings = settings
         self.logger = logger
     }

@@ -110,6 +110,7 @@ package final class StorageNode: PeerHandler {
             rows = try await MetadataStore.open(
                 engine: engine,
                 random: environment.random,
+                time: environment.time,
                 settings: settings.rows,
                 logger: logger
             )

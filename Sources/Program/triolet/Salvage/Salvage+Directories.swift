@@ -113,7 +113,10 @@ extension Salvage {
                 + " and objects deleted after it may reappear."
         )
         lines.append("- Objects that were renamed or moved after it may be missing under both names.")
-
+        for source in self.sources where source.rows?.isLastWriteEstimated == true {
+            lines.append("- \(source.name) has no time of its last write, as before release 0.4.0. The one above is")
+            lines.append("  an estimate, which may be days too late: go by the time at which it was copied or stopped.")
+        }
         if coverage.partial > 0 {
             lines.append(
                 "- Of \(coverage.partial) of \(Limit.partitions) partitions too few replicas are"
@@ -145,7 +148,7 @@ extension Salvage {
         }
         if !self.missingKeys.isEmpty {
             let names = self.missingKeys.map(\.description).joined(separator: ", ")
-            lines.append("- Encrypted objects are missing without these keys: \(names).")
+            lines.append("- Encrypted objects, if there are any, are missing without these keys: \(names).")
             lines.append("  Give their file: --key-file for salvage, encryption.key_file for recover.")
         }
         if self.encryptedAccessKeys > 0 {

@@ -14,6 +14,7 @@ import Wire
 ///     own      0x0A | incarnation u32 | number u64 | sequence u64: an incarnation of this node
 ///     format   0x0B              | cluster format u8
 ///     shutdown 0x0C              | checkpoint
+///     written  0x0E              | time u64: the clock at a recent write of a register
 ///
 /// Keys from 0x80 on belong to the chunk store. Format: docs/format/metadata.md, "Node rows".
 enum NodeRow {
@@ -31,6 +32,7 @@ enum NodeRow {
     static let ownStarts: [UInt8] = [0x0A]
     static let format: [UInt8] = [0x0B]
     static let checkpoint: [UInt8] = [0x0C]
+    static let lastWrite: [UInt8] = [0x0E]
     /// The end of the metadata store's keys.
     static let ownEnd: [UInt8] = [0x80]
 

@@ -31,6 +31,8 @@ package final class OfflineRows: Sendable {
     package let format: ClusterFormat?
     /// The time of the node's last write, or up to a second earlier.
     package let lastWrite: HybridTime?
+    /// Whether ``lastWrite`` is taken from a ballot, and may be too late; releases before 0.4.0 record no time.
+    package let isLastWriteEstimated: Bool
 
     /// Whether a row has been skipped so far, because it or its file is damaged.
     package var hasSkippedRows: Bool { self.damage.load(ordering: .relaxed) }
@@ -45,9 +47,12 @@ package final class OfflineRows: Sendable {
         self.node = await own(NodeRow.identity, as: Identity.self)?.node
         self.layout = await own(NodeRow.layout, as: LayoutRecord.self)
         self.format = await own(NodeRow.format, as: ClusterFormat.self)
-        self.lastWrite = await own(NodeRow.ceiling, as: PromiseCeiling.self).map {
+        let recorded = await own(NodeRow.lastWrite, as: HybridTime.self)
+        let estimated = await own(NodeRow.ceiling, as: PromiseCeiling.self).map {
             HybridTime(microseconds: $0.round - min($0.round, PromiseCeiling.step))
         }
+        self.lastWrite = recorded ?? estimated
+        self.isLastWriteEstimated = recorded == nil && estimated != nil
     }
 
     /// The row of a register, settled or not; nil if it is absent or damaged.

@@ -103,6 +103,24 @@ struct RecoveryTests {
         }
     }
 
+    @Test("The stated time is that of the last write, also if the ballots are an hour ahead of the clock")
+    func cutoffFollowsClock() throws {
+        try TestCluster.run { old in
+            let time = old.nodes[0].machine.environment.time
+            let ahead = Ballot(round: time.wallMicroseconds + 3_600_000_000, node: 0, incarnation: 0, sequence: 0)
+            _ = old[0].metadata.ballots.ballot(above: ahead, for: .quotas)
+            try await old[0].put(object("a"), content(10))
+            await old.wait(.seconds(30))
+            let before = time.wallMicroseconds
+            try await old[0].put(object("b"), content(10))
+            await old.wait(.seconds(1))
+            for node in old.nodes { node.machine.crash() }
+            let after = time.wallMicroseconds
+            let cutoff = try #require(await Self.salvage(old.nodes).coverage.cutoff)
+            #expect((before - 1_000_000...after).contains(cutoff.microseconds))
+        }
+    }
+
     @Test("Coverage counts the partitions whose acknowledged writes may be missing")
     func coverage() throws {
         try TestCluster.run(4) { old in

@@ -55,6 +55,9 @@ struct TailTests {
         for parts in [40, 90] {
             try TestCluster.run(countsRoundTrips: true, settings: Self.smallDetachedLists) { cluster in
                 _ = try await Self.put(parts, as: object("s"), in: cluster)
+                // A node writes its clock once a second, so both runs begin at the same point of one.
+                let now = cluster.nodes[0].machine.environment.time.wallMicroseconds
+                await cluster.wait(.microseconds(2_000_000 - now % 1_000_000))
                 // The first copy, one right after another, and one with a cached promise.
                 for number in 1...3 {
                     cluster.clearLedgers()
