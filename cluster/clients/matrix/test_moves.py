@@ -218,6 +218,10 @@ def test_live_move(source, fresh_cluster, program, tmp_path, record_property):
             fresh_cluster.kill(2)
             move.finish("--trust-lists", "--bandwidth", "3MiB", "--no-wait")
             fresh_cluster.restart(2)
+            first = fresh_cluster.command("import", "status", move.bucket, "--watch", "--json", node=1, check=False)
+            # A node that returns during the search for lost content voids that search, and the finish asks for another.
+            if "during the search for lost content" in first.stdout:
+                return move.finish("--trust-lists")
             return move.status("--watch")
 
         restic(old, "init")
