@@ -16,7 +16,9 @@ extension Ballot {
 
     /// The ceiling of a new reference for this ballot, if the clock shows `wallMicroseconds`.
     package func ceiling(at wallMicroseconds: UInt64) -> Ballot {
-        max(self.ceiling, self.ceiling(round: wallMicroseconds + Self.ceilingRounds))
+        let ceiling = max(self.ceiling, self.ceiling(round: wallMicroseconds + Self.ceilingRounds))
+        assert(ceiling >= self || self.round > Self.highestRound, "A ceiling does not lie below its ballot.")
+        return ceiling
     }
 
     private func ceiling(round: UInt64) -> Ballot {
