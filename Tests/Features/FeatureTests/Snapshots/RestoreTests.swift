@@ -54,9 +54,9 @@ struct RestoreTests {
             let job = try await cluster.rollBack("p/", to: snapshot, keepsUndo: false).job
             await failpoints.reached(.job)
 
-            #expect(await code { try await cluster.delete(snapshot) } == .snapshotConflict)
+            let deletion = await code { try await cluster.delete(snapshot) }
             let second = await code { _ = try await cluster.rollBack(to: snapshot) }
-            #expect(second == .snapshotConflict)
+            #expect(deletion == .snapshotConflict && second == .snapshotConflict)
             _ = try await cluster.features(1).jobs.cancel(job.id)
             try await cluster.features(1).snapshots.thawIfOver(photos)
             try await cluster[1].put(object("p/a"), content(5))
