@@ -41,6 +41,8 @@ package enum Failpoint: String, Hashable, Sendable, CaseIterable {
     case job
     /// Between the steps of the creation of a snapshot.
     case snapshot
+    /// The publication of a web site has created its snapshot, and does not serve it yet.
+    case publish
     /// Before rows of a snapshot are read, and before revisions are pruned.
     case readSnapshot, prune
     /// Before and after a relay stores a chunk, before the coordinator asks for a pull from it, and before it serves

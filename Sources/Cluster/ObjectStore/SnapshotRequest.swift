@@ -12,6 +12,8 @@ package struct SnapshotRequest: Sendable {
     package var isRound = false
     /// Makes the snapshot a recovery point; the bucket has to be in that point's epoch.
     package var point: RecoveryPoint?
+    /// See `Snapshot.isOfSite`.
+    package var isOfSite = false
 
     package init(of bucket: some BucketSelector, name: SnapshotName? = nil, isProtected: Bool = false) {
         self.bucket = bucket.reference

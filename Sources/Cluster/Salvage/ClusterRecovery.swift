@@ -114,10 +114,14 @@ package final class ClusterRecovery: SalvageTarget {
     /// Adds the missing remotes and webhooks.
     private func restore(_ found: ServersRecord) async throws {
         guard found != ServersRecord() else { return }
+        if !found.domains.isEmpty { try await self.coordinator.operations.buckets.checkFormat(.third) }
         let stored = try await self.coordinator.protected(found)
         try await self.coordinator.changeServers { record in
             record.remotes.merge(stored.remotes) { present, _ in present }
             record.webhooks.merge(stored.webhooks) { present, _ in present }
+            let missing = stored.domains.filter { found in !record.domains.contains { $0.name == found.name } }
+            record.domains += missing.prefix(SiteDomain.countMax - record.domains.count)
+            record.domains.sort { $0.name < $1.name }
         }
     }
 

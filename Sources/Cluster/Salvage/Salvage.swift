@@ -44,7 +44,7 @@ package struct Salvage: Sendable {
     package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
     /// With secrets in clear text; an issuer whose client secret cannot be decrypted has none.
     package private(set) var accessKeys = AccessKeysRecord()
-    /// The remotes and webhooks whose secrets could be decrypted.
+    /// The remotes and webhooks whose secrets could be decrypted, and the domains of the buckets that exist.
     package private(set) var servers = ServersRecord()
     package private(set) var quotas: [Quota] = []
     /// Settings whose newest record cannot be decoded, and which are therefore missing.
@@ -86,6 +86,7 @@ package struct Salvage: Sendable {
         let servers: ServersRecord? = self.decode(await self.values(of: .servers), of: "the remotes and webhooks")
         self.servers.remotes = servers?.remotes.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
         self.servers.webhooks = servers?.webhooks.compactMapValues { $0.decrypted(with: clusterKeys) } ?? [:]
+        self.servers.domains = servers?.domains.filter { self.names[$0.bucketID] == $0.bucket } ?? []
         self.encryptedServers =
             (servers.map { $0.remotes.count + $0.webhooks.count } ?? 0) - self.servers.remotes.count
             - self.servers.webhooks.count

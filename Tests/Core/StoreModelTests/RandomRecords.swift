@@ -116,6 +116,10 @@ extension SplitMix64 {
                 signingSecret: "s"
             )
         }
+        for text in ["a.example", "b.example"] where self.flip() {
+            guard let name = DomainName(text), let bucket = BucketName(text) else { continue }
+            record.domains.append(SiteDomain(name, bucket: bucket, bucketID: BucketID(7)))
+        }
         return record
     }
 

@@ -63,7 +63,7 @@ package final class BucketRegistry: Sendable {
         guard settings.keepsObjectLock(of: BucketSettings()) else {
             throw ClusterError(.lockNeedsVersioning)
         }
-        if settings.format > .first { try await self.checkFormat() }
+        if settings.format > .first { try await self.checkFormat(settings.format) }
         do throws(ClusterError) { try self.metadata.checkRoom(in: .system) } catch {
             // Many tools create their bucket before each command, also before they delete.
             guard try await self.metadata.read(.bucket(name)).body != nil else { throw error }
@@ -86,11 +86,13 @@ package final class BucketRegistry: Sendable {
         BucketSummary(name, try await self.metadata.storedBucket(name))
     }
 
-    /// Throws `olderRelease` unless all members read locks, encryption, snapshots and codes.
-    package func checkFormat() async throws(ClusterError) {
+    /// Throws `olderRelease` unless all members read a format; by default that of locks, encryption and snapshots.
+    package func checkFormat(_ format: ClusterFormat = .second) async throws(ClusterError) {
         // A new cluster learns its format in the background, shortly after it has formed.
-        if self.metadata.clusterFormat < .second { await self.membership.raiseFormat() }
-        guard self.metadata.clusterFormat >= .second else { throw ClusterError(.olderRelease) }
+        if self.metadata.clusterFormat < format { await self.membership.raiseFormat() }
+        guard self.metadata.clusterFormat < format else { return }
+        guard format > .second else { throw ClusterError(.olderRelease) }
+        throw ClusterError(.olderRelease, "this works once all nodes have run release 0.4.0 or later")
     }
 
     /// Attempts of a change of a bucket's record that snapshots keep overtaking.
@@ -112,6 +114,32 @@ package final class BucketRegistry: Sendable {
         throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
+    /// Changes a bucket's record with the closure `edit`, which returns false to leave the record unchanged.
+    ///
+    /// If the creation of a snapshot has paused writes to the bucket, the function waits and tries again.
+    ///
+    /// - Returns: the record after the attempt, and whether the closure returned true, so that its change was stored.
+    @discardableResult
+    package func edit(
+        _ bucket: BucketReference,
+        _ edit: @escaping @Sendable (inout BucketRecord) -> Bool
+    ) async throws(ClusterError) -> (record: BucketRecord, isApplied: Bool) {
+        for _ in 0..<Self.attemptsMax {
+            let active = try await self.metadata.writableBucket(bucket)
+            try await bucket.confirmPermissions()
+            let began = self.metadata.environment.time.now
+            let change = BucketEdit(of: active.id, edit)
+            switch try await self.metadata.writer.change(.bucket(bucket.name), change).outcome {
+            case .edited(let record):
+                self.metadata.buckets.remember(bucket.name, record: record, since: began)
+                return (record, true)
+            case .refused(let record): return (record, false)
+            case .inactive: continue
+            }
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
+    }
+
     /// Changes a setting of a bucket.
     ///
     /// A setting that binds writes starts a new generation of the bucket. Once this returns, a majority of the replicas
@@ -122,7 +150,7 @@ package final class BucketRegistry: Sendable {
     /// - Throws: `outcomeUnknown` also if the setting is stored, but some writes may still follow the old one.
     package func set(_ setting: BucketSetting, of bucket: some BucketSelector) async throws(ClusterError) {
         let bucket = bucket.reference
-        if setting.format > .first { try await self.checkFormat() }
+        if setting.format > .first { try await self.checkFormat(setting.format) }
         let began = self.metadata.environment.time.now
         let outcome = try await self.changeActive(bucket) { .set($0.id, setting) }
         guard outcome != .refused else { throw ClusterError(.lockNeedsVersioning) }

@@ -63,6 +63,7 @@ package struct SnapshotBarrier: Sendable {
         )
         snapshot.isRound = request.isRound
         snapshot.point = request.point
+        snapshot.isOfSite = request.isOfSite
         await self.metadata.environment.failpoint(.snapshot)
         let resume = SnapshotChange.Step.resume(generation: paused.generation, snapshot, freeze: request.freeze)
         guard let active = try await self.change(resume) else {

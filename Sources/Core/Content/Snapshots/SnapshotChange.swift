@@ -16,7 +16,7 @@ package struct SnapshotChange: RegisterChange {
         case seal(UInt64)
         /// Records that a job begins to read the snapshot that closes a generation.
         case startJob(UInt64)
-        /// Deletes a snapshot if it is unchanged.
+        /// Deletes a snapshot if it is unchanged, and the bucket's web site does not serve it.
         case delete(Snapshot)
         /// Makes a fork that is filling active, in the next generation.
         case open
@@ -47,7 +47,8 @@ package struct SnapshotChange: RegisterChange {
         return .write(body: record.encoded, hasGarbage: false, record)
     }
 
-    private func apply(to record: inout BucketRecord) -> Bool {
+    /// Executes the step on a record; false if the bucket is not in the state for it, and so stays as it is.
+    package func apply(to record: inout BucketRecord) -> Bool {
         switch self.step {
         case .pause(let generation):
             guard record.state == .active, record.generation == generation else { return false }
@@ -72,6 +73,7 @@ package struct SnapshotChange: RegisterChange {
             }
         case .delete(let snapshot):
             guard let index = record.snapshots.firstIndex(of: snapshot) else { return false }
+            guard record.settings.publication?.generation != snapshot.generation else { return false }
             record.snapshots.remove(at: index)
             record.deletedSnapshots &+= 1
         case .open:

@@ -40,10 +40,14 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case pointTarget = 16
         /// A ``RoundState``.
         case rounds = 17
+        /// The XML of PutBucketWebsite.
+        case website = 18
+        /// A ``Publication``.
+        case publication = 19
 
         /// The kinds that a backup restores; the others depend on the records of keys.
         package static let restored = Self.allCases.filter {
-            ![.upstream, .resync, .pointTarget, .rounds].contains($0)
+            ![.upstream, .resync, .pointTarget, .rounds, .publication].contains($0)
         }
 
         /// The list of these rules for all kinds; a new kind does not compile without its line.
@@ -56,6 +60,7 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
                 Traits(format: .second, bindsWrites: true)
             case .snapshotSchedule, .code, .resync, .acceptedSource, .rounds:
                 Traits(format: .second, bindsWrites: false)
+            case .website, .publication: Traits(format: .third, bindsWrites: false)
             }
         }
     }

@@ -1,6 +1,9 @@
-/// The record of the register `servers`: the other servers to which administrators let the nodes send requests.
+/// The record of the register `servers`: the hosts that administrators have registered with the cluster.
 ///
-///     version u8 = 1 | remotes | webhooks: u32 count each, and a name and a record for each, in the order of the names
+/// The nodes send requests to remotes and webhooks, and answer requests for the domains of web sites.
+///
+///     version u8 | remotes | webhooks: u32 count each, and a name and a record for each, in the order of the names
+///     | in version 2: domains: u32 count, each, in the order of their names
 ///
 /// The register exists from ``ClusterFormat/second`` on. Source: docs/format/records.md, "Servers".
 package struct ServersRecord: Hashable, Sendable, BinaryRecord {
@@ -8,6 +11,8 @@ package struct ServersRecord: Hashable, Sendable, BinaryRecord {
     package var remotes: [String: RemoteRecord] = [:]
     /// The receivers of events, by their names; at most ``Limit/webhooks``.
     package var webhooks: [String: WebhookRecord] = [:]
+    /// The domains of web sites, sorted by their distinct names; they need ``ClusterFormat/third``.
+    package var domains: [SiteDomain] = []
 
     package init() {}
 
@@ -18,15 +23,23 @@ package struct ServersRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 else { throw .unsupportedVersion(version) }
+        guard version == 1 || version == 2 else { throw .unsupportedVersion(version) }
         self.remotes = try reader.readTable()
         self.webhooks = try reader.readTable()
+        if version == 2 { self.domains = try reader.readList(limit: SiteDomain.countMax) }
+        guard version == self.formatVersion,
+            zip(self.domains, self.domains.dropFirst()).allSatisfy({ $0.name < $1.name })
+        else { throw .invalid("domains") }
     }
 
+    /// A record without domains keeps the bytes of release 0.3.0.
+    private var formatVersion: UInt8 { self.domains.isEmpty ? 1 : 2 }
+
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
+        writer.write(self.formatVersion)
         writer.writeTable(self.remotes)
         writer.writeTable(self.webhooks)
+        if self.formatVersion == 2 { writer.writeList(self.domains) }
     }
 }
 

@@ -9,7 +9,7 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let first = ClusterFormat(6)
     /// The format of release 0.3.0, which adds zstd, jobs, locks, encryption, snapshots and codes.
     package static let second = ClusterFormat(8)
-    /// The format of release 0.4.0, which adds byte planes, and manifests that state what they borrow.
+    /// The format of release 0.4.0, which adds byte planes, web sites, and manifests that state what they borrow.
     package static let third = ClusterFormat(9)
     /// The format of the development builds between 0.2.0 and 0.3.0, whose records have other versions.
     ///

@@ -41,7 +41,8 @@ extension BucketSettings {
             case .pointTarget: _ = try PointTarget(decoding: bytes)
             case .rounds: _ = try RoundState(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
-            case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls: break
+            case .publication: _ = try Publication(decoding: bytes)
+            case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls, .website: break
             }
         }
     }

@@ -49,7 +49,7 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
 
 /// A read-only view of the current versions of all keys of a bucket, at the end of a generation.
 ///
-///     generation u64 | created u64 | flags u8 (bit 0 sealed, 1 protected, 2 round, 3 point)
+///     generation u64 | created u64 | flags u8 (bit 0 sealed, 1 protected, 2 round, 3 point, 4 site)
 ///     | job starts u32 | name text? | idempotency key? | with bit 3: recovery point
 ///
 /// Source: docs/protocol/snapshots.md.
@@ -71,6 +71,8 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
     package var isRound = false
     /// Set if the snapshot is a recovery point.
     package var point: RecoveryPoint?
+    /// Whether the publication of a web site has created it; a later publication may delete it.
+    package var isOfSite = false
 
     package init(
         closing generation: UInt64,
@@ -90,10 +92,11 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.created = try HybridTime(from: &reader)
         let flags: UInt8 = try reader.read()
-        guard flags < 16 else { throw .unknownTag(flags) }
+        guard flags < 32 else { throw .unknownTag(flags) }
         self.isSealed = flags & 1 != 0
         self.isProtected = flags & 2 != 0
         self.isRound = flags & 4 != 0
+        self.isOfSite = flags & 16 != 0
         self.jobStarts = try reader.read()
         self.name = try reader.readOptional()
         self.request = try reader.readOptional()
@@ -103,7 +106,7 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.generation)
         self.created.encode(into: &writer)
-        let role: UInt8 = (self.isRound ? 4 : 0) | (self.point == nil ? 0 : 8)
+        let role: UInt8 = (self.isRound ? 4 : 0) | (self.point == nil ? 0 : 8) | (self.isOfSite ? 16 : 0)
         writer.write(UInt8(self.isSealed ? 1 : 0) | UInt8(self.isProtected ? 2 : 0) | role)
         writer.write(self.jobStarts)
         writer.writeOptional(self.name)

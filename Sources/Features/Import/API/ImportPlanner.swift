@@ -219,7 +219,7 @@ struct ImportPlanner: Sendable {
         }
         for kind in BucketDocument.Kind.restored
         where theirs[kind] ?? settings[kind] != nil
-            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource].contains(kind)
+            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource, .website].contains(kind)
         {
             if !hasBegun, settings[kind] == nil { settings[kind] = theirs[kind] }
             if settings[kind] == theirs[kind] {

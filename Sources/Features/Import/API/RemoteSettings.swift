@@ -58,7 +58,8 @@ package struct RemoteSettings: Sendable {
         for (subresource, root) in Self.unsupported {
             let response = try await source.client.send(.get, "/\(source.name)", query: [(subresource, "")])
             if (try? await source.client.document(named: root, in: response))?.isBlank == false {
-                let reason = subresource == "notification" ? "subscribe to a webhook here" : "buckets here have none"
+                let remedies = ["notification": "subscribe to a webhook here", "website": "configure the site here"]
+                let reason = remedies[subresource] ?? "buckets here have none"
                 self.note("The setting \(subresource): \(reason).")
             }
         }

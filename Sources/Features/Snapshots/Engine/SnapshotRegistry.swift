@@ -96,7 +96,7 @@ package final class SnapshotRegistry: Sendable {
     private func check(_ request: SnapshotRequest, in bucket: BucketRecord, readsAlias: Bool) async throws(ClusterError)
     {
         try bucket.checkHasAllKeys()
-        if request.freeze != nil || request.isRound { try bucket.checkHasNoRollback() }
+        if request.freeze != nil || request.isRound || request.isOfSite { try bucket.checkHasNoRollback() }
         try bucket.checkAdmitsRole(of: request)
         try bucket.checkHasRoom(for: request)
         if !request.isProtected { try self.metadata.checkRoom(in: .system) }
@@ -117,7 +117,7 @@ package final class SnapshotRegistry: Sendable {
     ///
     /// A protected snapshot is deleted only if `asAdministrator` is set.
     ///
-    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job reads the snapshot.
+    /// - Throws: `snapshotNotFound`, `snapshotProtected`; `snapshotConflict` while a job or the web site reads it.
     package func delete(
         _ label: String,
         of selector: some BucketSelector,
@@ -135,6 +135,9 @@ package final class SnapshotRegistry: Sendable {
                     .snapshotConflict,
                     "the promotion needs the point, until it has ended with all nodes up"
                 )
+            }
+            guard bucket.settings.publication?.generation != snapshot.generation else {
+                throw ClusterError(.snapshotConflict, "the web site serves the snapshot: publish another, or unpublish")
             }
             // Refuse to delete a snapshot that an active job reads. A job that starts after this check is safe, too: it
             // changes the snapshot's entry in the bucket's record before its first write, so the conditional deletion

@@ -154,7 +154,7 @@ struct SnapshotScheduler: Worker {
             do throws(ClusterError) {
                 try await self.registry.delete(snapshot.version, of: name, asAdministrator: true)
             } catch {
-                // Skip a snapshot that a job still reads, or that another node has already deleted.
+                // Skip a snapshot that a job or the web site still reads, or that another node has already deleted.
                 guard error.code == .snapshotConflict || error.code == .snapshotNotFound else { throw error }
             }
         }

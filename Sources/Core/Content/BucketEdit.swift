@@ -1,7 +1,7 @@
 package import Register
 package import StoreModel
 
-/// A change of the record of an active bucket by a pure function; recovery points use it.
+/// A change of the record of an active bucket by a pure function; recovery points and web sites use it.
 ///
 /// A step of a round changes documents and snapshots together. An edit of a document that binds writes starts the next
 /// generation.
