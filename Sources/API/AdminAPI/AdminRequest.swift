@@ -27,7 +27,7 @@ package struct AdminRequest: Sendable {
     package let audit: AuditNote
     /// Authorizes the request again; ``decode(_:bytesMax:)`` calls it if the body has come late.
     package var authorizeAgain: @Sendable () async throws -> Void = {}
-    private let body: HTTPRequestBody
+    let body: HTTPRequestBody
     private let began = ContinuousClock.now
 
     /// - Throws: ``AdminError`` if the head is ambiguous, so that a proxy could parse it otherwise (request smuggling).

@@ -24,6 +24,8 @@ package struct Endpoint<Owner: Sendable, Body: Codable & Sendable, Response: Cod
         package let audit: AuditNote
         /// The status of the response, if the handler succeeds.
         package var status: HTTPResponseStatus
+        /// Returns whether the client has closed its connection, as an interrupted command does.
+        package let isAbandoned: @Sendable () async -> Bool
 
         /// Whether the request has the parameter `only_new`.
         package var wantsOnlyNew: Bool { self.query["only_new"] == "true" }
@@ -92,7 +94,8 @@ package struct Endpoint<Owner: Sendable, Body: Codable & Sendable, Response: Cod
                 names: request.parameters,
                 query: request.target,
                 audit: request.audit,
-                status: self.description.statuses[0]
+                status: self.description.statuses[0],
+                isAbandoned: { await request.body.isAbandoned() }
             )
             let response: Response
             do { response = try await self.handler(owner, &call) } catch let error as ClusterError {

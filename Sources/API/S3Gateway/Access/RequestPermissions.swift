@@ -92,8 +92,13 @@ final class RequestPermissions: RevocablePermissions {
     /// Authorizes the request at its head, and keeps it until ``end()``.
     func authorize(_ request: GatewayRequest, as operation: S3Operation) async throws(S3Error) -> GatewayRequest {
         let authorized = try await self.control.authorize(request, operation: operation)
-        self.state.withLock { $0.authorized = (authorized, operation) }
+        self.keep(authorized, as: operation)
         return authorized
+    }
+
+    /// Keeps a request that has just been authorized until ``end()``, so that it can be authorized again.
+    func keep(_ request: GatewayRequest, as operation: S3Operation) {
+        self.state.withLock { $0.authorized = (request, operation) }
     }
 
     /// Releases the request, which refers to this object.

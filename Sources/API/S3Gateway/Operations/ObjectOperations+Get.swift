@@ -1,3 +1,4 @@
+import Encryption
 import HTTPServer
 import NIOCore
 import NIOHTTP1
@@ -57,6 +58,21 @@ extension ObjectOperations {
         LockHeaders.write(request.visiblePart(of: summary.lock)) {
             response.headers.add(name: $0, value: $1)
         }
+        return try await Self.respond(response, with: object, key: key, to: request) { renewed, _ throws(S3Error) in
+            try await self.accessControl.checkStillReads(summary, at: renewed.object, by: renewed.authorization)
+        }
+    }
+
+    /// Adds the content to the head of a response; `recheck` decides whether a long download may go on.
+    ///
+    /// - Returns: nil if the version's content was gone before anything of it was read.
+    static func respond(
+        _ response: consuming ObjectResponse,
+        with object: any ObjectHandle,
+        key: CustomerKey?,
+        to request: GatewayRequest,
+        recheck: @escaping RequestPermissions.Recheck
+    ) async throws(S3Error) -> GatewayResponse? {
         if request.method.isHead || response.range.isEmpty {
             response.headers.contentLength = response.bytes
             return .empty(response.status, headers: response.headers)
@@ -71,9 +87,7 @@ extension ObjectOperations {
         if let first, first.readableBytes == response.bytes, response.bytes <= Self.wholeBytesMax {
             return .whole(HTTPResponse(response.status, headers: response.headers, body: .bytes(first)))
         }
-        request.onRenewal { renewed, _ throws(S3Error) in
-            try await self.accessControl.checkStillReads(summary, at: renewed.object, by: renewed.authorization)
-        }
+        request.onRenewal(recheck)
         let body = ObjectStream(first: first, rest: reader)
         return .stream(response.status, headers: response.headers, body, length: response.bytes)
     }

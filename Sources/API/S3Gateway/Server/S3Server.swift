@@ -22,9 +22,9 @@ package struct S3Server: Service {
 
     /// The open connections of the port.
     package let connections: ConnectionLimiter
-    private let settings: Settings
+    private var settings: Settings
     package let service: S3Service
-    private let health: HealthChecks?
+    private var responder: any HTTPResponder
     private let group: any EventLoopGroup
     private let logger: Logger
     private let listening: @Sendable (_ port: Int) async -> Void
@@ -46,17 +46,25 @@ package struct S3Server: Service {
         )
         self.settings = settings
         self.service = service
-        self.health = health
+        self.responder = health.map { HealthResponder(checks: $0, service: service) } ?? service
         self.group = group
         self.logger = logger
         self.listening = listening
     }
 
+    /// Returns the server of a further port, which shares the connections, request slots and TLS of this one.
+    package func sibling(host: String, port: Int, answering anonymous: AnonymousPort) -> S3Server {
+        var server = self
+        server.settings.host = host
+        server.settings.port = port
+        server.responder = AnonymousResponder(port: anonymous, service: self.service)
+        return server
+    }
+
     package func run() async throws {
-        let health = self.health.map { HealthResponder(checks: $0, service: self.service) }
         let channel = HTTPChannel(
             limits: self.service.settings.limits,
-            responder: health ?? self.service,
+            responder: self.responder,
             connections: self.connections,
             proxies: self.service.settings.proxies,
             tls: self.settings.tls

@@ -103,6 +103,11 @@ package final class S3Service: HTTPResponder {
 
     /// Answers a request; `checkSession` is called whenever that is authorized again.
     package func answer(_ exchange: HTTPExchange, checkSession: SessionCheck?) async {
+        await self.answer(exchange, on: nil, checkSession: checkSession)
+    }
+
+    /// Answers a request that has arrived on `port`, or on the S3 port if that is nil.
+    func answer(_ exchange: HTTPExchange, on port: AnonymousPort?, checkSession: SessionCheck?) async {
         guard let head = exchange.head else { return }
         let identity = ResponseIdentity(self.environment.random)
         let started = self.environment.time.now
@@ -120,12 +125,19 @@ package final class S3Service: HTTPResponder {
         await RequestContext.$current.withValue(identity.context) {
             do throws(S3Error) {
                 guard inFlight <= self.settings.requestsMax else { throw S3Error(.slowDown) }
-                let request = try await self.read(head, exchange: exchange, record: record, permissions: permissions)
-                try await self.answer(request, identity: identity, from: started)
+                let request =
+                    if port == nil {
+                        try await self.read(head, exchange: exchange, record: record, permissions: permissions)
+                    } else {
+                        try self.anonymousRequest(head, exchange: exchange, record: record, permissions: permissions)
+                    }
+                try await self.answer(request, on: port, identity: identity, from: started)
             } catch {
+                var response = self.response(error, on: port, identity: identity)
                 // The bucket is not known yet; a page may read that its link has expired.
-                let headers = self.buckets.defaultOrigins.responseHeaders(origin: head.headers.first(name: "origin"))
-                await self.refuse(exchange, error: error, identity: identity, record: record, headers: headers ?? [:])
+                let origin = port == nil ? head.headers.first(name: "origin") : nil
+                response.headers.add(contentsOf: self.buckets.defaultOrigins.responseHeaders(origin: origin) ?? [:])
+                await self.refuse(exchange, error: error, with: response, record: record)
             }
         }
         let duration = self.environment.time.now.elapsed(since: started)
@@ -144,6 +156,7 @@ package final class S3Service: HTTPResponder {
     /// Answers a request if its user has a free slot.
     private func answer(
         _ request: GatewayRequest,
+        on port: AnonymousPort?,
         identity: ResponseIdentity,
         from started: MonotonicInstant
     ) async throws(S3Error) {
@@ -152,7 +165,7 @@ package final class S3Service: HTTPResponder {
         // All anonymous clients count as one user, since an attacker easily gets more addresses. Requests for keys
         // count as another one, so that public downloads starve no renewal.
         let isForKeys =
-            request.sender.user == nil
+            request.sender.user == nil && port == nil
             && self.operations.ofOtherAPI(request.method, target: request.target, headers: request.headers) != nil
         // Within each of the two, the addresses share the slots as users do.
         let address = request.sender.user == nil ? request.exchange.client.limitKey : nil
@@ -162,25 +175,25 @@ package final class S3Service: HTTPResponder {
         let user = request.sender.user?.id ?? (isForKeys ? "other APIs" : "")
         guard self.slots.take(for: user, atMost: address == nil ? share : .max) else { throw Self.noSlot }
         defer { self.slots.release(for: user) }
+        if let port { return try await self.perform(request, on: port, identity: identity) }
         do throws(S3Error) {
             try await self.perform(request, identity: identity)
         } catch {
-            var headers = await self.buckets.corsHeaders(request)
+            var response = self.response(error, identity: identity)
+            response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
             if error.code == .accessDenied, case .bucket = request.resource {
                 // SDKs find the region of a bucket by a request without a signature.
-                headers.add(name: "x-amz-bucket-region", value: self.settings.region)
+                response.headers.add(name: "x-amz-bucket-region", value: self.settings.region)
             }
-            await self.refuse(
-                request.exchange,
-                error: error,
-                identity: identity,
-                record: request.record,
-                headers: headers
-            )
+            await self.refuse(request.exchange, error: error, with: response, record: request.record)
         }
     }
 
     package func refusal(of reason: HTTPConnectionError, from client: ClientAddress) -> HTTPResponse? {
+        self.refusal(of: reason, from: client, on: nil)
+    }
+
+    func refusal(of reason: HTTPConnectionError, from client: ClientAddress, on port: AnonymousPort?) -> HTTPResponse? {
         let error: S3Error
         switch reason {
         case .malformed: error = S3Error(.badRequest, "The request is not well-formed HTTP.")
@@ -197,17 +210,13 @@ package final class S3Service: HTTPResponder {
         fields.error = error.code.rawValue
         fields.cause = "\(reason)"
         self.log(fields, identity: identity, client: client)
-        return self.response(error, identity: identity)
+        return self.response(error, on: port, identity: identity)
     }
 
     // MARK: Parsing and dispatch
 
-    private func read(
-        _ head: HTTPRequestHead,
-        exchange: HTTPExchange,
-        record: RequestRecord,
-        permissions: RequestPermissions
-    ) async throws(S3Error) -> GatewayRequest {
+    /// Returns the headers of a request whose host and length are unambiguous.
+    static func checkedHeaders(of head: HTTPRequestHead, in exchange: HTTPExchange) throws(S3Error) -> [HeaderField] {
         let headers = [HeaderField](head.headers)
         let hostCount = headers.count(named: "host")
         guard hostCount <= 1, hostCount == 1 || head.version == .http1_0 else {
@@ -216,6 +225,16 @@ package final class S3Service: HTTPResponder {
         guard !exchange.hasUnclearLength else {
             throw S3Error(.badRequest, "A request must have either Content-Length or Transfer-Encoding: chunked, once.")
         }
+        return headers
+    }
+
+    private func read(
+        _ head: HTTPRequestHead,
+        exchange: HTTPExchange,
+        record: RequestRecord,
+        permissions: RequestPermissions
+    ) async throws(S3Error) -> GatewayRequest {
+        let headers = try Self.checkedHeaders(of: head, in: exchange)
         let target = try RequestTarget(parsing: head.uri)
         try MinIOExtensions.check(head.method, target: target, headers: headers)
         let received = self.now
@@ -301,17 +320,34 @@ package final class S3Service: HTTPResponder {
             }
         case .whole(var response):
             self.complete(&response, identity: identity)
-
             response.headers.add(contentsOf: await self.buckets.corsHeaders(request))
-            if case .stream = response.body {
-                await self.download(response, for: request)
-            } else {
-                await self.send(response, on: request.exchange, record: request.record)
-            }
+            await self.send(response, for: request)
         }
     }
 
+    private func perform(_ request: GatewayRequest, on port: AnonymousPort, identity: ResponseIdentity)
+        async throws(S3Error)
+    {
+        request.record.update {
+            $0.operation = port.operation
+            $0.isShort = true
+        }
+        guard case .whole(var response) = try await port.operation.handler(self, request, identity) else {
+            preconditionFailure("The operation of an anonymous port does not send its response itself.")
+        }
+        self.complete(&response, identity: identity)
+        await self.send(response, for: request)
+    }
+
     // MARK: Sending
+
+    private func send(_ response: HTTPResponse, for request: GatewayRequest) async {
+        if case .stream = response.body {
+            await self.download(response, for: request)
+        } else {
+            await self.send(response, on: request.exchange, record: request.record)
+        }
+    }
 
     /// Sends content, and resets the connection if the right to it ends meanwhile (rule AUTH-4).
     ///
@@ -349,25 +385,21 @@ package final class S3Service: HTTPResponder {
         }
     }
 
-    private func refuse(
-        _ exchange: HTTPExchange,
-        error: S3Error,
-        identity: ResponseIdentity,
-        record: RequestRecord,
-        headers: ResponseHeaders = [:]
-    ) async {
+    private func refuse(_ exchange: HTTPExchange, error: S3Error, with response: HTTPResponse, record: RequestRecord)
+        async
+    {
         record.update {
             $0.error = error.code.rawValue
             $0.cause = error.cause
         }
-        var response = self.response(error, identity: identity)
-        response.headers.add(contentsOf: headers)
         await self.send(response, on: exchange, record: record)
     }
 
-    private func response(_ error: S3Error, identity: ResponseIdentity) -> HTTPResponse {
+    private func response(_ error: S3Error, on port: AnonymousPort? = nil, identity: ResponseIdentity) -> HTTPResponse {
         var response = HTTPResponse(HTTPResponseStatus(statusCode: error.status))
-        if error.code != .notModified {
+        if let port {
+            response = port.errorPage(error, identity.requestID)
+        } else if error.code != .notModified {
             response.headers.add(name: "Content-Type", value: "application/xml")
             response.body = .bytes(
                 ByteBuffer(bytes: error.document(requestID: identity.requestID, hostID: identity.hostID))

@@ -1,7 +1,7 @@
-import HTTPServer
+package import HTTPServer
 import NIOHTTP1
 import ObjectStore
-import S3Protocol
+package import S3Protocol
 import StoreModel
 
 /// CORS rules of a bucket: which requests browsers may send for pages of other sites.
@@ -169,7 +169,11 @@ struct CORSRules: Hashable, Sendable {
 
 extension BucketOperations {
     /// Responds to the preflight request that a browser sends before a page's request.
-    func preflight(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {
+    ///
+    /// With `usesDefaults` the ``DefaultOrigins`` apply to a bucket without rules.
+    package func preflight(_ request: GatewayRequest, usesDefaults: Bool = true) async throws(S3Error)
+        -> GatewayResponse
+    {
         guard let origin = request.headers.first("origin") else {
             throw S3Error(.badRequest, "Insufficient information. Origin request header needed.")
         }
@@ -181,7 +185,7 @@ extension BucketOperations {
             problem = "Bucket not found"
         }
         guard let rules else {
-            guard var response = self.defaultOrigins.responseHeaders(origin: origin) else {
+            guard usesDefaults, var response = self.defaultOrigins.responseHeaders(origin: origin) else {
                 throw S3Error(
                     .accessForbidden,
                     "CORSResponse: \(problem)",
@@ -224,14 +228,15 @@ extension BucketOperations {
 
     /// The CORS headers of a response; none for requests that are not from a page.
     ///
-    /// If the rules cannot be read there are none either: the browser then withholds the response.
-    func corsHeaders(_ request: GatewayRequest) async -> ResponseHeaders {
+    /// If the rules cannot be read there are none either: the browser then withholds the response. With
+    /// `usesDefaults` the ``DefaultOrigins`` apply to a bucket without rules.
+    package func corsHeaders(_ request: GatewayRequest, usesDefaults: Bool = true) async -> ResponseHeaders {
         guard !request.method.isOptions, let origin = request.headers.first("origin") else { return ResponseHeaders() }
         var rules: CORSRules?
         do throws(S3Error) { rules = try await self.corsRules(request) } catch {
             guard error.code == .noSuchBucket else { return ResponseHeaders() }
         }
-        guard let rules else { return self.defaultOrigins.responseHeaders(origin: origin) ?? [:] }
+        guard let rules else { return self.defaultOrigins.responseHeaders(origin: usesDefaults ? origin : nil) ?? [:] }
         // Some clients name the method and the headers in the request itself.
         let method = request.headers.first("access-control-request-method")
         return rules.responseHeaders(

@@ -6,7 +6,6 @@ import S3Protocol
 /// Tools such as Terraform send them when they apply or remove a configuration.
 extension S3Operation {
     static let ofAbsentSettings: [S3Operation] = [
-        .deleting("website", action: "s3:DeleteBucketWebsite"),
         .switchingOff(
             "accelerate",
             action: "s3:PutAccelerateConfiguration",
@@ -21,19 +20,6 @@ extension S3Operation {
             off: ["Payer": "BucketOwner"]
         ),
     ]
-
-    private static func deleting(_ subresource: String, action: String) -> S3Operation {
-        S3Operation(
-            "DeleteBucketConfiguration",
-            route: .bucket(.DELETE, subresource),
-            action: action,
-            authority: .bucketOwner,
-            effect: .none
-        ) { gateway, request, _ throws(S3Error) in
-            try await gateway.buckets.checkBucket(request)
-            return .empty(.noContent)
-        }
-    }
 
     /// The put of a document that is empty, or has only the elements `off`; any other gets 501.
     private static func switchingOff(

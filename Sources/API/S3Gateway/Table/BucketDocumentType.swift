@@ -34,7 +34,7 @@ package struct BucketDocumentType: Sendable {
     var confirmation: @Sendable ([UInt8]) -> GatewayResponse = { _ in .empty(.ok) }
 
     /// The get, the put and the deletion of the document.
-    var operations: [S3Operation] {
+    package var operations: [S3Operation] {
         let get = S3Operation.reading(self.subresource, as: self.policyName, missing: self.missing) { _, bucket in
             bucket.settings[self.kind].flatMap(self.response)
         }
@@ -68,6 +68,26 @@ package struct BucketDocumentType: Sendable {
 }
 
 extension BucketDocumentType {
+    /// Describes an XML document of a feature, which adds ``operations`` to its own.
+    ///
+    /// `parse` validates the body of a put, and returns the XML that is stored and answers a get.
+    package static func xml(
+        _ kind: BucketDocument.Kind,
+        subresource: String,
+        policyName: String,
+        missing: S3Error.Code,
+        parse: @escaping @Sendable ([UInt8]) throws(S3Error) -> [UInt8]
+    ) -> Self {
+        Self(
+            kind: kind,
+            subresource: subresource,
+            policyName: policyName,
+            deleteAction: "s3:Delete" + policyName,
+            missing: missing,
+            parse: { body, _, _ throws(S3Error) in try parse(body) }
+        )
+    }
+
     static let cors = Self(
         kind: .cors,
         subresource: "cors",
@@ -112,7 +132,7 @@ extension BucketDocumentType {
         }
     )
 
-    static let policy = Self(
+    package static let policy = Self(
         kind: .policy,
         subresource: "policy",
         policyName: "BucketPolicy",

@@ -133,7 +133,6 @@ extension S3Operation {
         .reading("policyStatus", as: "BucketPolicyStatus") { gateway, bucket in
             gateway.buckets.policyStatus(bucket)
         },
-        .reading("website", as: "BucketWebsite", missing: .noSuchWebsiteConfiguration),
     ]
 
     /// The read of a bucket's setting, whose action is `s3:Get` and `policyName`.

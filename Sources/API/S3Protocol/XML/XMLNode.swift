@@ -10,7 +10,8 @@ package struct XMLNode: Hashable, Sendable {
 
     /// These elements hold keys, tags or names; all others are protocol fields.
     private static let textElements: Set<String> = [
-        "DisplayName", "ID", "Key", "Prefix", "TargetKey", "TargetPrefix", "Value",
+        "DisplayName", "ID", "Key", "KeyPrefixEquals", "Prefix", "ReplaceKeyPrefixWith", "ReplaceKeyWith", "TargetKey",
+        "TargetPrefix", "Value",
     ]
 
     /// The limits of a document's text beyond ASCII, in bytes: see ``TextBudget``.

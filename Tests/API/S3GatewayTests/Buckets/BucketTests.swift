@@ -107,7 +107,7 @@ struct BucketTests {
         arguments: [
             ("policy", "NoSuchBucketPolicy"), ("cors", "NoSuchCORSConfiguration"),
             ("lifecycle", "NoSuchLifecycleConfiguration"), ("tagging", "NoSuchTagSet"),
-            ("website", "NoSuchWebsiteConfiguration"), ("logging", nil),
+            ("logging", nil),
             ("encryption", "ServerSideEncryptionConfigurationNotFoundError"),
             ("requestPayment", nil),
             ("publicAccessBlock", "NoSuchPublicAccessBlockConfiguration"), ("accelerate", nil),
@@ -121,9 +121,7 @@ struct BucketTests {
             #expect(response.code == code)
             #expect(response.status == (code == nil ? 200 : 404))
             #expect(try await server.send("GET", "/none?\(name)").code == "NoSuchBucket")
-            let isSettable = !["policyStatus", "website"].contains(name)
-            let wrong = try await server.send("PUT", "/src?\(name)")
-            #expect(wrong.status == (isSettable ? 400 : 501))
+            #expect(try await server.send("PUT", "/src?\(name)").status == 400)
         }
     }
 

@@ -9,7 +9,6 @@ struct NotImplementedTests {
     @Test(
         "An operation that is not implemented returns 501 and its name",
         arguments: [
-            ("PUT", "/src?website", "PutBucketWebsite"),
             ("GET", "/src?inventory&id=1", "GetBucketInventoryConfiguration"),
             ("POST", "/src?metadataTable", "CreateBucketMetadataTableConfiguration"),
             ("GET", "/src?session", "CreateSession"),

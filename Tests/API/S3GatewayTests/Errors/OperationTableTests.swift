@@ -18,7 +18,7 @@ struct OperationTableTests {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
                 .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification, .replication, .resync,
-                .acceptedSource, .pointTarget, .rounds,
+                .acceptedSource, .pointTarget, .rounds, .website, .publication,
             ]).map(\.rawValue).sorted() == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }
