@@ -387,6 +387,23 @@ let package = Package(
             path: "Sources/Features/Snapshots/API"
         ),
         .target(
+            name: "Websites",
+            dependencies: [
+                "Content", "Coordinator", "MetadataClient", "ObjectStore", "Runtime", "Snapshots", "StoreModel",
+            ],
+            path: "Sources/Features/Websites/Engine"
+        ),
+        .target(
+            name: "WebsitesAPI",
+            dependencies: [
+                "AccessPolicy", "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "Encryption", "HTTPServer",
+                "MetadataClient",
+                "ObjectStore", "Runtime", "S3Gateway", "S3Protocol", "StoreModel", "Websites", .arguments,
+                .nioCore, .nioHTTP1,
+            ],
+            path: "Sources/Features/Websites/API"
+        ),
+        .target(
             name: "RemotesAPI",
             dependencies: [
                 "AdminAPI", "AdminCore", "CommandSupport", "Coordinator", "MetadataClient", "ObjectStore",
@@ -462,7 +479,7 @@ let package = Package(
                 "ChunkStore", "ClusterSupport", "Content", "Coordinator", "Encryption", "Events", "Import", "Jobs",
                 "Maintenance", "Manifests", "Membership", "MetadataClient", "Node", "ObjectStore", "PeerProtocol",
                 "Register", "Replication", "Runtime", "SimulatedRuntime", "Simulation", "Snapshots", "StorageNode",
-                "StoreModel", "TestSupport", .nioCore,
+                "StoreModel", "TestSupport", "Websites", .nioCore,
             ],
             path: "Tests/Features/FeatureTests"
         ),
@@ -470,7 +487,7 @@ let package = Package(
             name: "FeatureAPITests",
             dependencies: [
                 "AdminAPI", "EnvironmentSupport", "EventsAPI", "IdentityAPI", "ImportAPI", "OutgoingHTTP",
-                "ReplicationAPI", "Runtime", "S3Gateway", "S3Protocol", "StoreModel",
+                "ReplicationAPI", "Runtime", "S3Gateway", "S3Protocol", "StoreModel", "WebsitesAPI",
             ],
             path: "Tests/Features/FeatureAPITests"
         ),
@@ -491,7 +508,7 @@ let package = Package(
             dependencies: [
                 "Coordinator", "Events", "Import", "Jobs", "Maintenance", "Membership", "MetadataClient", "ObjectStore",
                 "PeerProtocol", "Placement", "Replication", "Runtime", "Snapshots", "StorageNode", "StoreModel",
-                .logging,
+                "Websites", .logging,
             ],
             path: "Sources/Program/Node"
         ),
@@ -502,7 +519,8 @@ let package = Package(
                 "Cryptography", "Encryption", "Events", "EventsAPI", "HTTPServer", "IdentityAPI", "ImportAPI", "Jobs",
                 "JobsAPI", "Maintenance", "Membership", "MetadataClient", "Node", "NodeSettings", "ObjectStore",
                 "PeerProtocol", "Placement", "Platform", "RemotesAPI", "Replication", "ReplicationAPI", "Runtime",
-                "S3Client", "S3Gateway", "S3Protocol", "SnapshotsAPI", "StorageNode", "StoreModel", .nioHTTP1, .logging,
+                "S3Client", "S3Gateway", "S3Protocol", "SnapshotsAPI", "StorageNode", "StoreModel", "WebsitesAPI",
+                .nioHTTP1, .logging,
                 .metrics,
             ],
             path: "Sources/Program/Administration"
@@ -530,7 +548,8 @@ let package = Package(
                 "Cryptography", "Encryption", "EventsAPI", "IdentityAPI", "ImportAPI", "JobsAPI", "LoadGenerator",
                 "MetadataClient", "MetadataStore", "Node", "NodeProcess", "NodeSettings", "ObjectStore", "OutgoingHTTP",
                 "Platform", "RemotesAPI", "ReplicationAPI", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "Salvage",
-                "SnapshotsAPI", "StorageNode", "StoreModel", "Wire", .nioCore, .nioHTTP1, .logging, .unixSignals,
+                "SnapshotsAPI", "StorageNode", "StoreModel", "WebsitesAPI", "Wire", .nioCore, .nioHTTP1, .logging,
+                .unixSignals,
                 .arguments,
             ],
             path: "Sources/Program/triolet",
@@ -659,7 +678,7 @@ let package = Package(
                 "AccessPolicy", "ChunkClient", "ChunkStore", "Content", "Coordinator", "EventsAPI", "HTTPServer",
                 "IdentityAPI", "MetadataStore", "ObjectStore", "OutgoingHTTP", "PeerProtocol", "Peering", "Platform",
                 "Register", "ReplicationAPI", "Runtime", "S3Client", "S3Gateway", "S3Protocol", "StoreModel",
-                "TestSupport", "Wire", .nioCore, .nioHTTP1, .nioPosix,
+                "TestSupport", "WebsitesAPI", "Wire", .nioCore, .nioHTTP1, .nioPosix,
             ],
             path: "Tests/Fuzz/FuzzTests",
             exclude: ["Corpus", "Runner.swift"]

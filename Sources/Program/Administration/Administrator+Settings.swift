@@ -10,16 +10,22 @@ import MetadataClient
 import ObjectStore
 import RemotesAPI
 package import StoreModel
+import WebsitesAPI
 
 /// Export and import of keys, identities, buckets and quotas.
 extension Administrator {
     private var store: Coordinator { self.access.store }
 
     func exportSettings() async throws -> SettingsDocument {
-        SettingsDocument(
+        let buckets = try await self.store.bucketsWithDocuments()
+        var servers = try await self.store.servers()
+        // The document names buckets without their ids, so it would give an orphaned domain to a later bucket.
+        let ids = Set(buckets.map(\.id))
+        servers.domains.removeAll { !ids.contains($0.bucketID) }
+        return SettingsDocument(
             try await self.store.accessKeys(),
-            servers: try await self.store.servers(),
-            buckets: try await self.store.bucketsWithDocuments().map { ($0.name, $0.settings) },
+            servers: servers,
+            buckets: buckets.map { ($0.name, $0.settings) },
             quotas: try await self.store.metadata.quotas()
         )
     }
@@ -40,6 +46,7 @@ extension Administrator {
             }
             settings[.upstream] = nil
             settings[.pointTarget] = nil
+            settings[.publication] = nil
             settings.pauseReplication(at: self.store.metadata.ballots.now())
             return (try NodeAccess.bucketName(bucket.name, kind: .invalid), settings)
         }
@@ -56,6 +63,10 @@ extension Administrator {
             try await self.restore(name, settings: settings)
         }
         for (name, remote) in remotes { try await self.features.remotes.set(remote, named: name) }
+        if let domains = document.domains {
+            try await self.features.websites.give(domains)
+            for domain in domains { self.audit(domain, of: "domains/\(domain.domain)", .changed) }
+        }
         for quota in document.quotas {
             try await self.access.set(quota, isUserKnown: true)
             let subject = quota.bucket.map { "buckets/\($0)" } ?? "users/\(quota.user ?? "")"
@@ -150,6 +161,7 @@ extension SettingsDocument {
                 WebhookDocument(name: $0.key, $0.value)
             }
         }
+        if !servers.domains.isEmpty { self.domains = servers.domains.map(DomainDocument.init) }
         self.buckets = buckets.map {
             Bucket(name: $0.text, settings: Data($1.encoded).base64EncodedString())
         }

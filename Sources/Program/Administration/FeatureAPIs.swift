@@ -1,5 +1,6 @@
 import AdminAPI
 package import AdminCore
+import CommandSupport
 import Events
 package import EventsAPI
 package import IdentityAPI
@@ -13,6 +14,7 @@ package import ReplicationAPI
 package import S3Client
 package import S3Gateway
 import SnapshotsAPI
+import WebsitesAPI
 
 /// Composes the APIs of all features: their S3 operations, endpoints, and shares of the status and of the metrics.
 ///
@@ -23,7 +25,7 @@ package struct FeatureAPIs: Sendable {
 
     private static let types: [any FeatureAPI.Type] = [
         IdentityFeature.self, JobsFeature.self, SnapshotsFeature.self, RemotesFeature.self, ImportFeature.self,
-        EventsFeature.self, ReplicationFeature.self,
+        EventsFeature.self, ReplicationFeature.self, WebsitesFeature.self,
     ]
 
     /// The operations of the S3 port: those of the store, and those of all features.
@@ -31,6 +33,7 @@ package struct FeatureAPIs: Sendable {
     let identity: IdentityFeature
     let remotes: RemotesFeature
     let events: EventsFeature
+    let websites: WebsitesFeature
     private let imports: ImportFeature
     private let replication: ReplicationFeature
     private let all: [any FeatureAPI]
@@ -52,9 +55,14 @@ package struct FeatureAPIs: Sendable {
         let snapshots = SnapshotsFeature(registry: engines.snapshots, access: access) { bucket in
             try await engines.snapshots.finishPromotion(of: bucket)
         }
+        self.websites = WebsitesFeature(
+            publisher: engines.sitePublisher,
+            access: access,
+            settings: .init(startup.configuration)
+        )
         let others: [any FeatureAPI] = [
             JobsFeature(jobs: engines.jobs, access: access), snapshots,
-            self.remotes, self.imports, self.events, self.replication,
+            self.remotes, self.imports, self.events, self.replication, self.websites,
         ]
         let otherOperations = others.flatMap(\.operations)
         self.identity = IdentityFeature(
@@ -68,6 +76,9 @@ package struct FeatureAPIs: Sendable {
         self.operations = OperationTable(adding: otherOperations + self.identity.operations)
         assert(self.all.count == Self.types.count, "Both lists name every feature.")
     }
+
+    /// What answers the port of `website.listen`.
+    package var websitePort: AnonymousPort { self.websites.port }
 
     var routes: [AdminRoute] { self.all.flatMap { $0.routes } }
 
@@ -136,6 +147,16 @@ extension StatusReport {
 
     /// The lines that features add to the text of `triolet status`.
     package var featureLines: [String] { ClusterReplication(self.nodes.compactMap(\.status?.replication)).lines }
+}
+
+extension WebsitesFeature.Settings {
+    fileprivate init(_ configuration: NodeConfiguration) {
+        self.init()
+        self.domains = configuration.website.domains
+        self.port = configuration.website.listen?.port
+        self.usesTLS = configuration.tls != nil
+        if let bytes = configuration.memory?.pageCacheBytes { self.cacheBytes = bytes }
+    }
 }
 
 extension EndpointOwner {

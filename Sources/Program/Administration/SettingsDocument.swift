@@ -2,6 +2,7 @@ package import AdminAPI
 package import EventsAPI
 package import IdentityAPI
 package import RemotesAPI
+package import WebsitesAPI
 
 /// All that operators and owners have set in a cluster, without objects: `/v1/settings`.
 ///
@@ -43,6 +44,8 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
     package var remotes: [RemoteDocument]?
     package var webhooks: [WebhookDocument]?
     package var buckets: [Bucket] = []
+    /// The domains of the web sites of these buckets.
+    package var domains: [DomainDocument]?
     /// Users by canonical id.
     package var quotas: [QuotaReport] = []
 
@@ -66,6 +69,7 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
             (self.identities?.roles?.count, "roles"),
             (self.remotes?.count, "remotes"),
             (self.webhooks?.count, "webhooks"),
+            (self.domains?.count, "domains"),
         ]
         return "\(self.keys.count) keys, \(self.buckets.count) buckets, \(self.quotas.count) quotas"
             + counts.map { count, name in count ?? 0 > 0 ? ", \(count ?? 0) \(name)" : "" }.joined()

@@ -9,6 +9,7 @@ package import Replication
 package import Runtime
 package import Snapshots
 import StoreModel
+package import Websites
 
 /// The settings of the features of a node, and the connectors through which they reach other servers.
 ///
@@ -34,6 +35,7 @@ package struct NodeFeatures: Sendable {
     package let imports: ImportRegistry
     package let feed: ChangeFeed
     package let replicator: Replicator
+    package let sitePublisher: SitePublisher
     /// The pause between two scans for unfinished work on buckets.
     private let scanInterval: Duration
 
@@ -41,6 +43,7 @@ package struct NodeFeatures: Sendable {
     {
         self.jobs = JobRegistry(store: store, settings: configuration.jobs, logger: makeLogger("triolet.jobs"))
         self.snapshots = SnapshotRegistry(jobs: self.jobs)
+        self.sitePublisher = SitePublisher(snapshots: self.snapshots)
         self.imports = ImportRegistry(
             jobs: self.jobs,
             connector: configuration.importSources,

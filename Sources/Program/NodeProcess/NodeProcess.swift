@@ -195,6 +195,7 @@ package enum NodeProcess {
         let gateway: S3Server
         let admin: AdminServer
         let console: (any Service)?
+        let website: PortService?
         /// The background jobs of these servers.
         let workers: [any Worker]
     }
@@ -254,12 +255,17 @@ package enum NodeProcess {
             tls: certificate?.handlers,
             time: environment.time
         )
+        let website = configuration.website.listen.map { address in
+            let server = gateway.sibling(host: address.host, port: address.port, answering: features.websitePort)
+            return PortService(service: server, setting: "website.listen", address: address)
+        }
 
         let workers: [(any Worker)?] = [tokens.worker, certificate?.worker]
         return Ports(
             gateway: gateway,
             admin: admin,
             console: console,
+            website: website,
             workers: workers.compactMap(\.self) + administrator.workers
         )
     }
@@ -296,13 +302,14 @@ package enum NodeProcess {
         logger: Logger
     ) -> [any Service] {
         let gateway = ports.gateway
+        let s3 = PortService(service: gateway, setting: "s3.listen", address: configuration.s3.listen)
         let workers = ports.workers + self.workers(of: storage, cluster, configuration: configuration, logger: logger)
         var services: [any Service] = [
             PeerService(server: cluster.peers),
             PortService(service: ports.admin, setting: "admin.listen", address: configuration.admin.listen),
             WorkService { await cluster.startup.run(jobPermissions: JobAccessControl(of: gateway.service)) },
             WorkService { await cluster.node.runner.run(workers) },
-            PortService(service: gateway, setting: "s3.listen", address: configuration.s3.listen),
+            ParallelPorts(ports: [s3, ports.website].compactMap(\.self)),
             WorkService {
                 await cluster.node.runner.run(RetirementWatcher(node: storage.node))
                 guard Task.isCancelled else { throw Failure(retired: storage.directory.path) }

@@ -54,6 +54,19 @@ struct PortService: Service, CustomStringConvertible {
     }
 }
 
+/// Ports that stop at the same time, so that their requests in progress share one stop timeout.
+struct ParallelPorts: Service, CustomStringConvertible {
+    let ports: [PortService]
+
+    var description: String { "ParallelPorts(\(self.ports))" }
+
+    func run() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for port in self.ports { group.addTask { try await port.run() } }
+        }
+    }
+}
+
 /// Connection draining: the first service to stop, which lets clients move to other nodes.
 ///
 /// For `delay` the node is not ready, but serves every request and then closes its connection.

@@ -33,6 +33,8 @@ package struct MemoryBudget: Hashable, Sendable {
     package var repairBytes: Int { self.share(32, in: 8...1_040) }
     /// Long requests of other nodes, and as much for their replies.
     package var peerBytes: Int { self.share(16, in: 16...64) }
+    /// The pages of web sites; like the parity buffers, they count as the memory of requests.
+    package var pageCacheBytes: Int { self.share(32, in: 4...64) }
 
     /// S3 requests in progress, which get the rest.
     package var requests: Int {

@@ -99,6 +99,7 @@ package struct NodeConfiguration: Sendable {
     package var admin: Admin
     /// nil: no web console.
     package var console: Console?
+    package var website: Website
     /// The webhooks that the environment of `triolet server` defines, by name.
     package var fixedWebhooks: [String: WebhookRecord] = [:]
     package var peer: Peer
@@ -156,6 +157,7 @@ package struct NodeConfiguration: Sendable {
         let tls = Self.tls(&reader)
         let admin = Self.admin(&reader)
         let console = Self.console(&reader)
+        let website = Self.website(&reader)
         let peer = Self.peer(&reader)
         let root = Self.root(&reader, isAlone: peer?.seeds.isEmpty ?? true)
         let users = Self.users(&reader)
@@ -185,6 +187,7 @@ package struct NodeConfiguration: Sendable {
         self.tls = tls
         self.admin = admin
         self.console = console
+        self.website = website
         self.peer = peer
         self.root = root
         self.secretFiles = (

@@ -13,7 +13,8 @@ import StoreModel
 
 extension Setting {
     /// All settings of a node, by section.
-    static let all: [Setting] = identity + ports + console + tls + encryption + accounts + lifecycle + bounds + logs
+    static let all: [Setting] =
+        identity + ports + console + website + tls + encryption + accounts + lifecycle + bounds + logs
 
     static let keys = Set(all.map(\.key))
 
@@ -261,6 +262,23 @@ extension Setting {
             .path,
             "[the admin token]",
             "File whose first line is the token that the console takes for the admin token."
+        ),
+    ]
+
+    private static let website = [
+        Setting(
+            "website.listen",
+            .text,
+            "none",
+            "Address of the web sites of buckets as host:port, or none. It shares the limits, the proxies and the "
+                + "TLS of the S3 port."
+        ),
+        Setting(
+            "website.domains",
+            .list,
+            "localhost",
+            "Domains under which the host BUCKET.DOMAIN stands for the web site of a bucket. Use none that has cookies "
+                + "of other services."
         ),
     ]
 

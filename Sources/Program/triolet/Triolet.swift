@@ -12,6 +12,7 @@ import Platform
 import RemotesAPI
 import ReplicationAPI
 import SnapshotsAPI
+import WebsitesAPI
 
 @main
 enum Program {
@@ -63,7 +64,7 @@ struct Triolet: AsyncParsableCommand {
                 name: "Bucket",
                 subcommands: [BucketCommand.self, QuotaCommand.self] + SnapshotsFeature.commands
                     + RemotesFeature.commands + ImportFeature.commands + EventsFeature.commands
-                    + ReplicationFeature.commands
+                    + ReplicationFeature.commands + WebsitesFeature.commands
             ),
             CommandGroup(
                 name: "Security",

@@ -27,6 +27,8 @@ struct ClusterCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("S3 port of node 1; admin, peer and console follow, other nodes are 10 apart."))
         var basePort = 7_330
 
+        @Flag(help: "Serve the web sites of buckets, on the port after that of the console.") var websites = false
+
         func validate() throws {
             if let nodes, !(1...ClusterPlan.nodesMax).contains(nodes) {
                 throw ValidationError("invalid --nodes \(nodes) (valid: 1 to \(ClusterPlan.nodesMax))")
@@ -41,11 +43,9 @@ struct ClusterCommand: AsyncParsableCommand {
             host: String? = nil,
             standardNodes: Int = 3
         ) throws -> LocalCluster {
-            try .openOrCreate(
-                directory,
-                plan: ClusterPlan(nodes: self.nodes ?? standardNodes, basePort: self.basePort, host: host),
-                environment: ProcessInfo.processInfo.environment
-            )
+            var plan = ClusterPlan(nodes: self.nodes ?? standardNodes, basePort: self.basePort, host: host)
+            if self.websites { plan.servesWebsites = true }
+            return try .openOrCreate(directory, plan: plan, environment: ProcessInfo.processInfo.environment)
         }
     }
 

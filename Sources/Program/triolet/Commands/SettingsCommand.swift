@@ -63,6 +63,7 @@ struct SettingsCommand: AsyncParsableCommand {
             defer { progress.clear() }
             var part = document
             part.buckets = []
+            part.domains = nil
             try await self.port.send(part, to: Endpoints.importSettings)
             part.keys = []
             part.identities = nil
@@ -73,6 +74,11 @@ struct SettingsCommand: AsyncParsableCommand {
                 part.buckets = Array(document.buckets[start...].prefix(Self.bucketsMax))
                 try await self.port.send(part, to: Endpoints.importSettings)
             }
+            // Domains come last, because they need their buckets.
+            guard document.domains != nil else { return }
+            part.buckets = []
+            part.domains = document.domains
+            try await self.port.send(part, to: Endpoints.importSettings)
         }
     }
 }

@@ -16,11 +16,14 @@ struct ClusterPlan: Codable, Hashable, Sendable {
     var basePort: Int
     /// Address on which the S3 ports listen; nil for the loopback interface.
     var host: String?
+    /// Whether the nodes serve web sites, on the port after that of their console; nil stands for false.
+    var servesWebsites: Bool?
 
     enum CodingKeys: String, CodingKey {
         case nodes
         case basePort = "base_port"
         case host
+        case servesWebsites = "websites"
     }
 
     var numbers: ClosedRange<Int> { 1...self.nodes }
@@ -31,6 +34,7 @@ struct ClusterPlan: Codable, Hashable, Sendable {
 
     func peer(_ number: Int) -> SocketName { self.address(number, offset: 2) }
     func console(_ number: Int) -> SocketName { self.address(number, offset: 3) }
+    func website(_ number: Int) -> SocketName? { self.servesWebsites == true ? self.address(number, offset: 4) : nil }
 
     private func address(_ number: Int, offset: Int) -> SocketName {
         precondition(self.numbers.contains(number), "No node \(number).")

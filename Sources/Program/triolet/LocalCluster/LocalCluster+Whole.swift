@@ -52,6 +52,7 @@ extension LocalCluster {
         self.plan.numbers.map { number in
             "n\(number)  S3 http://\(self.plan.s3(number))" + "  admin http://\(self.plan.admin(number))"
                 + "  console http://\(self.plan.console(number))"
+                + (self.plan.website(number).map { "  sites http://BUCKET.localhost:\($0.port)" } ?? "")
         }
     }
 }

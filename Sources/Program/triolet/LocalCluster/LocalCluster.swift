@@ -52,7 +52,10 @@ struct LocalCluster: Sendable {
         )
         let lock = try self.lock(directory)
         defer { extendLifetime(lock) }
-        if files.fileExists(atPath: directory.plan) { return try self.open(directory) }
+        if files.fileExists(atPath: directory.plan) {
+            let cluster = try self.open(directory)
+            return plan.servesWebsites == true ? try cluster.servingWebsites() : cluster
+        }
         // A stored plan keeps its ports, so it is stored only if they are free.
         for number in plan.numbers { try self.checkPorts(of: number, in: plan) }
         let given = environment["TRIOLET_ROOT_ACCESS_KEY"]
@@ -78,6 +81,21 @@ struct LocalCluster: Sendable {
         // Last: this file marks the cluster as complete.
         try JSONEncoder().encode(plan).write(to: URL(fileURLWithPath: directory.plan))
         return try self.open(directory)
+    }
+
+    /// Stores in the plan that the nodes serve web sites; they have to be stopped for that.
+    private func servingWebsites() throws -> LocalCluster {
+        var plan = self.plan
+        guard plan.servesWebsites != true else { return self }
+        guard plan.numbers.allSatisfy({ self.process($0) == nil }) else {
+            throw Failure(
+                "the cluster runs without web sites: stop it with triolet cluster down, and repeat this",
+                .usage
+            )
+        }
+        plan.servesWebsites = true
+        try JSONEncoder().encode(plan).write(to: URL(fileURLWithPath: self.directory.plan), options: .atomic)
+        return try Self.open(self.directory)
     }
 
     /// Waits until no other command creates this cluster or starts one of its nodes.
@@ -118,7 +136,10 @@ struct LocalCluster: Sendable {
         // These are flags, so that the file stays valid for release 0.2.0.
         let console = SocketName(host: self.plan.host ?? "127.0.0.1", port: self.plan.console(number).port)
         _ = try self.consoleToken()
-        let flags = ["--console-listen", "\(console)", "--console-token-file", self.directory.consoleToken]
+        var flags = ["--console-listen", "\(console)", "--console-token-file", self.directory.consoleToken]
+        if let website = self.plan.website(number) {
+            flags += ["--website-listen", "\(SocketName(host: console.host, port: website.port))"]
+        }
         let child: ChildProcess?
         do {
             child = try ChildProcess.start(
@@ -165,7 +186,7 @@ struct LocalCluster: Sendable {
     }
 
     private static func checkPorts(of number: Int, in plan: ClusterPlan) throws {
-        let addresses = [plan.s3, plan.admin, plan.peer, plan.console].map { $0(number) }
+        let addresses = [plan.s3, plan.admin, plan.peer, plan.console, plan.website].compactMap { $0(number) }
         guard let address = addresses.first(where: self.isTaken) else { return }
         throw Failure(
             "cannot start node n\(number): another program listens on \(address) (find it with:"

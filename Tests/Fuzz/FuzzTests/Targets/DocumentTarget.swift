@@ -5,6 +5,7 @@ import StoreModel
 @testable import ReplicationAPI
 @testable import S3Gateway
 @testable import S3Protocol
+@testable import WebsitesAPI
 
 /// Documents in request bodies: XML, by the name of their root element, and JSON policies.
 ///
@@ -52,6 +53,8 @@ enum DocumentTarget {
             try Self.checkAgain(bytes, read: { try TagSet.read(document: $0, of: .bucket) }, write: TagSet.document)
         case "CORSConfiguration":
             try Self.checkAgain(bytes, read: CORSRules.init(parsing:), write: \.document)
+        case "WebsiteConfiguration":
+            try Self.checkAgain(bytes, read: WebsiteConfiguration.init(parsing:), write: \.document)
         case "NotificationConfiguration":
             for ofMinIO: Set<String> in [[], ["app", "hook", "a"]] {
                 try Self.checkAgain(

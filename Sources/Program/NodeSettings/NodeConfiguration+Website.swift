@@ -1,0 +1,26 @@
+package import CommandSupport
+package import StoreModel
+
+extension NodeConfiguration {
+    package struct Website: Hashable, Sendable {
+        /// Nil if the node serves no web sites.
+        package var listen: SocketName?
+        /// The host `BUCKET.DOMAIN` stands for a bucket, for each of these.
+        package var domains: [DomainName]
+    }
+
+    static func website(_ reader: inout SettingReader) -> Website {
+        let given = reader.text("website.listen")
+        let listen = SocketName(given)
+        if listen == nil, given != "none" {
+            reader.addError("invalid website.listen: \"\(given)\" (expected host:port, or none)")
+        }
+        let texts = reader.list("website.domains")
+        for text in texts where DomainName(text) == nil {
+            reader.addError(
+                "invalid website.domains: \"\(text)\" (expected for example sites.example.com, without a port)"
+            )
+        }
+        return Website(listen: listen, domains: texts.compactMap(DomainName.init))
+    }
+}
