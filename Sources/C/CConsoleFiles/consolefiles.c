@@ -88,6 +88,9 @@ static const struct {
     {"jobs.js", (const unsigned char[]){
 #embed "../../Features/Jobs/Web/jobs.js"
     , 0}},
+    {"websites.js", (const unsigned char[]){
+#embed "../../Features/Websites/Web/websites.js"
+    , 0}},
 };
 
 int console_file_count(void) { return sizeof files / sizeof files[0]; }
