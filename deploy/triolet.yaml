@@ -20,6 +20,11 @@ admin:
 # console:
 #   listen: 127.0.0.1:7333
 
+# Web sites from buckets, at BUCKET.sites.example.com:7334 (triolet website --help). Off by default.
+# website:
+#   listen: 0.0.0.0:7334
+#   domains: [sites.example.com]
+
 # A cluster of several nodes: set both parts before the first start. Only peer.advertise differs
 # between nodes. Each secret is made once and copied to all nodes:
 #   (umask 077; openssl rand -hex 32 > /etc/triolet/peer.secret)

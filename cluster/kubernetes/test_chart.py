@@ -129,6 +129,8 @@ def test_one_replica_with_own_secrets_users_and_tls_grows_to_three(empty, tmp_pa
         "zones.label=kubernetes.io/os",
         "networkPolicy.enabled=true",
         "settings.admin.hosts={admin.example.com}",
+        "website.enabled=true",
+        "website.domains={sites.example.com}",
     )
     empty.endpoint = "https://triolet:7330"
     empty.start_client_pod("own")
@@ -137,6 +139,9 @@ def test_one_replica_with_own_secrets_users_and_tls_grows_to_three(empty, tmp_pa
         --data '{"access_key": "ANNAKEY", "secret_key": "secret-of-anna", "admin_token": "admin-token-0123456789"}'""")
     )
     assert (session["user"], session["admin"], session["endpoint"]) == ("anna", True, "http://s3.example.com")
+    empty.triolet("website", "enable", "data", "--public", "--yes")
+    visit = "curl --silent --insecure https://triolet-website:7334/absent -H 'Host: data.sites.example.com'"
+    assert "Code: NoSuchKey" in empty.shell(visit)
     with empty.load("1 to 3 replicas"):
         empty.upgrade("replicas=3")
         wait_until(lambda: len(empty.members()) == 3, "the new pods do not join", 300)

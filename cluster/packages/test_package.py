@@ -74,6 +74,8 @@ def test_life_of_the_package(root):
 
     root.run(f"sed -i 's/0.0.0.0:7330/127.0.0.1:{PORT}/; s/:7331/:{PORT + 1}/' {SETTINGS}")
     root.run(f"echo 'peer: {{ listen: 127.0.0.1:{PORT + 2} }}' >> {SETTINGS}")
+    # The file has the port of web sites as a comment.
+    root.run(f"sed -i '/^# website:/,+2 s/^# //; s/0.0.0.0:7334/127.0.0.1:{PORT + 4}/' {SETTINGS}")
     settings = root.run(f"cat {SETTINGS}")
     root.run("systemctl enable --now triolet")
     process = wait_for_service(root)
@@ -90,6 +92,8 @@ def test_life_of_the_package(root):
     root.run("triolet health --wait && triolet key list")
     assert "(401)" in root.run("! setpriv --reuid=12345 triolet key list 2>&1")
     s3.put_object(Bucket="photos", Key="a", Body=b"kept")
+    root.run("triolet website enable photos --public --yes && triolet website add-domain photos 127.0.0.1")
+    assert status(f"http://127.0.0.1:{PORT + 4}/a") == 200
 
     # systemd restarts the node after a crash.
     root.run(f"kill -KILL {process}")

@@ -109,13 +109,24 @@ console:
   # Public address of S3 in share links. Default: that of the Ingress.
   s3Url: ""
 
+website:
+  # Serves the web sites of buckets, with a Service of their own on port 7334 (docs/reference/websites.md).
+  enabled: false
+  # The host BUCKET.DOMAIN stands for a bucket, for each of these. With ingress.enabled, an Ingress of the sites routes *.DOMAIN.
+  domains: []
+  # Further hosts of that Ingress: the domains that you give to buckets with `triolet website add-domain`.
+  hosts: []
+  # A Secret with the certificate of all these names; with "" that Ingress serves plain HTTP.
+  tlsSecret: ""
+  serviceType: ClusterIP
+
 encryption:
   # A Secret whose entry `keys` is a key file (triolet encryption new-key). The chart never creates or deletes it: without it encrypted
   # objects are lost. A changed one is read without a restart.
   existingSecret: ""
 
 tls:
-  # A Secret of the type kubernetes.io/tls: S3 and the console then use TLS. A renewed one is read without a restart.
+  # A Secret of the type kubernetes.io/tls: S3, the console and web sites then use TLS. A renewed one is read without a restart.
   existingSecret: ""
 
 ingress:

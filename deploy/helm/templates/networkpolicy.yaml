@@ -10,7 +10,7 @@ spec:
     matchLabels: {{- include "triolet.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{ port: s3 }, { port: admin }, { port: console }]
+    - ports: [{ port: s3 }, { port: admin }, { port: console }{{ if (.Values.website).enabled }}, { port: website }{{ end }}]
     - ports: [{ port: peer }]
       from:
         - podSelector:

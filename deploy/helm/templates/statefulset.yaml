@@ -105,6 +105,12 @@ spec:
             - name: TRIOLET_ADMIN_HOSTS
               value: {{ concat (list "$(TRIOLET_NODE_NAME)" (printf "%s-admin" $name) (printf "%s-admin.%s.svc" $name .Release.Namespace)) (dig "admin" "hosts" list .Values.settings | toStrings) | join "," | quote }}
             - { name: TRIOLET_CONSOLE_LISTEN, value: {{ .Values.console.enabled | ternary "0.0.0.0:7333" "none" | quote }} }
+            {{- if (.Values.website).enabled }}
+            - { name: TRIOLET_WEBSITE_LISTEN, value: "0.0.0.0:7334" }
+            {{- with .Values.website.domains }}
+            - { name: TRIOLET_WEBSITE_DOMAINS, value: {{ join "," . | quote }} }
+            {{- end }}
+            {{- end }}
             - { name: TRIOLET_S3_DRAIN_DELAY, value: {{ .Values.shutdown.drainSeconds }}s }
             - { name: TRIOLET_S3_STOP_TIMEOUT, value: {{ .Values.shutdown.requestSeconds }}s }
             {{- with $s3Url }}
@@ -128,6 +134,9 @@ spec:
             - { name: admin, containerPort: 7331 }
             - { name: peer, containerPort: 7332 }
             - { name: console, containerPort: 7333 }
+            {{- if (.Values.website).enabled }}
+            - { name: website, containerPort: 7334 }
+            {{- end }}
           # A start after a crash may take minutes. Neither this probe nor the next one needs a quorum.
           startupProbe:
             httpGet: { path: /health/live, port: admin }
