@@ -613,6 +613,8 @@ NO_RULES = {
     "pointTarget": "it refuses every way alike, inside the change: replication/test_points.py",
     "rounds": "it only says how far a replication has come",
     "snapshotSchedule": "it only creates snapshots",
+    "website": "it grants nothing; the visits of a site, which have no key, have their table in websites/test_rights.py",
+    "publication": "it only chooses what such a visit reads",
     "code": "it decides how new chunks are stored, and refuses nothing",
 }
 

@@ -2,6 +2,7 @@
 
 import contextlib
 import hashlib
+import http.client
 import json
 import os
 import random
@@ -44,13 +45,15 @@ QUIET = {
 class Cluster:
     """Nodes are numbered from 1, as on the command line."""
 
-    def __init__(self, directory, nodes=3, environment=None, base_port=None, binary=BINARY):
+    def __init__(self, directory, nodes=3, environment=None, base_port=None, binary=BINARY, websites=False):
         self.directory = Path(directory)
         self.nodes = nodes
         # A caller that names the base port has reserved it.
         self.ports = None if base_port else PortBlock.reserve()
         self.base_port = base_port or self.ports.base
         self.binary = binary
+        # Whether `up` opens the port of web sites on each node.
+        self.websites = websites
         self.environment = environment or {}
         # Nodes started with `triolet serve` instead of `triolet cluster`.
         self.served = {}
@@ -86,7 +89,8 @@ class Cluster:
         return self.run("cluster", verb, *arguments, "--directory", str(self.directory), check=check)
 
     def up(self):
-        self.cluster("up", "--nodes", str(self.nodes), "--base-port", str(self.base_port))
+        websites = ["--websites"] if self.websites else []
+        self.cluster("up", "--nodes", str(self.nodes), "--base-port", str(self.base_port), *websites)
 
     def down(self):
         for node in list(self.served):
@@ -210,6 +214,17 @@ class Cluster:
 
     def peer_port(self, node):
         return self.base_port + 10 * (node - 1) + 2
+
+    def website_port(self, node):
+        return self.base_port + 10 * (node - 1) + 4
+
+    def visit(self, host, path="/", node=1, method="GET", **headers):
+        """Requests a path, exactly as given, from a web site; returns the response with its content as `body`."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.website_port(node), timeout=60)) as link:
+            link.request(method, path, headers={"Host": host} | {n.replace("_", "-"): v for n, v in headers.items()})
+            response = link.getresponse()
+            response.body = response.read()
+            return response
 
     # Metrics
 
