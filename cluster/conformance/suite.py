@@ -38,7 +38,7 @@ def settings_of(user):
     return "\n".join(f"{name} = {user[key]}" for name, key in names.items())
 
 
-def node(directory, environment):
+def node(directory, environment, **options):
     """Yields a cluster of one node that has the users and the KMS keys of the suite, and stops it afterwards."""
     users = directory / "users.yaml"
     users.touch(mode=0o600)
@@ -48,6 +48,7 @@ def node(directory, environment):
     yield from started(
         directory / "node",
         nodes=1,
+        **options,
         environment=environment
         | {
             "TRIOLET_USERS_FILE": str(users),
