@@ -136,6 +136,8 @@ class Triolet(Store):
     """Nodes as `triolet cluster up` starts them, with all settings as they are by default."""
 
     name, syncs = "triolet", True
+    # Further options of `triolet cluster up`.
+    options = ()
 
     def __init__(self, directory, nodes=3, all_nodes=False, binary=BINARY):
         subprocess.run([REPOSITORY / "deploy/check-program", binary], check=True)
@@ -144,7 +146,7 @@ class Triolet(Store):
         self.nodes = nodes
         self.all_nodes = all_nodes
         self.variables = {}
-        offsets = [10 * node + offset for node in range(nodes) for offset in range(3)]
+        offsets = [10 * node + offset for node in range(nodes) for offset in range(5)]
         self.base_port = free_ports(offsets)
 
     def run(self, verb, *arguments):
@@ -157,7 +159,7 @@ class Triolet(Store):
         return subprocess.run(command, check=True, env=environment, stdout=subprocess.PIPE, text=True, timeout=150)
 
     def start(self):
-        self.run("up", "--nodes", str(self.nodes), "--base-port", str(self.base_port))
+        self.run("up", "--nodes", str(self.nodes), "--base-port", str(self.base_port), *self.options)
 
     def stop(self):
         if self.directory.exists():
@@ -443,25 +445,30 @@ class Garage(Peer):
     """Three nodes with three copies, LMDB and zstd. By default it syncs neither metadata nor data. It has no TLS."""
 
     name, syncs = "garage", False
-    ports = list(range(6))
+    # The ports of S3, of RPC, and of web sites at BUCKET.localhost.
+    ports = list(range(9))
+    # Further variables of its nodes.
+    variables = {}
+
+    def run(self, node, *words):
+        command = [from_conda(f"garage={GARAGE_VERSION}", "garage"), "-c", self.directory / f"{node}.toml", *words]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
 
     def start(self):
         garage = from_conda(f"garage={GARAGE_VERSION}", "garage")
         self.directory.mkdir(parents=True)
         secret = secrets.token_hex(32)
-
-        def run(node, *words):
-            command = [garage, "-c", self.directory / f"{node}.toml", *words]
-            return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
-
         for node in range(3):
             rpc = f"127.0.0.1:{self.base_port + 3 + node}"
             (self.directory / f"{node}.toml").write_text(
                 garage_settings(self.directory / str(node), rpc, f"127.0.0.1:{self.base_port + node}", secret)
+                + f'[s3_web]\nbind_addr = "127.0.0.1:{self.base_port + 6 + node}"\nroot_domain = ".localhost"\n'
             )
-            self.launch(f"n{node}", garage, "-c", self.directory / f"{node}.toml", "server", RUST_LOG="warn")
+            self.launch(
+                f"n{node}", garage, "-c", self.directory / f"{node}.toml", "server", RUST_LOG="warn", **self.variables
+            )
             self.wait(self.base_port + node)
-        form_garage(run, range(3), self.keys())
+        form_garage(self.run, range(3), self.keys())
 
     def keys(self):
         # Garage requires this form.
