@@ -128,7 +128,10 @@ def test_an_administrator_sets_up_publishes_and_ends_a_site(admin, cluster):
 
     press("Remove shop.example", "Remove")
     expect(admin.page.locator("body")).not_to_contain_text("shop.example")
-    press("Disable web site", "Disable")
+    admin.click("Disable web site")
+    admin.click("Disable")
+    admin.sees("stays published")
+    press("Close")
     admin.sees("None. A web site")
     assert [cluster.visit(host).status for host in ("shop.example", "shop.localhost")] == [404, 404]
 

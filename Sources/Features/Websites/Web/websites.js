@@ -4,7 +4,8 @@ import { call, findBucket, s3, session } from "./api.js";
 import { button, card, checkbox, dialog, facts, field, h, muted, name, notice, row, stack, table } from "./dom.js";
 import { count, time } from "./format.js";
 
-const at = (bucket, rest = "") => `/v1/buckets/${encodeURIComponent(bucket)}/website${rest}`;
+const at = (bucket) => `/v1/buckets/${encodeURIComponent(bucket)}/website`;
+const publication = (bucket) => `/v1/buckets/${encodeURIComponent(bucket)}/website/publication`;
 const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
 const STAYS = "An object that is deleted from the bucket stays on the site until the next publish.";
 const EXAMPLE = `<WebsiteConfiguration>
@@ -95,7 +96,7 @@ async function publish(page, site) {
     await change(page, "Publish", fields, {
         action: "Publish",
         submit: ({ snapshot, keep }) =>
-            call("POST", at(site.bucket, "/publication"), snapshot ? { snapshot } : { keep: Number(keep) }),
+            call("POST", publication(site.bucket), snapshot ? { snapshot } : { keep: Number(keep) }),
     });
 }
 
@@ -156,7 +157,7 @@ export async function bucketWebsite(page, bucket) {
             change(page, `${action} the web site?`, h("p", null, effect), {
                 action,
                 isDangerous: true,
-                submit: () => call("DELETE", at(bucket.name, path)),
+                submit: () => call("DELETE", path(bucket.name)),
             }), { label: `${action} web site` });
     return card(
         ["Web site", button("Set up", () => setUp(page, site), { label: "Set up web site" }), edit],
@@ -164,8 +165,9 @@ export async function bucketWebsite(page, bucket) {
         row(
             site.is_enabled && button("Publish", () => publish(page, site), { label: "Publish web site" }),
             site.snapshot &&
-                end("Unpublish", "The site then serves the present objects. Snapshots stay.", "/publication"),
-            site.is_enabled && end("Disable", "This deletes its configuration, and undoes “Make all objects public”."),
+                end("Unpublish", "The site then serves the present objects. Snapshots stay.", publication),
+            site.is_enabled &&
+                end("Disable", "This deletes its configuration, and undoes “Make all objects public”.", at),
         ),
         (site.is_enabled || site.domains.length > 0) && domains(page, site),
     );
