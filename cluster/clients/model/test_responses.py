@@ -81,6 +81,20 @@ SETTINGS = {
             ]
         }
     ],
+    "BucketWebsite": [
+        {"RedirectAllRequestsTo": {"HostName": "a.example", "Protocol": "https"}},
+        {
+            "IndexDocument": {"Suffix": "index.html"},
+            "ErrorDocument": {"Key": "404.html"},
+            "RoutingRules": [
+                {
+                    "Condition": {"KeyPrefixEquals": "a/", "HttpErrorCodeReturnedEquals": "404"},
+                    "Redirect": {"HostName": "a.example", "Protocol": "http", "ReplaceKeyPrefixWith": "b/"},
+                },
+                {"Redirect": {"HttpRedirectCode": "302", "ReplaceKeyWith": "c"}},
+            ],
+        },
+    ],
     "BucketEncryption": [
         encryption(SSEAlgorithm="aws:kms"),
         *(
