@@ -49,6 +49,7 @@ REQUESTS = {
     "PUT /BUCKET?cors=": xml("CORSConfiguration", "CORSRule", xml("AllowedOrigin", "*") + xml("AllowedMethod", "GET")),
     "PUT /BUCKET?lifecycle=": xml("LifecycleConfiguration", "Rule", ENABLED + xml("Expiration", "Days", "1")),
     "PUT /BUCKET?versioning=": xml("VersioningConfiguration", "Status", "Enabled"),
+    "PUT /BUCKET?website=": xml("WebsiteConfiguration", "IndexDocument", "Suffix", "index.html"),
     "PUT /BUCKET?ownershipControls=": xml("OwnershipControls", "Rule", "ObjectOwnership", "BucketOwnerEnforced"),
     "PUT /BUCKET?publicAccessBlock=": xml("PublicAccessBlockConfiguration", "BlockPublicAcls", "true"),
     "PUT /BUCKET?encryption=": xml(
