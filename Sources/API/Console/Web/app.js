@@ -18,13 +18,13 @@ import { settings } from "./settings.js";
 import { finishSignIn, signIn } from "./signin.js";
 import { snapshot } from "./snapshots.js";
 import { cancelUploads } from "./uploads.js";
-import { bucketWebsite } from "./websites.js";
 
 /** What features add to the settings of a bucket. */
 const BUCKET_CARDS = [
     ["Delivery of events", bucketDeliveries],
     ["Replication", bucketReplication],
-    ["Web site", bucketWebsite],
+    // This card is fetched when it is shown, which keeps the first load small.
+    ["Web site", async (page, bucket) => (await import("./websites.js")).bucketWebsite(page, bucket)],
 ];
 
 /** The pages. Those with `within` have no link in the header, and mark that of another page. */
