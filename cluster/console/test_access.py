@@ -120,6 +120,8 @@ def test_chromium_signs_in_through_a_provider(admin, tabs, cluster, provider):
         ("changeIdentity", 204, None),
         ("changeIdentity", 204, "roles/staff"),
     ]
+    # The page has sent several requests at once, whose refusals may still arrive.
+    tab.page.close()
     tab.expect_refusals(401, 404)
     tab.requests[:] = [url for url in tab.requests if not url.startswith((provider, "https://"))]
 
