@@ -30,13 +30,12 @@ package struct Lineage: Sendable {
             self.entries.updateValue(nil, forKey: manifest)
             return
         }
-        var content = SharedContent(
+        let content = SharedContent(
             manifest: manifest,
             storageClass: record.storageClass,
             segments: [],
             digest: record.list.digest
         )
-        content.hasParts = record.parts != nil
         self.entries[manifest] = Entry(
             content: content,
             ownBytes: record.ownRuns(of: manifest).bytes ?? .max,

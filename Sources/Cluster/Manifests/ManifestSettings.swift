@@ -1,4 +1,4 @@
-import StoreModel
+package import Content
 
 #if INJECTED_BUGS
 package import Runtime
@@ -6,10 +6,8 @@ package import Runtime
 
 /// Bounds of manifests, with defaults for production.
 package struct ManifestSettings: Sendable {
-    /// Maximum number of versions that reference one manifest; further ones reference a child.
-    ///
-    /// Only tests and the simulation lower it.
-    package var versionReferences = Limit.versionReferences
+    /// The references of one manifest of content; further versions reference a child.
+    package var references = ReferenceLimits()
     /// Encoded bytes of cached archive pages; decoded they take about four times as much.
     package var pageCacheBytes = 2 << 20
     #if INJECTED_BUGS

@@ -93,7 +93,8 @@ extension ManifestStore {
         #if INJECTED_BUGS
         if self.settings.injects(.lenderReferencedAfterCommit) { return self.referenceLater(lender, wanted: request) }
         if self.settings.injects(.fullLenderTakenForReferenced) {
-            _ = try await self.addReference(request.reference(to: lender, at: lender.manifest))
+            let reference = request.reference(to: lender, at: lender.manifest)
+            _ = try await self.addReference(reference, within: self.settings.references)
             return lender.manifest
         }
         #endif

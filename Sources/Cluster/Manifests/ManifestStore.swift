@@ -23,6 +23,7 @@ package final class ManifestStore: Sendable {
     let settings: ManifestSettings
     let segmentLists = SegmentListCache()
     let longReads: LongReads
+    let leaves = LeafCache()
     private let logger: Logger
 
     /// Without a logger nothing is logged.
@@ -146,16 +147,26 @@ extension ManifestRecord {
 // MARK: - References
 
 extension ManifestStore {
+    /// Attempts to add one reference whose outcome is unknown, because other nodes have changed the manifest meanwhile.
+    private static let additionsMax = 4
+
     /// Adds a reference, or raises its ceiling.
     package func addReference(
-        _ reference: ManifestReference
+        _ reference: ManifestReference,
+        within limits: ReferenceLimits = ReferenceLimits()
     ) async throws(ClusterError) -> ManifestRecord.ReferenceOutcome {
         let change = AddReferenceChange(
             Reference(owner: reference.owner, ceiling: reference.ceiling),
             .segments(digest: reference.digest),
-            versionsMax: self.settings.versionReferences
+            within: limits
         )
         await self.environment.failpoint(.reference)
+        for _ in 1..<Self.additionsMax {
+            do throws(ClusterError) { return try await self.change(reference.manifest, change).outcome } catch {
+                // The change is idempotent.
+                guard case .unknownOutcome? = error.cause as? RegisterError else { throw error }
+            }
+        }
         return try await self.change(reference.manifest, change).outcome
     }
 

@@ -7,8 +7,6 @@ package struct SharedContent: Sendable {
     /// Empty if the version has the digest only.
     package let segments: [SegmentRun]
     package let digest: UInt64
-    /// Whether the manifest may list parts, which a child of it has to list, too.
-    package var hasParts = false
 
     package init(manifest: ManifestID, storageClass: StorageClass, segments: [SegmentRun], digest: UInt64) {
         self.manifest = manifest
@@ -23,6 +21,5 @@ package struct SharedContent: Sendable {
     package init?(of version: Version, segments: [SegmentRun]? = nil) {
         guard case .manifest(let manifest, let listed, let digest, _) = version.content else { return nil }
         self.init(manifest: manifest, storageClass: version.storageClass, segments: segments ?? listed, digest: digest)
-        self.hasParts = version.isMultipart
     }
 }

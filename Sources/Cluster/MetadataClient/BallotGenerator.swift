@@ -30,6 +30,9 @@ package final class BallotGenerator: Sendable {
     /// Before the first layout, its proposers use their index among the configured nodes.
     package func become(node: UInt16) { self.state.withLock { $0.node = node } }
 
+    /// The number of the node in its ballots.
+    package var node: UInt16 { self.state.withLock { $0.node } }
+
     /// A new ballot above `other` for the register of `key`.
     package func ballot(above other: Ballot, for key: RegisterKey) -> Ballot {
         let wall = self.clock.wallMicroseconds

@@ -14,18 +14,16 @@ package struct AddReferenceChange: RegisterChange {
 
     package let reference: Reference
     package let want: Want
-    /// See ``ManifestRecord/reference(_:digest:versionsMax:)``.
-    package let versionsMax: Int
+    package let limits: ReferenceLimits
     /// The change number that an open manifest had before the parts of its upload were read.
     ///
     /// With another one the chunks of these parts may be freed, so it is not sealed (trap H6).
     package var openAt: UInt64?
 
-    package init(_ reference: Reference, _ want: Want, versionsMax: Int = Limit.versionReferences) {
-        assert((1...Limit.versionReferences).contains(versionsMax), "Places are reserved for child manifests.")
+    package init(_ reference: Reference, _ want: Want, within limits: ReferenceLimits = ReferenceLimits()) {
         self.reference = reference
         self.want = want
-        self.versionsMax = versionsMax
+        self.limits = limits
     }
 
     package func apply(
@@ -41,7 +39,7 @@ package struct AddReferenceChange: RegisterChange {
         let outcome =
             switch self.want {
             case .segments(let digest):
-                record.addReference(self.reference, digest: digest, versionsMax: self.versionsMax)
+                record.addReference(self.reference, digest: digest, within: self.limits)
             case .seal(let segments, let parts, let lenders):
                 record.seal(segments, parts: parts, lenders: lenders, for: self.reference)
             }

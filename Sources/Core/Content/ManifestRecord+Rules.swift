@@ -10,9 +10,7 @@ extension ManifestRecord {
         /// The manifest is deleted or was never created.
         case gone
         /// No further reference of this kind fits.
-        ///
-        /// Its child manifests, newest first: one of them may have room.
-        case full([ManifestID])
+        case full
         /// The manifest has other segments or parts than the owner would name, or none yet.
         case otherSegments
     }
@@ -39,12 +37,12 @@ extension ManifestRecord {
     /// - Parameters:
     ///   - reference: The owner, and the ceiling of its ballots.
     ///   - digest: The digest of the segments that the owner will name.
-    ///   - versionsMax: Most references of versions and uploads, up to ``Limit/versionReferences``.
+    ///   - limits: How many references the manifest accepts.
     /// - Returns: the outcome.
     package mutating func addReference(
         _ reference: Reference,
         digest: UInt64,
-        versionsMax: Int = Limit.versionReferences
+        within limits: ReferenceLimits = ReferenceLimits()
     ) -> ReferenceOutcome {
         assert(
             reference.owner.entry != nil || reference.ceiling <= Reference.uploadCeiling,
@@ -58,13 +56,13 @@ extension ManifestRecord {
             self.references[place].ceiling = max(self.references[place].ceiling, reference.ceiling)
             return .added
         }
-        guard self.hasRoom(for: reference, versionsMax) else { return .full(self.children) }
+        guard self.hasRoom(for: reference, within: limits) else { return .full }
         self.insert(reference)
         return .added
     }
 
     /// Child manifests, newest first.
-    private var children: [ManifestID] {
+    package var children: [ManifestID] {
         self.references.compactMap { reference -> ManifestID? in
             if reference.isChild, case .manifest(let manifest) = reference.owner {
                 manifest
@@ -74,18 +72,23 @@ extension ManifestRecord {
         }.sorted { $1.creationBallot < $0.creationBallot }
     }
 
+    /// Whether a further child fits.
+    package func hasRoomForChild(within limits: ReferenceLimits) -> Bool {
+        self.hasRoom(forOwnerOf: 1 + ManifestID.byteCount, bytesMax: Limit.referenceBytes, within: limits)
+    }
+
     /// Whether a reference fits.
     ///
-    /// Children have ``Limit/references`` minus ``Limit/versionReferences`` places of their own: without a child a full
-    /// manifest could not be copied by reference any more.
-    private func hasRoom(for reference: Reference, _ versionsMax: Int) -> Bool {
-        let bytes = self.references.reduce(reference.owner.encoded.count) {
-            $0 + $1.owner.encoded.count
-        }
-        guard self.references.count < Limit.references, bytes <= Limit.referenceBytes else { return false }
-        guard reference.isObject else { return true }
-        return self.references.count(where: \.isObject) < min(versionsMax, Limit.versionReferences)
-            && bytes <= Limit.referenceBytes - Limit.childReferenceBytes
+    /// Children have places of their own: without a child a full manifest could not be copied by reference any more.
+    private func hasRoom(for reference: Reference, within limits: ReferenceLimits) -> Bool {
+        if reference.isObject, self.references.count(where: \.isObject) >= limits.versions { return false }
+        let bytesMax = Limit.referenceBytes - (reference.isObject ? Limit.childReferenceBytes : 0)
+        return self.hasRoom(forOwnerOf: reference.owner.encoded.count, bytesMax: bytesMax, within: limits)
+    }
+
+    private func hasRoom(forOwnerOf bytes: Int, bytesMax: Int, within limits: ReferenceLimits) -> Bool {
+        self.references.count < limits.versions + limits.children
+            && self.references.reduce(bytes) { $0 + $1.owner.encoded.count } <= bytesMax
     }
 
     /// Records that the owners of references were found alive, so that the orphan search skips them.

@@ -42,10 +42,12 @@ package enum Limit {
     package static let references = 256
     /// References from versions; the rest is reserved for child manifests: 256 − 32.
     package static let versionReferences = 224
+    /// Places of one manifest that are reserved for its children.
+    package static let childReferences = references - versionReferences
     /// Owners of all references to one manifest, in bytes (64 KiB): each change sends them.
     package static let referenceBytes = 64 << 10
     /// The part of ``referenceBytes`` reserved for child manifests: 32 owners of 19 bytes.
-    package static let childReferenceBytes = (references - versionReferences) * (1 + ManifestID.byteCount)
+    package static let childReferenceBytes = childReferences * (1 + ManifestID.byteCount)
     /// Segment runs of one manifest: 2.8 MB, which fit into a register's value beside the parts.
     ///
     /// Each uploaded part is one run, so only an object that is joined from others can have more.

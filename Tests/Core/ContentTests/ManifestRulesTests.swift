@@ -104,7 +104,7 @@ struct ManifestRulesTests {
             #expect(record.addReference(next, digest: wanted) == .added)
         }
         let onceMore = reference(owner("t", 1), upTo: 20)
-        #expect(record.addReference(onceMore, digest: wanted) == .full([]))
+        #expect(record.addReference(onceMore, digest: wanted) == .full)
         #expect(
             record.addReference(reference(owner("s", 5), upTo: 90), digest: wanted) == .added,
             "An existing reference can always be raised."
@@ -115,8 +115,10 @@ struct ManifestRulesTests {
         }
         let child = Reference(owner: .manifest(manifestID(999)), ceiling: .zero)
         let children = (UInt64(100)..<132).reversed().map { manifestID($0) }
-        #expect(record.addReference(child, digest: wanted) == .full(children), "The newest child comes first.")
-        #expect(record.addReference(onceMore, digest: wanted) == .full(children))
+        #expect(record.addReference(child, digest: wanted) == .full)
+        #expect(record.children == children, "The newest child comes first.")
+        #expect(!record.hasRoomForChild(within: ReferenceLimits()))
+        #expect(record.addReference(onceMore, digest: wanted) == .full)
         #expect(record.references.count == Limit.references)
         #expect(throws: Never.self) { try ManifestRecord(decoding: record.encoded) }
     }
@@ -129,10 +131,11 @@ struct ManifestRulesTests {
             let upload = Reference(owner: .manifest(manifestID(number)), ceiling: Reference.uploadCeiling)
             #expect(record.addReference(upload, digest: wanted) == .added)
         }
-        #expect(record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full([]))
+        #expect(record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full)
         let child = Reference(owner: .manifest(manifestID(999)), ceiling: Reference.childCeiling)
         #expect(record.addReference(child, digest: wanted) == .added)
-        #expect(record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full([manifestID(999)]))
+        #expect(record.addReference(reference(owner("t", 1), upTo: 20), digest: wanted) == .full)
+        #expect(record.children == [manifestID(999)])
     }
 
     @Test("Long keys reach the limit of bytes before that of references")
@@ -145,7 +148,7 @@ struct ManifestRulesTests {
             number += 1
             outcome = record.addReference(reference(owner(long, number), upTo: 20), digest: digest(of: Self.manifest))
         }
-        #expect(outcome == .full([]))
+        #expect(outcome == .full)
         #expect(record.references.count < 64)
         for number in 0..<UInt64(Limit.references - Limit.versionReferences) {
             let child = Reference(owner: .manifest(manifestID(100 + number)), ceiling: .zero)

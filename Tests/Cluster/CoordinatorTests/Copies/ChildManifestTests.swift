@@ -43,7 +43,7 @@ struct ChildManifestTests {
             let body = content(50_000)
             try await cluster[0].put(object("s"), body)
             for number in 0..<4 {
-                let result = try await cluster[number].copy(Self.copy("s", "d\(number)"))
+                let result = try await cluster[0].copy(Self.copy("s", "d\(number)"))
                 #expect(result.mode == .reference)
                 #expect(result.bytesMoved == 0)
             }
@@ -82,31 +82,48 @@ struct ChildManifestTests {
         }
     }
 
-    @Test("A copy of a copy references the child, which has children in turn: three levels deep")
-    func levels() throws {
-        try TestCluster.run(versionReferences: 1) { cluster in
+    /// The number of ancestors of an object's manifest.
+    private static func depth(of name: String, _ cluster: TestCluster) async throws -> Int {
+        var (manifest, depth) = (try await Self.manifest(of: name, cluster), 0)
+        while let parent = try await Self.record(manifest, cluster)?.borrows.first {
+            (manifest, depth) = (parent, depth + 1)
+        }
+        return depth
+    }
+
+    @Test("Copies of copies form a shallow tree, whose last leaf keeps the content")
+    func copiesOfCopies() throws {
+        try TestCluster.run(within: ReferenceLimits(versions: 1, children: 3)) { cluster in
             let body = content(50_000)
             try await cluster[0].put(object("0"), body)
-            for level in 0..<3 {
-                _ = try await cluster[level].copy(Self.copy("\(level)", "\(level + 1)"))
-            }
-            var manifests: [ManifestID] = []
-            for level in 0...3 {
-                manifests.append(try await Self.manifest(of: "\(level)", cluster))
-            }
-            for level in 1...3 {
-                let record = try await Self.record(manifests[level], cluster)
-                #expect(record?.borrows == [manifests[level - 1]])
-            }
-            for level in 0..<3 { try await cluster[level].delete(object("\(level)")) }
+            for number in 0..<40 { _ = try await cluster[number].copy(Self.copy("\(number)", "\(number + 1)")) }
+            #expect((2...5).contains(try await Self.depth(of: "40", cluster)))
+            for number in 0..<40 { try await cluster[number].delete(object("\(number)")) }
             await cluster.collectAll()
             #expect(cluster.chunks == 3)
-            #expect(try await cluster[1].get(object("3")) == body)
-            try await cluster[1].delete(object("3"))
+            #expect(try await cluster[1].get(object("40")) == body)
+            try await cluster[1].delete(object("40"))
             await cluster.collectAll()
             #expect(cluster.chunks == 0)
-            for manifest in manifests {
-                #expect(try await Self.record(manifest, cluster) == nil)
+            #expect(await cluster.leftManifests().isEmpty)
+        }
+    }
+
+    @Test("A path of full manifests, however long, stops no copy")
+    func fullPath() throws {
+        try TestCluster.run(within: ReferenceLimits(versions: 1, children: 2)) { cluster in
+            try await cluster[0].put(object("s"), content(50_000))
+            var parent = try await Self.manifest(of: "s", cluster)
+            let upload = try await cluster[0].createUpload(object("d"))
+            let wanted = ReferenceRequest(borrower: try await cluster[0].metadata.openUpload(upload).upload.manifest)
+            // Only the newest child of each level has children, as after many parallel copies in format 9.
+            for _ in 0..<12 {
+                let record = try #require(try await Self.record(parent, cluster))
+                _ = try await cluster[0].manifests.createChild(of: parent, record, for: wanted)
+                parent = try #require(try await cluster[0].manifests.createChild(of: parent, record, for: wanted))
+            }
+            for number in 0..<9 {
+                #expect(try await cluster[number].copy(Self.copy("s", "d\(number)")).mode == .reference)
             }
         }
     }
@@ -134,11 +151,7 @@ struct ChildManifestTests {
             )
             #expect(try await cluster[1].manifests.addReference(to: shared, for: wanted) == nil)
             // As if it had been full and alive when it was read.
-            let made = try await cluster[1].manifests.createChild(of: root, shared, for: wanted)
-            guard case .gone = made else {
-                Issue.record("\(made)")
-                return
-            }
+            #expect(try await cluster[1].manifests.createChild(of: root, record, for: wanted) == nil)
             await cluster.collectAll()
             #expect(await cluster.leftManifests().isEmpty)
         }
@@ -154,18 +167,8 @@ struct ChildManifestTests {
             await cluster.collectAll()
             let upload = try await cluster[0].createUpload(object("d"))
             let manifest = try await cluster[0].metadata.openUpload(upload).upload.manifest
-            let shared = SharedContent(
-                manifest: root,
-                storageClass: .standard,
-                segments: record.segments,
-                digest: ManifestRecord.digest(of: record.segments)
-            )
             let wanted = ReferenceRequest(borrower: manifest)
-            let made = try await cluster[1].manifests.createChild(of: root, shared, for: wanted)
-            guard case .gone = made else {
-                Issue.record("\(made)")
-                return
-            }
+            #expect(try await cluster[1].manifests.createChild(of: root, record, for: wanted) == nil)
             await cluster.collectAll()
             let left = await cluster.leftManifests().filter { $0 != manifest }
             let child = try #require(left.first)
@@ -184,14 +187,14 @@ struct ChildManifestTests {
         try TestCluster.run(versionReferences: 1) { cluster in
             try await cluster[0].put(object("s"), content(20_000))
             // One references the root itself; each child has room for one more.
-            let count = Limit.references - 1 + 3
+            let count = Limit.childReferences + 3
             for number in 0..<count {
                 let result = try await cluster[number].copy(Self.copy("s", "d\(number)"))
                 #expect(result.mode == .reference)
             }
             let root = try await Self.manifest(of: "s", cluster)
             let parent = try #require(try await Self.record(root, cluster))
-            #expect(parent.references.count == Limit.references)
+            #expect(parent.references.count == 1 + Limit.childReferences)
             let last = try await Self.manifest(of: "d\(count - 1)", cluster)
             #expect(!parent.references.map(\.owner).contains(.manifest(last)))
             await cluster.wait()
@@ -203,7 +206,13 @@ struct ChildManifestTests {
 extension TestCluster {
     /// Runs `body` with manifests that have room for so many versions.
     static func run(versionReferences: Int, _ body: @escaping @Sendable (TestCluster) async throws -> Void) throws {
-        try Self.run(settings: { $0.manifests.versionReferences = versionReferences }, body)
+        try Self.run(within: ReferenceLimits(versions: versionReferences), body)
+    }
+
+    static func run(within limits: ReferenceLimits, _ body: @escaping @Sendable (TestCluster) async throws -> Void)
+        throws
+    {
+        try Self.run(settings: { $0.manifests.references = limits }, body)
     }
 }
 

@@ -1,3 +1,4 @@
+import Content
 import Coordinator
 import Maintenance
 import Manifests
@@ -52,7 +53,7 @@ struct ManyCopiesTests {
         try TestCluster.run(
             seed: seed,
             settings: {
-                $0.manifests.versionReferences = 8
+                $0.manifests.references = ReferenceLimits(versions: 8)
                 $0.maintenance.orphanAge = .zero
             },
             { try await Self.crashing($0, seed) }

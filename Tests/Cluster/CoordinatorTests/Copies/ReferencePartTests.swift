@@ -93,7 +93,7 @@ struct ReferencePartTests {
     func manyCopies() throws {
         let settings: @Sendable (inout CoordinatorSettings) -> Void = {
             Self.smallParts(&$0)
-            $0.manifests.versionReferences = 2
+            $0.manifests.references = ReferenceLimits(versions: 2)
         }
         try TestCluster.run(settings: settings) { cluster in
             let body = try await Self.object("s", parts: 2, bytes: 50_000, cluster)

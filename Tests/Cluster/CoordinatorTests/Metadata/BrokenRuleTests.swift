@@ -23,7 +23,7 @@ struct BrokenRuleTests {
         try TestCluster.run(
             settings: {
                 $0.maintenance.orphanAge = .zero
-                $0.manifests.versionReferences = 1
+                $0.manifests.references = ReferenceLimits(versions: 1)
                 $0.metadata.registerTimeout = .milliseconds(200)
                 $0.metadata.changeDeadline = .seconds(1)
                 $0.injectedBugs = rule

@@ -26,7 +26,7 @@ struct DelayedRuleTests {
             seed: seed,
             settings: {
                 $0.maintenance.orphanAge = .zero
-                $0.manifests.versionReferences = 1
+                $0.manifests.references = ReferenceLimits(versions: 1)
                 $0.partBytesMin = 0
                 $0.metadata.registerTimeout = .milliseconds(200)
                 $0.metadata.changeDeadline = .seconds(1)
