@@ -1,4 +1,5 @@
 import CPlatform
+import Glibc
 import NIOCore
 import Runtime
 import Synchronization
@@ -9,6 +10,7 @@ import Synchronization
 final class OpenFile: DiskFile {
     /// Maximum number of buffers that one system call writes.
     static let buffersPerWrite = 64
+    private static let zeroes = ByteBuffer(repeating: 0, count: 1 << 20)
 
     private let file: DescriptorCache.Entry
     private let threads: FileThreads
@@ -111,8 +113,31 @@ final class OpenFile: DiskFile {
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError) {
         guard count > 0 else { return }
         try await self.change { descriptor throws(DiskError) in
-            let status = cplatform_punch_hole(descriptor, Int64(offset), Int64(count))
+            var status = cplatform_punch_hole(descriptor, Int64(offset), Int64(count))
+            if status == EOPNOTSUPP { status = Self.writeZeroes(Int64(offset)..<Int64(offset + count), to: descriptor) }
             guard status == 0 else { throw DiskError(status, "punch hole", self.name) }
+        }
+    }
+
+    /// Stands in for a hole where there are none, as in NFS before 4.2; like a hole, it does not extend the file.
+    private static func writeZeroes(_ range: Range<Int64>, to descriptor: Int32) -> Int32 {
+        var size: Int64 = 0
+        var status = unsafe cplatform_size(descriptor, &size)
+        let end = min(range.upperBound, size)
+        for start in stride(from: range.lowerBound, to: end, by: Self.zeroes.readableBytes) where status == 0 {
+            var zeroes = Self.zeroes
+            zeroes.moveWriterIndex(to: min(zeroes.readableBytes, Int(end - start)))
+            status = Self.write([zeroes], to: descriptor, at: start, .passing)
+        }
+        return status
+    }
+
+    func endOfHole(at offset: UInt64) async throws(DiskError) -> UInt64 {
+        try await self.run { descriptor, _ throws(DiskError) in
+            var end: Int64 = 0
+            let status = unsafe cplatform_end_of_hole(descriptor, Int64(offset), &end)
+            guard status == 0 else { throw DiskError(status, "seek", self.name) }
+            return max(offset, UInt64(end))
         }
     }
 

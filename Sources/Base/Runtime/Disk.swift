@@ -62,12 +62,16 @@ package protocol DiskFile: Sendable {
     func read(_ count: Int, at offset: UInt64, _ cache: CacheUse) async throws(DiskError) -> ByteBuffer
     /// Makes everything written before the call durable (`fdatasync`).
     func sync() async throws(DiskError)
-    /// Frees the space of a range (punches a hole); reads of it return zeroes.
+    /// Makes reads of a range return zeroes, and frees its space if the file system can (punches a hole).
     func punchHole(at offset: UInt64, count: UInt64) async throws(DiskError)
+    /// The end of the hole at `offset` (`SEEK_DATA`); `offset` itself, the default, if no hole is known there.
+    func endOfHole(at offset: UInt64) async throws(DiskError) -> UInt64
     func close() async
 }
 
 extension DiskFile {
+    package func endOfHole(at offset: UInt64) async throws(DiskError) -> UInt64 { offset }
+
     package func write(_ buffers: [ByteBuffer], at offset: UInt64) async throws(DiskError) {
         try await self.write(buffers, at: offset, .kept)
     }

@@ -81,6 +81,14 @@ int cplatform_punch_hole(int descriptor, int64_t offset, int64_t count)
 #endif
 }
 
+int cplatform_end_of_hole(int descriptor, int64_t offset, int64_t *end)
+{
+    *end = lseek(descriptor, offset, SEEK_DATA);
+    if (*end >= 0) return 0;
+    // No data follows.
+    return errno == ENXIO ? cplatform_size(descriptor, end) : errno;
+}
+
 #ifdef __linux__
 // Older headers do not have it.
 enum { dontcache = 0x80 };

@@ -93,6 +93,11 @@ struct FileContent {
         }
     }
 
+    func endOfHole(at offset: UInt64) -> UInt64 {
+        let sectors = stride(from: Int(offset) / Self.sectorBytes, to: Self.sectors(self.size), by: 1)
+        return max(offset, sectors.first { self.sector($0) != nil }.map { UInt64($0 * Self.sectorBytes) } ?? self.size)
+    }
+
     /// Bytes from `offset`, fewer than `count` only at the end of the file.
     func read(_ count: Int, at offset: UInt64) -> ByteBuffer {
         let available = offset < self.size ? Int(self.size - offset) : 0

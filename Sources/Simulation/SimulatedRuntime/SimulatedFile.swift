@@ -94,5 +94,9 @@ struct SimulatedFile: DiskFile {
         try self.content { $0.punchHole(at: offset, count: count) }
     }
 
+    func endOfHole(at offset: UInt64) async throws(DiskError) -> UInt64 {
+        try self.content { $0.endOfHole(at: offset) }
+    }
+
     func close() async {}
 }

@@ -137,6 +137,16 @@ struct ChunkIndex: Sendable {
         }
     }
 
+    /// The lengths of the dropped records that begin in an extent of a volume, by their offsets.
+    func tombstones(in extent: Volume.Extent, of volume: UInt32) async throws(ChunkStoreError) -> [UInt64: UInt64] {
+        func key(_ offset: UInt64) -> [UInt8] { ChunkKey.tombstone(RecordPlace(volume: volume, offset: offset)) }
+        var lengths: [UInt64: UInt64] = [:]
+        try await self.forEachTombstone(from: key(extent.lowerBound), to: key(extent.upperBound)) {
+            lengths[$0.offset] = $1
+        }
+        return lengths
+    }
+
     func eraseTombstones(_ places: [RecordPlace]) async throws(ChunkStoreError) {
         var batch = RowBatch()
         for place in places { batch.delete(.node, ChunkKey.tombstone(place)) }

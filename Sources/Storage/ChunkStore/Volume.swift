@@ -24,6 +24,7 @@ final class Volume: Sendable {
         /// Live records that the last compaction could not move; nil before the first.
         var recordsAfterCompaction: Int?
         var scanPosition: UInt64?
+        var hasUncountedRecords = false
         /// Dropped records that wait for their holes.
         var unpunched = 0
         /// The end of the space that has been filled with zeroes ahead of the records.
@@ -72,6 +73,17 @@ final class Volume: Sendable {
     var scanPosition: UInt64? {
         get { self.state.withLock { $0.scanPosition } }
         set { self.state.withLock { $0.scanPosition = newValue } }
+    }
+
+    /// Whether the file has a record although the volume counts none; only the next start can count it again.
+    var hasUncountedRecords: Bool { self.state.withLock { $0.hasUncountedRecords } }
+
+    /// Treats the volume like one that has yet to be scanned, so that nothing in it is changed.
+    func keepUntilScanned() {
+        self.state.withLock { state in
+            state.hasUncountedRecords = true
+            state.scanPosition = UInt64(VolumeHeader.byteCount)
+        }
     }
 
     /// The number of live records, and their bytes.

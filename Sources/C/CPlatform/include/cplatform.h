@@ -19,6 +19,8 @@ int cplatform_lock(int descriptor);
 int cplatform_preallocate(int descriptor, int64_t size);
 // Gives the space of a range back; the length stays.
 int cplatform_punch_hole(int descriptor, int64_t offset, int64_t count);
+// The first offset from `offset` on that may have data; the size of the file if there is none.
+int cplatform_end_of_hole(int descriptor, int64_t offset, int64_t *end);
 // Writes all bytes of the vectors one after another. Changes the vectors.
 // If `passes` is not 0 the page cache does not keep them beyond their way to the disk, where the
 // system can do that (Linux 6.14 and later, some file systems); elsewhere it keeps them.

@@ -82,7 +82,7 @@ struct BackgroundScan {
         return try await self.store.dropping.run { () async throws(ChunkStoreError) in
             // The rows of a failed disk are deleted under the same lock, and must not come back.
             guard self.disk.isInService, let start = volume.scanPosition else { throw .full }
-            let dropped = try await self.tombstones(in: start..<end, of: volume)
+            let dropped = try await self.store.index.tombstones(in: start..<end, of: volume.number)
             let changes = try await self.changes(for: found.filter { dropped[$0.row.place.offset] == nil })
             var batch = changes.batch
             let position = VolumeRow(nonce: volume.nonce, checkpoint: min(end, volume.end), isScanning: true)
@@ -132,21 +132,6 @@ struct BackgroundScan {
             changes.replaced.append(existing)
         }
         return changes
-    }
-
-    /// The lengths of the dropped records that begin in an extent, by their offsets.
-    private func tombstones(
-        in extent: Volume.Extent,
-        of volume: Volume
-    ) async throws(ChunkStoreError) -> [UInt64: UInt64] {
-        func key(_ offset: UInt64) -> [UInt8] {
-            ChunkKey.tombstone(RecordPlace(volume: volume.number, offset: offset))
-        }
-        var lengths: [UInt64: UInt64] = [:]
-        try await self.store.index.forEachTombstone(from: key(extent.lowerBound), to: key(extent.upperBound)) {
-            lengths[$0.offset] = $1
-        }
-        return lengths
     }
 
     // MARK: - The end

@@ -91,6 +91,10 @@ private struct MonitoredFile: DiskFile {
         }
     }
 
+    func endOfHole(at offset: UInt64) async throws(DiskError) -> UInt64 {
+        try await self.monitor.run { () async throws(DiskError) in try await self.file.endOfHole(at: offset) }
+    }
+
     /// Also closes the file of a disk that is given up, so that it can be unmounted.
     func close() async {
         let closed: Void? = try? await self.monitor.run { await self.file.close() }

@@ -15,13 +15,15 @@ extension ChunkStore {
     /// - Precondition: the caller holds ``dropping``.
     func erase(_ rows: [IndexRow]) async {
         for row in rows {
+            let volume = self.state.withLock { $0.volumes[row.place.volume] }
+            if volume?.hasUncountedRecords == true { continue }
             self.diskSet[row.disk]?.state.withLock { disk in
                 guard disk.failure == nil else { return }
                 disk.chunks -= 1
                 disk.recordBytes -= row.recordBytes
                 if disk.isDraining { disk.drainedBytes += row.recordBytes }
             }
-            guard let volume = self.state.withLock({ $0.volumes[row.place.volume] }) else { continue }
+            guard let volume else { continue }
             volume.removed(row)
             // A scan may just have read this record, and needs the tombstone to leave it out.
             var isLeftToScan = row.place.offset >= volume.scanPosition ?? .max
@@ -220,25 +222,8 @@ extension ChunkStore {
         }
     }
 
-    private func emptyVolumes(on disk: VolumeDisk) -> [Volume] {
+    func emptyVolumes(on disk: VolumeDisk) -> [Volume] {
         self.shrunkVolumes(on: disk).filter(\.isEmpty)
-    }
-
-    /// Removes the files of volumes without records, but for the active one.
-    private func removeEmptyVolumes(on disk: VolumeDisk) async throws(ChunkStoreError) {
-        guard !self.emptyVolumes(on: disk).isEmpty else { return }
-        try await disk.allocation.run { () async throws(ChunkStoreError) in
-            let empty = self.emptyVolumes(on: disk)
-            for volume in self.state.withLock({ state in empty.compactMap { state.remove($0) } }) {
-                volume.users.leave()
-                do throws(ChunkStoreError) {
-                    try await disk.run { disk throws(DiskError) in
-                        try await disk.remove(VolumeHeader.fileName(volume.number))
-                    }
-                } catch { if disk.isInService { throw error } }
-                try await self.index.remove(volume.number)
-            }
-        }
     }
 }
 

@@ -94,6 +94,9 @@ import Runtime
             throw .failed("no read options")
         }
         defer { unsafe rocksdb_readoptions_destroy(options) }
+        // No range is ever deleted. The code that looks for such deletions drops the error of a table's first block in
+        // RocksDB 7.8, and reports the end of the rows (facebook/rocksdb, pull request 11782).
+        unsafe rocksdb_readoptions_set_ignore_range_deletions(options, 1)
         guard let end else {
             return try unsafe self.iterate(family, from: start, options: options, visit)
         }

@@ -20,6 +20,7 @@ import Runtime
         unsafe rocksdb_options_set_wal_recovery_mode(options, Int32(rocksdb_tolerate_corrupted_tail_records_recovery))
         unsafe rocksdb_options_set_max_total_wal_size(options, UInt64(settings.logBytesMax))
         unsafe rocksdb_options_set_write_buffer_size(options, settings.writeBufferBytes)
+        unsafe rocksdb_options_set_target_file_size_base(options, settings.tableBytes)
         unsafe rocksdb_options_set_max_write_buffer_number(options, 3)
         // A Bloom filter of 1 % of each memtable: the put of a new key reads its absent row twice.
         unsafe rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 0.01)

@@ -12,6 +12,8 @@ package struct RocksSettings: Hashable, Sendable {
     package var waitingBytesMax: Int
     /// Threads for reads of files, and for scans.
     package var readerCount: Int
+    /// The size at which a compaction begins the next table, in bytes; only tests lower it.
+    package var tableBytes: UInt64 = 64 << 20
 
     package init(
         blockCacheBytes: Int = 32 << 20,
