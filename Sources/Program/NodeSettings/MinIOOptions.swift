@@ -208,10 +208,12 @@ package struct MinIOOptions: Hashable, Sendable {
         var variables: [String: String] = [:]
         for line in ((try? PlainFile(path, O_RDONLY).text()) ?? "").split(whereSeparator: \.isNewline) {
             let parts = String(line).trimmed().trimmingPrefix("export ").split(separator: "=", maxSplits: 1)
-            guard parts.count == 2, parts[0].hasPrefix("MINIO_") else { continue }
+            guard parts.count == 2, case let name = parts[0].trimmed(),
+                ["MINIO_", "TRIOLET_"].contains(where: name.hasPrefix)
+            else { continue }
             let isQuoted =
                 parts[1].count > 1 && parts[1].first == parts[1].last && ["\"", "'"].contains(parts[1].prefix(1))
-            variables[String(parts[0])] = String(isQuoted ? parts[1].dropFirst().dropLast() : parts[1])
+            variables[name] = String(isQuoted ? parts[1].dropFirst().dropLast() : parts[1])
         }
         return variables
     }

@@ -39,6 +39,9 @@ struct Setting: Sendable {
         self.help = help
     }
 
+    /// Nil if there is no default, or it is computed.
+    var defaultText: String? { self.standard.hasPrefix("[") ? nil : self.standard }
+
     /// "--peer-secret-file".
     var flag: String { Self.flag(of: self.key) }
 

@@ -22,8 +22,7 @@ package struct SettingReader {
     package func text(_ key: String) -> String { self.given(key) ?? Self.setting(key).standard }
 
     package func list(_ key: String) -> [String] {
-        let text = self.text(key)
-        if text.hasPrefix("[") { return [] }
+        let text = self.given(key) ?? Self.setting(key).defaultText ?? ""
         return text.split(separator: ",").map { $0.trimmed() }.filter { !$0.isEmpty }
     }
 
@@ -83,7 +82,11 @@ package struct SettingReader {
 
     /// A secret from its own setting, or from the file that another one names.
     package mutating func secret(_ key: String, file fileKey: String) -> Secret? {
-        if let text = self.given(key), !text.isEmpty { return Secret(text) }
+        if let given = self.values[key] {
+            guard given.text.isEmpty else { return Secret(given.text) }
+            // An unset variable of a template must not turn a protection off.
+            if !self.isGiven(fileKey) { self.addError("\(given.origin) is empty (give a value, or remove it)") }
+        }
         return self.secret(inFile: fileKey)
     }
 
@@ -107,8 +110,8 @@ package struct SettingReader {
     private mutating func value<Value>(_ key: String, parse: (String) -> Value?, isValid: (Value) -> Bool) -> Value? {
         let setting = Self.setting(key)
         guard let given = self.values[key] else {
-            guard !setting.standard.hasPrefix("[") else { return nil }
-            guard let value = parse(setting.standard), isValid(value) else {
+            guard let text = setting.defaultText else { return nil }
+            guard let value = parse(text), isValid(value) else {
                 preconditionFailure("invalid default of \(key): \(setting.standard)")
             }
             return value

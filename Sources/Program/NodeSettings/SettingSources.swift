@@ -46,6 +46,7 @@ struct SettingSources: Sendable {
         if let bucket = environment["S3_BUCKET"], self.values["buckets"] == nil {
             self.values["buckets"] = GivenValue(text: bucket, origin: "S3_BUCKET")
         }
+        for setting in Setting.all where setting.kind == .list { self.refuseBrackets(around: setting) }
         if let path = file ?? environment["TRIOLET_CONFIG"] { self.add(file: path) }
     }
 
@@ -98,6 +99,15 @@ struct SettingSources: Sendable {
         }
     }
 
+    /// Outside of YAML a list has no brackets; an IPv6 address begins with one, but ends with its port.
+    private mutating func refuseBrackets(around list: Setting) {
+        guard let given = self.values[list.key], case let text = given.text.trimmed(), text.hasPrefix("["),
+            text.hasSuffix("]")
+        else { return }
+        self.errors.append("invalid \(given.origin) (expected a list without brackets or quotes, as in a,b)")
+        self.values[list.key] = GivenValue(text: "", origin: given.origin)
+    }
+
     private mutating func add(file path: String) {
         do {
             guard let root = try YAMLNode.parse(PlainFile(path, O_RDONLY).text()) else { return }
@@ -105,7 +115,7 @@ struct SettingSources: Sendable {
                 self.errors.append("\(path) has no settings (expected as in: node: { name: n1 })")
                 return
             }
-            self.add(Self.leaves(of: entries), from: .file(path)) { node, setting in
+            self.add(self.leaves(of: entries, in: path), from: .file(path)) { node, setting in
                 setting.kind == .list ? Self.list(node) : node.text
             }
         } catch let error as YAMLError {
@@ -116,14 +126,20 @@ struct SettingSources: Sendable {
     }
 
     /// The values of nested mappings by their joined keys, as in `peer.seeds`.
-    private static func leaves(of entries: [String: YAMLNode], under prefix: String = "") -> [String: YAMLNode] {
+    private mutating func leaves(
+        of entries: [String: YAMLNode],
+        under prefix: String = "",
+        in path: String
+    ) -> [String: YAMLNode] {
         var leaves: [String: YAMLNode] = [:]
         for (name, value) in entries {
             let key = prefix + name
-            if let inner = value.entries {
-                leaves.merge(self.leaves(of: inner, under: key + ".")) { first, _ in first }
-            } else {
-                leaves[key] = value
+            var found = [key: value]
+            if let inner = value.entries, !Setting.all.contains(where: { $0.key == key }) {
+                found = self.leaves(of: inner, under: key + ".", in: path)
+            }
+            for (key, value) in found where leaves.updateValue(value, forKey: key) != nil {
+                self.errors.append("\(key) occurs twice in \(path)")
             }
         }
         return leaves

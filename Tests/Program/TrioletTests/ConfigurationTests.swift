@@ -34,6 +34,34 @@ struct ConfigurationTests {
         #expect(configuration.node.data == "/var/lib/triolet")
     }
 
+    @Test("A list that begins with an IPv6 address is read from each source")
+    func listOfIPv6() throws {
+        let seeds = ["[::1]:7342", "[::1]:7352"]
+        let flags = ["--peer-listen", "[::1]:7332", "--peer-secret", "0123456789abcdef", "--root-access-key", "root"]
+        let environment = ["TRIOLET_ROOT_SECRET_KEY": "a secret"]
+        let file = try self.directory.file("triolet.yaml", "peer: { seeds: \(seeds) }")
+        let text = seeds.joined(separator: ",")
+        for configuration in [
+            try NodeConfiguration.load(flags: flags + ["--peer-seeds", text], environment: environment),
+            try .load(flags: flags, environment: environment.merging(["TRIOLET_PEER_SEEDS": text]) { $1 }),
+            try .load(flags: flags, environment: environment, file: file),
+        ] { #expect(configuration.peer.seeds == seeds) }
+    }
+
+    @Test("No given value is taken for absent", arguments: Setting.all.filter { $0.kind == .list }.map(\.key))
+    func givenValues(list: String) throws {
+        let variable = Setting.variable(of: list)
+        #expect(self.errors(environment: [variable: #"["a", "b"]"#]).contains { $0.contains("without brackets") })
+        #expect(self.errors(file: try self.directory.file("empty.yaml", "\(list): {}")).count == 1)
+    }
+
+    @Test("An empty secret, and a setting that a file has twice, are refused")
+    func ambiguousValues() throws {
+        #expect(self.errors(environment: ["TRIOLET_ADMIN_TOKEN": ""]).first?.contains("is empty") == true)
+        let file = try self.directory.file("twice.yaml", "node: { zone: a }\nnode.zone: b")
+        #expect(self.errors(file: file) == ["node.zone occurs twice in \(file)"])
+    }
+
     @Test("The size limit of copies is that of S3, another size, or none")
     func copyLimit() throws {
         func limit(_ flags: [String]) throws -> UInt64 {
