@@ -45,11 +45,13 @@ def test_a_second_demo_runs_its_own_program_and_keeps_what_the_user_has_stored(t
     cluster = Cluster(tmp_path / "cluster", binary=shutil.copy(BINARY, tmp_path))
     try:
         run_demo(cluster, "--nodes", "1", "--size", "1MiB")
-        cluster.s3(1).put_object(Bucket="demo-1", Key="folder/mine", Body=b"mine")
+        mine = [{"Bucket": "demo", "Key": "original"}, {"Bucket": "demo-1", "Key": "folder/mine"}]
+        for name in mine:
+            cluster.s3(1).put_object(**name, Body=b"mine")
         cluster.binary = BINARY
         assert "ROLLBACK  demo-2/" in run_demo(cluster, "--size", "1MiB").stdout
         assert (cluster.process(1) / "exe").samefile(BINARY)
-        assert cluster.s3(1).get_object(Bucket="demo-1", Key="folder/mine")["Body"].read() == b"mine"
+        assert [cluster.s3(1).get_object(**name)["Body"].read() for name in mine] == [b"mine", b"mine"]
     finally:
         cluster.down()
 
@@ -120,3 +122,43 @@ def test_no_operation_of_any_workload_fails_or_gets_a_wrong_answer(fresh_cluster
         workloads = [fields for fields in workloads if fields not in contended]
         subprocess.run([*bench, *map(":".join, contended)], check=True, timeout=900)
     subprocess.run([*bench, "--all-nodes", *map(":".join, workloads)], check=True, timeout=900)
+
+
+def test_bench_refuses_to_delete_a_bucket_that_it_has_not_created(cluster):
+    s3 = cluster.s3(1)
+    s3.create_bucket(Bucket="results")
+    s3.put_object(Bucket="results", Key="mine", Body=b"mine")
+    bench = ["bench", "--directory", str(cluster.directory), "--bucket", "results", "put:1KiB:1:2"]
+    refused = cluster.run(*bench, check=False)
+    assert refused.returncode == 1 and "the bucket results exists" in refused.stderr
+    cluster.run(*bench, "--keep")
+    assert s3.get_object(Bucket="results", Key="mine")["Body"].read() == b"mine"
+
+
+def test_a_local_cluster_neither_replaces_nor_erases_the_files_of_others(tmp_path):
+    cluster = Cluster(tmp_path, nodes=1)
+    others = [tmp_path / name for name in ("notes.txt", "peer_secret", "n1/notes.txt", "n1/data/photo.jpg")]
+    for file in others:
+        file.parent.mkdir(exist_ok=True)
+        file.touch(0o600)
+        file.write_text("a secret of sixteen bytes or more")
+    refused = cluster.cluster("up", "--base-port", str(cluster.base_port), check=False)
+    assert refused.returncode == 2 and "n1/data exists" in refused.stderr
+    others.pop().unlink()
+    cluster.up()
+    assert "stays" in cluster.cluster("down", "--erase").stdout
+    assert set(tmp_path.rglob("*")) == {*others, tmp_path / "n1"}
+
+    cluster = Cluster(tmp_path / "own", nodes=1)
+    cluster.up()
+    cluster.cluster("down", "--erase")
+    assert not cluster.directory.exists()
+
+
+def test_dev_cert_replaces_a_key_only_if_it_is_asked_to(cluster, tmp_path):
+    (tmp_path / "key.pem").write_text("mine")
+    refused = cluster.run("dev-cert", "--directory", str(tmp_path), check=False)
+    assert refused.returncode == 2 and "key.pem exists" in refused.stderr
+    assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]
+    cluster.run("dev-cert", "--directory", str(tmp_path), "--replace")
+    assert "PRIVATE KEY" in (tmp_path / "key.pem").read_text()

@@ -63,8 +63,11 @@ final class LoadClient {
 
     // MARK: Buckets and uploads
 
-    func createBucket(_ path: String) throws(LoadError) {
-        _ = try self.send(LoadRequest(method: "PUT", path: path, bodyBytes: 0), unless: 409)
+    /// - Returns: false if the bucket exists already.
+    func createBucket(_ path: String) throws(LoadError) -> Bool {
+        // In the region us-east-1 the creation of an own bucket succeeds again.
+        guard try self.send(LoadRequest(method: "HEAD", path: path), unless: 404).status == 404 else { return false }
+        return try self.send(LoadRequest(method: "PUT", path: path, bodyBytes: 0), unless: 409).status != 409
     }
 
     func deleteBucket(_ path: String) throws(LoadError) {

@@ -39,9 +39,14 @@ package final class LoadRun {
     ///   - report: Receives each result with the first errors of its operations.
     /// - Throws: if the preparation of a workload fails, such as the creation of the bucket.
     package func run(_ workloads: [BenchWorkload], report: (LoadResult, [LoadError]) -> Void) async throws {
-        let bucket = self.bucket
+        let (bucket, name, isKept) = (self.bucket, self.settings.bucket, self.settings.keepsBucket)
         try await self.prepare(1, clients: 1) { client, _ throws(LoadError) in
-            try client.createBucket(bucket)
+            guard try client.createBucket(bucket) || isKept else {
+                throw LoadError(
+                    "the bucket \(name) exists, and would be deleted at the end: name a new one with --bucket, or pass"
+                        + " --keep"
+                )
+            }
         }
         for workload in workloads {
             for run in 1...self.settings.runs {

@@ -63,6 +63,15 @@ def test_a_change_of_the_tags_of_the_target_is_not_undone(triolet, s3, bucket, p
     assert s3.get_object_tagging(Bucket=bucket, Key="log")["TagSet"] == tags["TagSet"]
 
 
+def test_a_forgotten_target_does_not_replace_the_last_source(triolet, s3, bucket):
+    sources = put(s3, bucket, first=b"first", second=b"second")
+    assert "second: the target exists" in triolet("concat", *sources, exits=2)
+    assert read(s3, bucket, "second") == b"second"
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
+    triolet("concat", "--replace", *sources)
+    assert read(s3, bucket, "second") == b"first"
+
+
 def test_wrong_arguments_are_named(triolet, s3, bucket):
     [source], target = put(s3, bucket, source=b"x"), f"s3://{bucket}/target"
     assert "at least one source" in triolet("concat", source, exits=2)

@@ -50,11 +50,11 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(help: "Label of the results.") var label = "triolet"
 
     @Option(
-        help: "Bucket for the objects, created at the start and deleted at the end.",
+        help: "A new bucket for the objects, created at the start and deleted at the end.",
         transform: BucketArgument.name
     ) var bucket: String = "bench"
 
-    @Flag(help: "Keep the bucket and its objects.") var keep = false
+    @Flag(help: "Keep the bucket and its objects; it may then exist already.") var keep = false
 
     @Option(help: "Time limit of a run; ten times as long for workloads with a COUNT.") var time = "5s"
 

@@ -78,13 +78,13 @@ struct ClusterCommand: AsyncParsableCommand {
 
         @OptionGroup var location: Location
 
-        @Flag(help: "Then delete the directory with all data.") var erase = false
+        @Flag(help: "Then delete its data, settings and logs; other files in the directory stay.") var erase = false
 
         func run() async throws {
             let cluster = try self.location.open()
             await cluster.down()
-            if self.erase {
-                try FileManager.default.removeItem(atPath: cluster.directory.path)
+            if self.erase, try !cluster.erase() {
+                Terminal.print("The cluster is erased. \(cluster.directory.path) stays, with the files of others.")
             }
         }
     }

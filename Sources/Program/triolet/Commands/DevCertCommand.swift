@@ -23,7 +23,9 @@ struct DevCertCommand: ParsableCommand {
         "localhost", "*.s3.localhost", "127.0.0.1", "::1",
     ]
 
-    @Option(help: "Directory of the files; existing ones are replaced.") var directory = "."
+    @Option(help: "Directory of the files.") var directory = "."
+
+    @Flag(help: "Replace files that exist.") var replace = false
 
     @Option(help: "Validity in days (1 to 825).") var days = 90
 
@@ -31,9 +33,13 @@ struct DevCertCommand: ParsableCommand {
         guard (1...825).contains(self.days) else {
             throw Failure("invalid --days \(self.days) (valid: 1 to 825)", .usage)
         }
+        let directory = URL(fileURLWithPath: self.directory, isDirectory: true)
+        for file in ["ca.pem", "cert.pem", "key.pem"].map({ directory.appending(path: $0).path })
+        where !self.replace && FileManager.default.fileExists(atPath: file) {
+            throw Failure("\(file) exists: choose another --directory, or pass --replace", .usage)
+        }
         do {
             let made = try DevelopmentCertificate(hosts: self.hosts, days: self.days)
-            let directory = URL(fileURLWithPath: self.directory, isDirectory: true)
             try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
             for (name, text) in [("ca.pem", made.authority), ("cert.pem", made.certificate)] {
                 let file = directory.appending(path: name)

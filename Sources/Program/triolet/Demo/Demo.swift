@@ -15,14 +15,27 @@ import Synchronization
 ///
 /// The steps use different nodes. Times are measured here; bytes are differences of the nodes' metrics.
 struct Demo: Sendable {
-    static let bucket = "demo"
-
     let cluster: LocalCluster
     let content: DemoContent
     /// The path of the folder to store; nil if there is none.
     let folder: String?
     /// The cluster's directory, for the headline.
     let title: String
+    /// The buckets of the object and of the folder; both are new, so that no object of a user is replaced.
+    private let bucket: String
+    private let folderBucket: String
+
+    init(cluster: LocalCluster, content: DemoContent, folder: String?, title: String) async throws {
+        self.cluster = cluster
+        self.content = content
+        self.folder = folder
+        self.title = title
+        let taken = Set(try await cluster.client(1).buckets())
+        var number = 1
+        while taken.contains("demo-\(number)") { number += 1 }
+        self.folderBucket = "demo-\(number)"
+        self.bucket = taken.contains("demo") ? self.folderBucket : "demo"
+    }
 
     /// - Throws: if a step fails, wrong bytes are read, or a copy moves bytes that it should not.
     func run() async throws {
@@ -31,7 +44,7 @@ struct Demo: Sendable {
             "triolet demo: \(count) nodes, replicas \(min(3, count)), write quorum"
                 + " \(min(3, count) / 2 + 1), data in \(self.title)"
         )
-        try await self.client(1).createBucket(Self.bucket)
+        try await self.client(1).createBucket(self.bucket)
         let hash = try self.content.hash()
         try await self.put(hash)
         try await self.copyByReference(to: "copy", isClusterIdle: true)
@@ -39,7 +52,7 @@ struct Demo: Sendable {
         var copies = ["copy", "own"]
         for key in copies { try await self.get(key, hash) }
         if let folder {
-            try await FolderDemo(cluster: self.cluster, path: folder).run()
+            try await FolderDemo(cluster: self.cluster, path: folder).run(in: self.folderBucket)
         } else {
             Terminal.print("To copy and roll back a folder, too, name one with --folder.")
         }
@@ -62,7 +75,7 @@ struct Demo: Sendable {
         let (moved, time) = try await self.measured {
             try await self.client(1).put(
                 "original",
-                in: Self.bucket,
+                in: self.bucket,
                 count: self.content.bytes,
                 hash: hash,
                 body: { try source.withLock { try $0.next() } }
@@ -85,7 +98,7 @@ struct Demo: Sendable {
         // if it moved content, it would do so every time.
         for attemptsLeft in (0..<10).reversed() {
             let (moved, time) = try await self.measured {
-                try await self.client(2).copy("original", in: Self.bucket, to: key, in: Self.bucket)
+                try await self.client(2).copy("original", in: self.bucket, to: key, in: self.bucket)
             }
             let isQuiet = moved.onTheWire == 0 || !isClusterIdle
             guard moved.through + moved.pulled == 0, isQuiet || attemptsLeft > 0 else {
@@ -99,9 +112,9 @@ struct Demo: Sendable {
         let (moved, time) = try await self.measured {
             try await self.client(1).copy(
                 "original",
-                in: Self.bucket,
+                in: self.bucket,
                 to: key,
-                in: Self.bucket,
+                in: self.bucket,
                 headers: [HeaderField("x-triolet-copy-mode", "independent")]
             )
         }
@@ -113,7 +126,7 @@ struct Demo: Sendable {
 
     private func get(_ key: String, _ hash: [UInt8]) async throws {
         let started = ContinuousClock.now
-        let received = try await self.client(2).sha256(of: key, in: Self.bucket)
+        let received = try await self.client(2).sha256(of: key, in: self.bucket)
         guard received == hash else { throw Failure("wrong content: SHA-256 of \(key) differs") }
         self.say("GET", key, "sha256 equal", ContinuousClock.now - started)
     }
@@ -175,7 +188,7 @@ struct Demo: Sendable {
     }
 
     private func say(_ verb: String, _ key: String, _ what: String, _ time: Duration) {
-        Self.say(verb, "\(Self.bucket)/\(key)", what, in: time)
+        Self.say(verb, "\(self.bucket)/\(key)", what, in: time)
     }
 
     /// Prints the line of one step, which fits into 80 columns.

@@ -21,8 +21,8 @@ struct FolderDemo {
     let path: String
 
     /// - Throws: if a step fails, or objects and files differ.
-    func run() async throws {
-        let bucket = try await self.createBucket()
+    func run(in bucket: String) async throws {
+        try await self.cluster.client(1).createBucket(bucket)
         let admin = try AdminOption.parse(["--admin", "\(self.cluster.plan.admin(1))"])
         let progress = TransferProgress(operation: "upload")
         let upload = Upload(
@@ -75,14 +75,6 @@ struct FolderDemo {
     private func measure(_ step: () async throws -> Void) async throws -> Duration {
         try await Task.sleep(for: .milliseconds(550))
         return try await ContinuousClock().measure(step)
-    }
-
-    private func createBucket() async throws -> String {
-        let taken = Set(try await self.cluster.client(1).buckets())
-        var number = 1
-        while taken.contains("demo-\(number)") { number += 1 }
-        try await self.cluster.client(1).createBucket("demo-\(number)")
-        return "demo-\(number)"
     }
 
     /// Runs a job on the uploaded folder, and waits for its end.

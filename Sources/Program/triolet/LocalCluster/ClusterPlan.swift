@@ -18,12 +18,15 @@ struct ClusterPlan: Codable, Hashable, Sendable {
     var host: String?
     /// Whether the nodes serve web sites, on the port after that of their console; nil stands for false.
     var servesWebsites: Bool?
+    /// The names of the files with secrets that the directory had before the cluster.
+    var givenSecrets: [String]?
 
     enum CodingKeys: String, CodingKey {
         case nodes
         case basePort = "base_port"
         case host
         case servesWebsites = "websites"
+        case givenSecrets = "given_secrets"
     }
 
     var numbers: ClosedRange<Int> { 1...self.nodes }
@@ -92,4 +95,9 @@ struct ClusterDirectory: Hashable, Sendable {
     func settings(_ number: Int) -> String { self.node(number) + "/triolet.yaml" }
     func log(_ number: Int) -> String { self.node(number) + "/log" }
     func process(_ number: Int) -> String { self.node(number) + "/pid" }
+
+    /// All that the cluster creates in the folder of a node.
+    func files(ofNode number: Int) -> [String] {
+        [self.data(number), self.settings(number), self.log(number), self.process(number)]
+    }
 }

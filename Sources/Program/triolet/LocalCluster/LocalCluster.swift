@@ -56,6 +56,7 @@ struct LocalCluster: Sendable {
             let cluster = try self.open(directory)
             return plan.servesWebsites == true ? try cluster.servingWebsites() : cluster
         }
+        try self.checkUnused(directory, by: plan)
         // A stored plan keeps its ports, so it is stored only if they are free.
         for number in plan.numbers { try self.checkPorts(of: number, in: plan) }
         let given = environment["TRIOLET_ROOT_ACCESS_KEY"]
@@ -73,11 +74,18 @@ struct LocalCluster: Sendable {
                 )
             }
         }
+        var plan = plan
         for (path, secret) in [
             (directory.accessKey, accessKey),
             (directory.secretKey, secretKey),
             (directory.peerSecret, SecretFile.random(43)),
-        ] where !files.fileExists(atPath: path) { try SecretFile.create(path, secret.text) }
+        ] {
+            if files.fileExists(atPath: path) {
+                plan.givenSecrets = (plan.givenSecrets ?? []) + [URL(filePath: path).lastPathComponent]
+            } else {
+                try SecretFile.create(path, secret.text)
+            }
+        }
         // Last: this file marks the cluster as complete.
         try JSONEncoder().encode(plan).write(to: URL(fileURLWithPath: directory.plan))
         return try self.open(directory)

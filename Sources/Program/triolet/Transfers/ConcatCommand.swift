@@ -12,7 +12,7 @@ struct ConcatCommand: AsyncParsableCommand {
         discussion: """
             The target appears at once, and only if no source changes before it is copied. It gets the metadata and \
             the storage class of the first source. If it is also a source, it keeps its own, with its tags and its \
-            encryption, and is replaced only if it is still unchanged.
+            encryption, and is replaced only if it is still unchanged. Any other object is replaced only with --replace.
 
             Needs AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile. Without \
             any of them it uses the trial cluster in .triolet.
@@ -25,6 +25,8 @@ struct ConcatCommand: AsyncParsableCommand {
 
     @Argument(help: ArgumentHelp("The sources, and at last the target: s3://BUCKET/KEY.", valueName: "object"))
     var objects: [String]
+
+    @Flag(help: "Replace a target that exists, and is not among the sources.") var replace = false
 
     @OptionGroup var s3: S3Options
 
@@ -41,7 +43,9 @@ struct ConcatCommand: AsyncParsableCommand {
         }
         let client = TransferClient(try self.s3.session(), bucket: target.bucket)
         let concatenation = try await Concatenation(of: Array(addresses.dropLast()), into: target, by: client)
-        try await CopyCommand.untilInterrupted(clearing: ProgressLine()) { try await concatenation.run() }
+        try await CopyCommand.untilInterrupted(clearing: ProgressLine()) {
+            try await concatenation.run(replacing: self.replace)
+        }
         let size = ByteSize.text(bytes: concatenation.bytes)
         let noun = addresses.count == 2 ? "object" : "objects"
         Terminal.print(Terminal.printable("joined \(addresses.count - 1) \(noun) into \(target): \(size)"))

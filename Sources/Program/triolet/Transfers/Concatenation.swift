@@ -38,7 +38,10 @@ struct Concatenation: Sendable {
     var bytes: UInt64 { self.sources.reduce(0) { $0 + $1.bytes } }
 
     /// Creates the target; after an error it is unchanged, unless the completion has got no response.
-    func run() async throws {
+    ///
+    /// Without `replacing`, a target that is no source must not exist: it may be the last source of a user who has
+    /// forgotten the target.
+    func run(replacing: Bool) async throws {
         // An empty source is one empty part, so that its ETag is checked, too.
         let parts = self.sources.flatMap { source in
             stride(from: 0, to: max(1, source.bytes), by: Int(Limit.partBytesMax)).map {
@@ -74,6 +77,8 @@ struct Concatenation: Sendable {
                     guard try await self.tagsOfTarget() == tags else {
                         throw Self.failure(Self.changed, of: self.target)
                     }
+                } else if !replacing {
+                    request.headers.append(HeaderField("if-none-match", "*"))
                 }
                 guard try await self.send(request).etag != nil else { throw S3Options.otherServer }
             }
@@ -141,6 +146,8 @@ struct Concatenation: Sendable {
     private static func explain(_ error: any Error, of request: S3Request) -> Failure? {
         guard let failure = error as? S3Failure else { return nil }
         switch (failure.status, failure.code) {
+        case (_, "PreconditionFailed") where request.headers.contains(where: { $0.name == "if-none-match" }):
+            return Failure("the target exists: name a new one as the last argument, or pass --replace", .usage)
         case (_, "PreconditionFailed"), (_, "ConditionalRequestConflict"): return Self.changed
         case (404, ""): return Failure("no such object or bucket", .notFound)
         case (403, ""): return Failure("access denied (reading it needs s3:GetObject)", .usage)
