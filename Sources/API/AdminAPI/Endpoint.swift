@@ -95,7 +95,7 @@ package struct Endpoint<Owner: Sendable, Body: Codable & Sendable, Response: Cod
                 query: request.target,
                 audit: request.audit,
                 status: self.description.statuses[0],
-                isAbandoned: { await request.body.isAbandoned() }
+                isAbandoned: { request.body.isAbandoned() }
             )
             let response: Response
             do { response = try await self.handler(owner, &call) } catch let error as ClusterError {

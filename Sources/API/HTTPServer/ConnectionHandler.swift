@@ -13,6 +13,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     typealias Part = HTTPConnectionState.Part
 
     private(set) var state: HTTPConnectionState
+    let presence = ClientPresence()
 
     private var encoder = ResponseEncoder()
     private var context: ChannelHandlerContext?
@@ -84,6 +85,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     private func finish(_ error: HTTPConnectionError) {
         // After malformed input the client still waits for its response.
         if error == .closed {
+            self.presence.didClose()
             self.onClose?()
             self.onClose = nil
         }

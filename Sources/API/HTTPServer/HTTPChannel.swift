@@ -1,5 +1,6 @@
 package import NIOCore
 import NIOHTTP1
+import Platform
 package import Runtime
 import ServiceLifecycle
 import StoreModel
@@ -145,6 +146,20 @@ package struct HTTPChannel: Sendable {
         }
     }
 
+    /// Closes the idle connections after each suspension, until it is cancelled.
+    ///
+    /// No write is executed on them any more, so each would cost its client an error.
+    func closeConnectionsAfterSuspensions() async {
+        let time = SystemTime()
+        var handled = time.lastResume
+        while !Task.isCancelled {
+            await time.sleep(for: Suspension.backlogTime)
+            guard time.lastResume != handled else { continue }
+            handled = time.lastResume
+            self.connections.closeIdle()
+        }
+    }
+
     private func answerRequests(of connection: HTTPConnection) async {
         while true {
             switch await connection.read(head: true) {
@@ -178,7 +193,7 @@ package struct HTTPChannel: Sendable {
     /// - Returns: whether the connection takes another request.
     private func answer(_ head: HTTPRequestHead, on connection: HTTPConnection) async -> Bool {
         var state = ExchangeState(head)
-        if self.connections.isDraining { state.keepsAlive = false }
+        if self.connections.isDraining || connection.presence.wasSuspended { state.keepsAlive = false }
         await connection.with(state) { $0.beginExchange($1) }
         let exchange = HTTPExchange(head: head, state, connection: connection)
         await self.responder.answer(exchange)

@@ -23,6 +23,7 @@ final class HTTPConnection: Sendable {
     let proxies: TrustedProxies?
     /// Changes at most once, before the first request.
     let origin: Mutex<Origin>
+    let presence: ClientPresence
     private let loop: any EventLoop
     private let bound: NIOLoopBound<ConnectionHandler>
 
@@ -35,6 +36,7 @@ final class HTTPConnection: Sendable {
     ) {
         self.channel = channel
         self.isSecure = isSecure
+        self.presence = handler.presence
         self.proxies = proxies
         self.origin = Mutex(Origin(address: ClientAddress(channel.remoteAddress), entry: entry))
         self.loop = channel.eventLoop

@@ -191,8 +191,6 @@ package struct HTTPRequestBody: Sendable {
         }
     }
 
-    /// Whether the client has closed the connection or half-closed it.
-    package func isAbandoned() async -> Bool {
-        await self.connection.with { $0.state.error == .closed }
-    }
+    /// Whether the client may have given up the request: see ``ClientPresence/isInDoubt``.
+    package func isAbandoned() -> Bool { self.connection.presence.isInDoubt }
 }

@@ -74,6 +74,7 @@ package struct HTTPListener: Sendable {
     func serve(_ channel: HTTPChannel, from socket: Socket) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.accept(from: socket, channel) }
+            group.addTask { await channel.closeConnectionsAfterSuspensions() }
             group.addTask {
                 // Throws on cancellation, which closes the socket as well.
                 try? await gracefulShutdown()

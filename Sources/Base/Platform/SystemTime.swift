@@ -1,7 +1,7 @@
 import CPlatform
 import NIOCore
 import NIOPosix
-import Runtime
+package import Runtime
 import Synchronization
 
 /// The clocks of the system.
@@ -11,6 +11,8 @@ package struct SystemTime: TimeSource {
     package var nanoseconds: UInt64 { NIODeadline.now().uptimeNanoseconds }
 
     package var wallMicroseconds: UInt64 { cplatform_wall_microseconds() }
+
+    package var lastResume: MonotonicInstant? { SuspensionDetector.shared.lastResume }
 
     /// On an event loop it uses the loop's timers: Swift's run on other threads, from which each sleeping task would
     /// have to hop back.

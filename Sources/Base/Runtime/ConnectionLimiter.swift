@@ -122,6 +122,12 @@ package final class ConnectionLimiter: Sendable {
         self.table.withLock { $0.remove(connection) }
     }
 
+    /// Closes the connections that are between two requests.
+    package func closeIdle() {
+        let open = self.table.withLock { $0.open.values.flatMap(\.values) }
+        for connection in open where connection.state == .idle { connection.replace() }
+    }
+
     /// Whether three quarters of all connections are open.
     package var isCrowded: Bool {
         self.table.withLock { $0.count } >= Self.threeQuarters(self.connectionsMax)

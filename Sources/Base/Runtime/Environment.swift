@@ -4,6 +4,8 @@ package protocol TimeSource: Sendable {
     var nanoseconds: UInt64 { get }
     /// Wall-clock time in microseconds since 1970, UTC. May jump.
     var wallMicroseconds: UInt64 { get }
+    /// When the last ``Suspension`` of the process has ended; nil, the default, if there was none.
+    var lastResume: MonotonicInstant? { get }
     /// Returns early, without throwing, if the task is cancelled.
     func sleep(for duration: Duration) async
 }

@@ -88,6 +88,8 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     // Jobs.
     case moveIgnoresSourceChange = "a move deletes a source that has changed since its copy (JOB-4)"
     case jobReplacesLaterWrite = "a resumed job replaces a client's write to the target (JOB-2)"
+    case abandonedWriteProposed = "a write is proposed without a check that its client still waits"
+    case lateForwardedChange = "a node executes a forwarded change that has waited through its suspension"
     case runnerNotConfirmed = "a runner writes without a read of its job (JOB-6)"
     case interruptedPageNotDecided = "a job ends with the undecided writes of a page (JOB-7)"
     case absenceNotCommitted = "a deletion of an absent key ignores undecided writes (JOB-8)"

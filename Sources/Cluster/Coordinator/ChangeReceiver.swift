@@ -99,6 +99,7 @@ package final class ChangeReceiver: ChangeHandler {
         let left = Duration.microseconds(Int64(clamping: request.deadline - now))
         var terms = WriteTerms(generation: request.generation)
         terms.deadline = min(left, self.metadata.settings.changeDeadline)
+        terms.isAbandoned = self.isAbandoned(request)
         do {
             switch request.kind {
             case .put:
@@ -114,6 +115,18 @@ package final class ChangeReceiver: ChangeHandler {
         } catch {
             return .refused(incarnation: self.incarnation)
         }
+    }
+
+    /// Whether a request has expired, or may have waited through a suspension of this node.
+    ///
+    /// The second does not depend on the clocks of two nodes.
+    private func isAbandoned(_ request: ChangeRequest) -> @Sendable () -> Bool {
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.lateForwardedChange) { return { false } }
+        #endif
+        let (time, deadline) = (self.metadata.environment.time, request.deadline)
+        let earliestSend = time.now.advanced(by: .zero - self.metadata.settings.changeDeadline)
+        return { time.wallMicroseconds >= deadline || time.wasSuspended(since: earliestSend) }
     }
 
     /// The sender's reference for a version; this node raises its ceiling to cover its own ballots.

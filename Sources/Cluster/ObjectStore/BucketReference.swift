@@ -32,6 +32,12 @@ package struct BucketReference: Hashable, Sendable, CustomStringConvertible, Buc
     /// - Throws: as ``RevocablePermissions/confirm()``.
     package func confirmPermissions() async throws(ClusterError) { try await self.permissions?.confirm() }
 
+    /// See ``RevocablePermissions/isAbandoned``; nil for an operation without a client.
+    package var isAbandoned: (@Sendable () -> Bool)? {
+        guard let permissions else { return nil }
+        return { permissions.isAbandoned }
+    }
+
     package static func == (left: Self, right: Self) -> Bool {
         left.name == right.name && left.id == right.id
     }
@@ -49,8 +55,11 @@ package protocol BucketSelector: Sendable {
 
 /// The permissions of a request, which may end while it waits.
 package protocol RevocablePermissions: AnyObject, Sendable {
+    /// Whether the client may have given up, and written anew since; the store asks between each prepare and its accept.
+    var isAbandoned: Bool { get }
+
     /// Authorizes the request again if it has waited; otherwise it returns without any message.
     ///
-    /// - Throws: `notAuthorized`, with the answer for the client as its cause.
+    /// - Throws: `notAuthorized`, with the answer for the client as its cause; `cancelled` if it ``isAbandoned``.
     func confirm() async throws(ClusterError)
 }

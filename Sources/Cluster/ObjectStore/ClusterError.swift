@@ -115,7 +115,7 @@ package struct ClusterError: Error, Sendable, CustomStringConvertible {
         ///
         /// Retry.
         case quorumUnavailable
-        /// The client disconnected, and the copy or upload was stopped.
+        /// The client has disconnected, or may have given up while the node was suspended; nothing was written.
         case cancelled
         /// The change was made, will be made later, or will never be made.
         case outcomeUnknown
@@ -258,7 +258,7 @@ extension ClusterError.Code {
         case .bodyInvalid: "the body ended early or failed its checks"
         case .busy: "too many conflicting or waiting operations"
         case .quorumUnavailable: "too few nodes replied"
-        case .cancelled: "the client disconnected"
+        case .cancelled: "the client disconnected, or this node was suspended"
         case .outcomeUnknown: "the change may or may not have been made"
         case .dataUnavailable: "no intact copy of the content could be read"
         case .storageFull: "too few nodes have free disk space"

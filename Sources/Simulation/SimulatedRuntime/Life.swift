@@ -9,6 +9,7 @@ package final class Life: TaskExecutor, Background {
     private struct State {
         var isAlive = true
         var isPaused = false
+        var lastResume: MonotonicInstant?
         /// Jobs that became ready during the pause.
         var parked: [UnownedJob] = []
         /// Jobs that have become ready: one for each start of a task and for each resumption.
@@ -25,6 +26,8 @@ package final class Life: TaskExecutor, Background {
     package var isAlive: Bool { self.state.withLock { $0.isAlive } }
 
     var isPaused: Bool { self.state.withLock { $0.isPaused } }
+
+    var lastResume: MonotonicInstant? { self.state.withLock { $0.lastResume } }
 
     /// Ends the life: its tasks never resume.
     func end() {
@@ -82,8 +85,10 @@ package final class Life: TaskExecutor, Background {
 
     func pause() { self.state.withLock { $0.isPaused = true } }
 
-    func resume() {
+    func resume(after pause: Duration) {
+        let now = MonotonicInstant(nanoseconds: self.simulator.nanoseconds)
         let jobs = self.state.withLock { state in
+            if pause >= Suspension.durationMin { state.lastResume = now }
             state.isPaused = false
             defer { state.parked = [] }
             return state.parked

@@ -1,4 +1,4 @@
-import Runtime
+package import Runtime
 import Synchronization
 
 /// Virtual time as one machine sees it.
@@ -8,6 +8,7 @@ package struct SimulatedTime: TimeSource {
 
     let simulator: Simulator
     let skewMicroseconds: Int64
+    let life: Life
 
     package var nanoseconds: UInt64 { self.simulator.nanoseconds }
 
@@ -16,6 +17,8 @@ package struct SimulatedTime: TimeSource {
         let shown = UInt64(Int64(now) + self.skewMicroseconds)
         return shown - shown % self.simulator.clockTick
     }
+
+    package var lastResume: MonotonicInstant? { self.life.lastResume }
 
     package func sleep(for duration: Duration) async {
         await self.simulator.sleep(nanoseconds: duration.wholeNanoseconds)

@@ -93,7 +93,12 @@ package final class SimulatedMachine: Sendable {
     package func pause(for duration: Duration) {
         let life = self.life
         life.pause()
-        self.simulator.after(duration) { life.resume() }
+        self.simulator.after(duration) { life.resume(after: duration) }
+    }
+
+    /// Begins such a pause before the `count`-th job from now on runs.
+    package func pause(for duration: Duration, beforeJob count: Int) {
+        self.life.interrupt(beforeJob: count) { [weak self] in self?.pause(for: duration) }
     }
 
     /// Starts the machine again, with what its disk and its engine still have.

@@ -264,7 +264,7 @@ extension Simulator {
 
     func environment(of life: Life, skewMicroseconds: Int64) -> Environment {
         Environment(
-            time: SimulatedTime(simulator: self, skewMicroseconds: skewMicroseconds),
+            time: SimulatedTime(simulator: self, skewMicroseconds: skewMicroseconds, life: life),
             random: SimulatedRandom(seed: self.draw { $0.next() }),
             background: life,
             threads: InlineThreadPool()

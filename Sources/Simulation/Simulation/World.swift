@@ -181,7 +181,7 @@ package struct World: Sendable {
         settings.maintenance.orphanSearchInterval = .seconds(3)
         settings.maintenance.orphanAge = .zero
         settings.maintenance.sparesInFlight = scenario.sparesInFlight
-        settings.manifests.versionReferences = scenario.versionReferences
+        settings.manifests.references = scenario.referenceLimits
         settings.metadata.detachedListBytes = scenario.detachedListBytes
         settings.maintenance.repairInterval = .seconds(15)
         settings.maintenance.probeInterval = scenario.checksCleanup ? .seconds(2) : .seconds(3_600)
@@ -353,11 +353,13 @@ package struct World: Sendable {
 
     /// Runs the drills, and then one more rotation, which meets the rows that they have left.
     private func runDrills() async {
-        guard !self.scenario.drills.isEmpty || !self.scenario.frozenJobs.isEmpty else { return }
+        guard !self.scenario.drills.isEmpty || !self.scenario.frozenJobs.isEmpty || self.scenario.abandonedWrites > 0
+        else { return }
         for _ in 0..<Int(Self.timeout.components.seconds) where self.changer?.isRunning == true {
             await self.simulator.sleep(nanoseconds: 1_000_000_000)
         }
         await self.drill.freezeRunners(importingFrom: self.remote)
+        await self.drill.abandonWrites()
         guard !self.scenario.drills.isEmpty else { return }
         await self.drill.run {
             self.keyOperator?.rotate(to: 3)

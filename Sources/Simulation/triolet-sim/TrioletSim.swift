@@ -70,6 +70,8 @@ struct TrioletSim: AsyncParsableCommand {
 
     @Flag(help: "In every run, fail what the cluster allows, during long uploads and downloads.") var drills = false
 
+    @Flag(help: "In every run, freeze nodes during writes whose clients then give up.") var abandonedWrites = false
+
     @Flag(help: "In every run, freeze the runner of each kind of job until after the job's end.") var frozenRunners =
         false
 
@@ -155,6 +157,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.coded { scenario.codeContent() }
         if self.disks { scenario.addDisks() }
         if self.zones { scenario.add(.zones) }
+        if self.abandonedWrites { scenario.abandonedWrites = 8 }
         if self.frozenRunners { scenario.freezeRunners() }
         if self.drills {
             scenario.add(.longTransfers)

@@ -1,4 +1,5 @@
 import AccessPolicy
+import HTTPServer
 import ObjectStore
 import Runtime
 import S3Protocol
@@ -32,6 +33,8 @@ final class RequestPermissions: RevocablePermissions {
         "Nothing was written: the permissions of this request have changed while it waited. " + "Please send it again."
     )
 
+    static let abandoned = S3Error(ClusterError(.cancelled), about: ErrorSubject())
+
     private struct State {
         /// The request's own bucket, and the source of a copy or a fork.
         var buckets: [(name: BucketName, id: BucketID)] = []
@@ -44,17 +47,20 @@ final class RequestPermissions: RevocablePermissions {
         var lateBody: [UInt8]?
     }
 
+    private let body: HTTPRequestBody
     private let control: AccessControl
     private let time: any TimeSource
     private let checkSession: S3Service.SessionCheck?
     private let state: Mutex<State>
 
     init(
+        of exchange: HTTPExchange,
         since start: MonotonicInstant,
         control: AccessControl,
         time: any TimeSource,
         checkSession: S3Service.SessionCheck?
     ) {
+        self.body = exchange.body
         self.control = control
         self.time = time
         self.checkSession = checkSession
@@ -112,7 +118,10 @@ final class RequestPermissions: RevocablePermissions {
     /// See ``GatewayRequest/onRenewal(_:)``.
     func onRenewal(_ recheck: @escaping Recheck) { self.state.withLock { $0.recheck = recheck } }
 
+    var isAbandoned: Bool { self.body.isAbandoned() }
+
     func confirm() async throws(ClusterError) {
+        guard !self.isAbandoned else { throw ClusterError(.cancelled) }
         guard let refusal = await self.refusal(ifOlderThan: Self.lifetime) else { return }
         throw ClusterError(.notAuthorized, cause: refusal)
     }

@@ -114,7 +114,7 @@ extension ObjectOperations {
                 // The event loop serves others meanwhile, and notices a closed connection.
                 pausedAt = steps
                 await request.record.time.sleep(for: .milliseconds(1))
-                if await request.exchange.body.isAbandoned() { throw S3Error(.requestTimeout) }
+                if request.permissions.isAbandoned { throw RequestPermissions.abandoned }
             }
             do throws(S3Error) {
                 deletions.append((place, try await self.deletion(entry, request: request, context: context)))

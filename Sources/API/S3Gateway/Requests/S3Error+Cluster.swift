@@ -177,7 +177,10 @@ extension S3Error {
         case .quorumUnavailable:
             (.serviceUnavailable, "Too few nodes answered; nothing was changed. Please try again.")
         case .cancelled:
-            (.serviceUnavailable, "The copy was cancelled; nothing was changed. Please try again.")
+            (
+                .serviceUnavailable,
+                "The connection was closed, or the node was paused; nothing was changed. Please try again."
+            )
         case .notReady: (.serviceUnavailable, "The cluster is starting. Please try again.")
         case .quotaExceeded: (.quotaExceeded, nil)
         case .tooManyBuckets: (.tooManyBuckets, nil)

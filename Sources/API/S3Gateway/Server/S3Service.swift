@@ -113,6 +113,7 @@ package final class S3Service: HTTPResponder {
         let started = self.environment.time.now
         let record = RequestRecord(self.environment.time)
         let permissions = RequestPermissions(
+            of: exchange,
             since: started,
             control: self.accessControl,
             time: self.environment.time,
@@ -304,7 +305,9 @@ package final class S3Service: HTTPResponder {
             }
             switch request.method {
             case .GET, .HEAD: result = try await handle()
-            default: result = try await request.eventSender.acting(handle)
+            default:
+                guard !request.permissions.isAbandoned else { throw RequestPermissions.abandoned }
+                result = try await request.eventSender.acting(handle)
             }
         } catch {
             guard error.code == .noSuchKey, operation.traits.contains(.refusesMarker) else { throw error }

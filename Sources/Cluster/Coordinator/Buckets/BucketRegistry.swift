@@ -106,7 +106,11 @@ package final class BucketRegistry: Sendable {
         for _ in 0..<Self.attemptsMax {
             let active = try await self.metadata.writableBucket(bucket)
             try await bucket.confirmPermissions()
-            let outcome = try await self.metadata.writer.change(.bucket(bucket.name), try make(active)).outcome
+            let outcome = try await self.metadata.writer.change(
+                .bucket(bucket.name),
+                try make(active),
+                isAbandoned: bucket.isAbandoned
+            ).outcome
             guard case .unchanged(let found?) = outcome, found.id == active.id, found.state != .deleting else {
                 return outcome
             }
@@ -129,7 +133,8 @@ package final class BucketRegistry: Sendable {
             try await bucket.confirmPermissions()
             let began = self.metadata.environment.time.now
             let change = BucketEdit(of: active.id, edit)
-            switch try await self.metadata.writer.change(.bucket(bucket.name), change).outcome {
+            let key = RegisterKey.bucket(bucket.name)
+            switch try await self.metadata.writer.change(key, change, isAbandoned: bucket.isAbandoned).outcome {
             case .edited(let record):
                 self.metadata.buckets.remember(bucket.name, record: record, since: began)
                 return (record, true)

@@ -24,10 +24,10 @@ struct Batch {
 
     /// Raises the ceilings of the changes' references to `ballot`, before the accept is sent.
     ///
-    /// - Returns: the changes to withdraw, because their references could not be raised, or their
-    ///   ``WriteTerms/beforeAccept`` has thrown.
+    /// - Returns: the changes to withdraw, because their references could not be raised, their
+    ///   ``WriteTerms/beforeAccept`` has thrown, or they are abandoned.
     mutating func prepare(_ outcome: CombinedChange.Outcome, at ballot: Ballot) async -> Set<Int> {
-        let failed = await withTaskGroup(of: (Int, (any Error)?).self) { group in
+        var failed = await withTaskGroup(of: (Int, (any Error)?).self) { group in
             for (index, result) in outcome.enumerated() {
                 let change = self.changes[index]
                 guard case .wrote? = result, change.reference != nil || change.beforeAccept != nil else { continue }
@@ -42,6 +42,9 @@ struct Batch {
             var failed: [Int: any Error] = [:]
             for await (index, error) in group { failed[index] = error }
             return failed
+        }
+        for case (let index, .wrote?) in outcome.enumerated() where self.changes[index].isAbandoned?() == true {
+            failed[index] = failed[index] ?? ClusterError(.cancelled)
         }
         self.errors.merge(failed) { first, _ in first }
         if failed.isEmpty { self.markSent(outcome) }

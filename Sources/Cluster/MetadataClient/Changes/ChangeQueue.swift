@@ -11,6 +11,7 @@ final class QueuedChange: Sendable {
     let generation: UInt64
     let reference: ReferenceGuard?
     let beforeAccept: (@Sendable () async throws -> Void)?
+    let isAbandoned: (@Sendable () -> Bool)?
     /// A ballot prepared ahead by the same operation.
     let promised: SharedBallot?
     /// The time after which no new proposal includes the change.
@@ -25,6 +26,7 @@ final class QueuedChange: Sendable {
         self.generation = terms.generation
         self.reference = terms.reference
         self.beforeAccept = terms.beforeAccept
+        self.isAbandoned = terms.isAbandoned
         self.promised = terms.promised
         self.mayYield = terms.mayYield
         self.deadline = deadline

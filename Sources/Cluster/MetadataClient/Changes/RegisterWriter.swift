@@ -86,6 +86,8 @@ package final class RegisterWriter: Sendable {
         var proposed: any RegisterChange = change
         #if INJECTED_BUGS
         proposed = self.withRevisionBugs(change, at: key, generation: terms.generation) ?? self.withBugs(change)
+        var terms = terms
+        if self.settings.injects(.abandonedWriteProposed) { terms.isAbandoned = nil }
         #endif
         let queued = QueuedChange(proposed, terms, deadline: deadline)
         switch self.queue.append(queued, of: key) {
@@ -107,10 +109,12 @@ package final class RegisterWriter: Sendable {
         generation: UInt64 = 0,
         _ change: Change,
         reference: ReferenceGuard? = nil,
-        beforeAccept: (@Sendable () async throws -> Void)? = nil
+        beforeAccept: (@Sendable () async throws -> Void)? = nil,
+        isAbandoned: (@Sendable () -> Bool)? = nil
     ) async throws(ClusterError) -> Changed<Change.Outcome> {
         var terms = WriteTerms(generation: generation, reference: reference)
         terms.beforeAccept = beforeAccept
+        terms.isAbandoned = isAbandoned
         do {
             return try await self.change(key, change, terms)
         } catch let error as ClusterError {

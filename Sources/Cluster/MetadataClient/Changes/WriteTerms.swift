@@ -11,6 +11,8 @@ package struct WriteTerms: Sendable {
     package var reference: ReferenceGuard?
     /// Runs between each prepare and its accept, and withdraws the change by throwing.
     var beforeAccept: (@Sendable () async throws -> Void)?
+    /// Runs after that, and withdraws the change with `cancelled` by returning true.
+    package var isAbandoned: (@Sendable () -> Bool)?
     /// Whether the change may end with ``Yielded``.
     var mayYield = false
     /// Longest time in the queue and in attempts; nil stands for ``MetadataSettings/changeDeadline``.

@@ -78,6 +78,9 @@ package struct ChangeForwarder: Sendable {
         request.feed = context.feed?.encoded
         request.number = self.incarnations.nextNumber()
         request.ceiling = terms.reference?.ceiling
+        // This follows the request's deadline, which ends the change soon after its client was last seen waiting.
+        guard terms.isAbandoned?() != true else { return nil }
+        let sent = self.environment.time.now
         switch try await self.send(request, to: node, within: left) {
         case .done(let outcome)?:
             self.instruments.forwarded(key, to: node, result: .done)
@@ -87,6 +90,8 @@ package struct ChangeForwarder: Sendable {
             }
         case .refused?, nil:
             self.instruments.forwarded(key, to: node, result: .refused)
+            // The client may have given up while the receiver was suspended, without this node seeing it.
+            guard self.environment.time.now.elapsed(since: sent) < Suspension.durationMin else { throw .contended }
             return nil
         case .failed(let error)?:
             self.instruments.forwarded(key, to: node, result: .failed)

@@ -35,6 +35,7 @@ struct ChangeRetries {
         self.terms.generation = location.bucket.generation
         if let job = location.job { self.terms.beforeAccept = { try await job.confirm() } }
         self.began = now
+        if self.needsPermissions { self.terms.isAbandoned = location.name.bucket.isAbandoned }
     }
 
     /// Whether each attempt confirms the permissions of the request (rule AUTH-3).

@@ -75,6 +75,16 @@ final class Drill: Sendable {
         }
     }
 
+    /// Runs the scenario's writes whose clients give up; the precondition is that of a drill.
+    func abandonWrites() async {
+        guard self.members.count >= 3, self.scenario.abandonedWrites > 0 else { return }
+        await self.noticeDamage()
+        for _ in 0..<self.scenario.abandonedWrites {
+            guard await self.waitUntilWhole(), self.history.violations.isEmpty else { return }
+            await AbandonedWrite(self).run()
+        }
+    }
+
     /// Has the scrubbers find the flipped bits of earlier phases, since no answer can know them.
     private func noticeDamage() async {
         guard self.scenario.faults.has(.bitFlips) else { return }

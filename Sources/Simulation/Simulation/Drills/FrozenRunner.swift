@@ -20,8 +20,6 @@ import Synchronization
 struct FrozenRunner: Sendable {
     /// Longer than all deadlines of a run, and than the takeover of a job.
     private static let frozenSeconds: UInt64 = 15
-    /// Attempts of one step, 200 ms apart.
-    private static let attemptsMax = 200
     private static let keys = (1...4).compactMap { ObjectKey("\($0)") }
     private static let content = ByteBuffer(repeating: 7, count: 100)
 
@@ -139,7 +137,7 @@ struct FrozenRunner: Sendable {
             await machine.environment.time.sleep(for: .microseconds(1))
         }
         defer { machine.setFailpointHandler(nil) }
-        for _ in 0..<Self.attemptsMax where state.withLock({ $0.thaw == 0 }) {
+        for _ in 0..<Drill.attemptsMax where state.withLock({ $0.thaw == 0 }) {
             await self.drill.sleep(milliseconds: 10)
         }
         return state.withLock { ($0.thaw, $0.thaw > 0) }
@@ -280,22 +278,7 @@ struct FrozenRunner: Sendable {
         accepting accepted: ClusterError.Code? = nil,
         _ step: @escaping @Sendable (Coordinator) async throws -> Value
     ) async throws(Violation) -> Value? {
-        var failure: any Error = ClusterError(.notReady)
-        for attempt in 0..<Self.attemptsMax {
-            if attempt > 0 { await self.drill.sleep(milliseconds: 200) }
-            let member = self.simulator.draw { $0.pick(members ?? self.others) }
-            guard let coordinator = member.coordinator else { continue }
-            self.drill.cluster.log.record("\(label) at \(member.name)")
-            let result = await member.machine.perform { () -> Result<Value, any Error> in
-                do { return .success(try await step(coordinator)) } catch { return .failure(error) }
-            }
-            switch result {
-            case .success(let value)?: return value
-            case .failure(let error as ClusterError)? where error.code == accepted: return nil
-            case .failure(let error)?: failure = error
-            case nil: continue
-            }
-        }
-        throw Violation(.noProgress, "frozen \(self.operation): \(label): \(failure)")
+        let label = "frozen \(self.operation): \(label)"
+        return try await self.drill.perform(label, through: members ?? self.others, accepting: accepted, step)
     }
 }

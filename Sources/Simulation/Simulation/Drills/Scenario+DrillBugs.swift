@@ -31,16 +31,24 @@ extension Scenario {
         case .runnerNotConfirmed: self.freeze(self.seed.isMultiple(of: 2) ? .rollback : .copy)
         case .interruptedPageNotDecided: self.freeze(.move)
         case .absenceNotCommitted: self.freeze(.copy)
+        case .abandonedWriteProposed, .lateForwardedChange:
+            self.freeze([])
+            self.abandonedWrites = 12
+            if bug == .lateForwardedChange { self.forwardAfter = 0 }
         default: return false
         }
         return true
     }
 
     private mutating func freeze(_ operation: JobDefinition.Operation) {
+        self.freeze(Array(repeating: operation, count: 6))
+    }
+
+    private mutating func freeze(_ jobs: [JobDefinition.Operation]) {
         self.drill([])
         self.codesContent = false
         self.dataDisks = 0
-        self.frozenJobs = Array(repeating: operation, count: 6)
+        self.frozenJobs = jobs
     }
     #endif
 

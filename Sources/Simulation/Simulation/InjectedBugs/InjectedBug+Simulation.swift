@@ -60,7 +60,8 @@ extension InjectedBug {
             .ownReadNotHedged, .stalledDiskCounted, .unscannedReportedLost, .surveyOutlastsScan,
             .unscannedVolumeRemoved, .redoLogLeftToScan, .movedBatchNotSynced, .holesBeforeMovedRows,
             .zeroesOverRecords, .ownerSkippedAsLender, .lenderReferencedAfterCommit, .fullLenderTakenForReferenced,
-            .appendIgnoresVersion, .appendKeepsStaleTags, .mergeReadsOtherRange, .appendRetryIgnoresBytes:
+            .appendIgnoresVersion, .appendKeepsStaleTags, .mergeReadsOtherRange, .appendRetryIgnoresBytes,
+            .abandonedWriteProposed, .lateForwardedChange:
             true
         default: false
         }

@@ -31,6 +31,7 @@ extension Scenario {
         self.hasLongTransfers = false
         self.drills = []
         self.frozenJobs = []
+        self.abandonedWrites = 0
         self.faults.kinds.removeAll {
             [.failedDisks, .corruptReplies, .stalledDisks, .damagedIndexes, .drains, .cleanStops].contains($0)
         }

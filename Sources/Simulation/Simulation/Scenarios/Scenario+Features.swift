@@ -73,6 +73,7 @@ extension Scenario {
             self.injectedDelays[.batch] = InjectedDelay(200, 100...20_000, crashPermille: 300)
         }
         if random.chance(permille: Self.featurePermille) { self.add(.appends) }
+        if random.chance(permille: Self.featurePermille) { self.abandonedWrites = 1 }
     }
 
     /// Adds a feature to any seed.

@@ -1,3 +1,4 @@
+import Content
 package import Runtime
 import SimulatedRuntime
 package import StoreModel
@@ -82,6 +83,8 @@ package struct Scenario: Sendable {
     package var drills: [DrillFault] = []
     /// The job of each ``FrozenRunner``; they precede the drills.
     package var frozenJobs: [JobDefinition.Operation] = []
+    /// The number of each ``AbandonedWrite``; they precede the drills.
+    package var abandonedWrites = 0
     /// Whether repair rounds run every second, so that many meet faults.
     package var repairsOften = false
     /// Memory of the uploads of each coordinator, in bytes; nil for the default.
@@ -94,6 +97,12 @@ package struct Scenario: Sendable {
     package var expectsNoFailure = false
     /// Length of each of the three phases, in virtual time.
     package var phase: Duration
+
+    /// Small manifests have few children, too, so that their trees get several levels.
+    var referenceLimits: ReferenceLimits {
+        let isSmall = self.versionReferences < Limit.versionReferences
+        return ReferenceLimits(versions: self.versionReferences, children: isSmall ? 2 : Limit.childReferences)
+    }
 
     /// Draws all parameters from the seed.
     package init(seed: UInt64) {

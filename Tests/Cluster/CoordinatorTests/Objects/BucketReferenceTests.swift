@@ -21,6 +21,8 @@ struct BucketReferenceTests {
     }
 
     private final class EndedPermissions: RevocablePermissions {
+        let isAbandoned = false
+
         func confirm() throws(ClusterError) { throw ClusterError(.notAuthorized) }
     }
 
