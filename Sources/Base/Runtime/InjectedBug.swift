@@ -53,7 +53,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
     case preventionWithoutPrepare = "a manifest's creation is prevented without a prepare"
     case creationOnMinority = "a manifest counts as created when one replica has it"
     case borrowReleasedBeforeDeletion = "a child manifest releases its parent before it is deleted (R8)"
-    case absentOwnerIsDeleted = "a missing child manifest counts as deleted (R8)"
+    case absentOwnerIsDeleted = "a missing borrower counts as deleted (R8)"
     case overwriteWithoutGarbage = "an overwrite does not record the old version as garbage (R9)"
 
     // Multipart uploads.

@@ -144,7 +144,7 @@ package struct World: Sendable {
         var settings = CoordinatorSettings()
         settings.metadata.registerTimeout = scenario.registerTimeout
         settings.chunks.chunkTimeout = .seconds(1)
-        settings.metadata.changeDeadline = .seconds(3)
+        settings.metadata.changeDeadline = scenario.changeDeadline
         settings.suspicion = .milliseconds(500)
         settings.chunks.pullTimeout = .seconds(3)
         settings.chunks.pullRetryDelay = .milliseconds(100)

@@ -157,7 +157,7 @@ struct TrioletSim: AsyncParsableCommand {
         if self.coded { scenario.codeContent() }
         if self.disks { scenario.addDisks() }
         if self.zones { scenario.add(.zones) }
-        if self.abandonedWrites { scenario.abandonedWrites = 8 }
+        if self.abandonedWrites { scenario.abandonWrites() }
         if self.frozenRunners { scenario.freezeRunners() }
         if self.drills {
             scenario.add(.longTransfers)

@@ -63,8 +63,6 @@ struct AbandonedWrite: Sendable {
             for name in [self.name, self.source] {
                 try await self.drill.perform("put", through: self.others) { try await self.put(name, bytes: 1, at: $0) }
             }
-            // An earlier try of a step may have an unknown outcome, and must not pass for the abandoned write.
-            await self.drill.sleep(milliseconds: 200)
             try await self.check(after: await self.freezeInWrite())
             try await self.drill.perform("delete \(bucket)", through: self.others, accepting: .bucketNotFound) {
                 for name in [self.name, self.source] { _ = try await $0.delete(DeleteRequest(name: name)) }
@@ -76,11 +74,12 @@ struct AbandonedWrite: Sendable {
     /// Starts the write, and returns when its client gives up; the result is the rest of the freeze, in milliseconds.
     private func freezeInWrite() async -> UInt64 {
         guard let coordinator = self.coordinator.coordinator else { return 0 }
+        let isOwn = self.frozen === self.coordinator
         let (kind, job, isProxied) = self.simulator.draw {
-            ($0.number(in: 0...3), $0.number(in: 1...40), $0.chance(permille: 500))
+            ($0.number(in: 0...3), $0.number(in: 1...(isOwn ? 40 : 15)), $0.chance(permille: 500))
         }
         // A change that its coordinator has forwarded cannot be called back before its deadline.
-        let (patience, pause): (UInt64, UInt64) = self.frozen === self.coordinator ? (8_000, 15_000) : (2_500, 4_000)
+        let (patience, pause): (UInt64, UInt64) = isOwn ? (8_000, 10_000) : (2_500, 6_000)
         self.drill.cluster.log.record("\(self.frozen.name) freezes in write \(kind) at \(self.coordinator.name)")
         let connection = Connection(to: self.coordinator.machine)
         let name = ObjectName(BucketReference(self.name.bucket.name, id: nil, permissions: connection), self.name.key)

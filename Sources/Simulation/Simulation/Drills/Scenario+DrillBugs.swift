@@ -33,7 +33,7 @@ extension Scenario {
         case .absenceNotCommitted: self.freeze(.copy)
         case .abandonedWriteProposed, .lateForwardedChange:
             self.freeze([])
-            self.abandonedWrites = 12
+            self.abandonWrites()
             if bug == .lateForwardedChange { self.forwardAfter = 0 }
         default: return false
         }

@@ -55,8 +55,11 @@ extension Scenario {
             self.versionReferences = 2
             self.delay(at: .release, 600, 10_000...200_000)
         case .absentOwnerIsDeleted:
+            // An append references its lenders before it creates its manifest.
             self.contendForManifests(under: [.lateness], copies: 70, deletes: 10)
-            self.versionReferences = 1
+            self.workload.clients = 1
+            self.hasAppends = true
+            self.orphanSearchPause = .milliseconds(30)
             self.delayCreation(at: .creationBallot, 500, 20_000...300_000)
         case .overwriteWithoutGarbage:
             self.searchesOrphans = true

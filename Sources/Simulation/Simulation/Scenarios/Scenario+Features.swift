@@ -101,6 +101,12 @@ extension Scenario {
     /// Freezes the runner of each kind of job.
     package mutating func freezeRunners() { self.frozenJobs = Self.jobOperations }
 
+    /// Has many clients give up their writes, with a deadline of changes that outlasts a freeze.
+    package mutating func abandonWrites() {
+        self.abandonedWrites = 12
+        self.changeDeadline = .seconds(10)
+    }
+
     /// Draws the faults of two drills; with data disks most are faults of those.
     package mutating func drawDrills() {
         var random = SplitMix64(seed: self.seed ^ 0x6472_696C_6C73_0000)

@@ -85,6 +85,8 @@ package struct Scenario: Sendable {
     package var frozenJobs: [JobDefinition.Operation] = []
     /// The number of each ``AbandonedWrite``; they precede the drills.
     package var abandonedWrites = 0
+    /// Longest time of one change of a register.
+    package var changeDeadline = Duration.seconds(3)
     /// Whether repair rounds run every second, so that many meet faults.
     package var repairsOften = false
     /// Memory of the uploads of each coordinator, in bytes; nil for the default.

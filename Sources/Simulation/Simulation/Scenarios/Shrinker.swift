@@ -210,6 +210,7 @@ extension Scenario {
             "scenario.zones = \(self.zones.map { "\($0)" } ?? "nil")",
             "scenario.hasLongTransfers = \(self.hasLongTransfers)",
             "scenario.abandonedWrites = \(self.abandonedWrites)",
+            "scenario.changeDeadline = .seconds(\(self.changeDeadline.components.seconds))",
             "scenario.frozenJobs = [\(self.frozenJobs.map { ".\($0)" }.joined(separator: ", "))]",
             "scenario.drills = [\(self.drills.map { ".\($0.rawValue)" }.joined(separator: ", "))]",
             "scenario.faults.hasFastClock = \(self.faults.hasFastClock)",
