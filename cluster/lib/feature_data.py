@@ -10,6 +10,7 @@ import datetime
 import json
 import random
 import shutil
+import struct
 import subprocess
 import tarfile
 import tempfile
@@ -22,7 +23,7 @@ from .identities import Key, allow, deny, policy_file
 from .inventory import CUSTOMER_KEY, inventory, line, optional
 from .moves import add_remote
 from .receiver import ALL_EVENTS, subscribe
-from .releases import BASE_PORT, RELEASES, pack, release_ports, version_of, write_secrets
+from .releases import BASE_PORT, RELEASES, pack, release_ports, write_secrets
 from .sites import accept, root_key
 
 NODES = (1, 2, 3)
@@ -48,6 +49,7 @@ def running(directory, program=BINARY, version=None):
             cluster.disks[node] = [directory / f"n{node}/disk{number}" for number in (1, 2)]
             for disk in cluster.disks[node]:
                 disk.mkdir()
+        cluster.node_environment[1] = {"TRIOLET_WEBSITE_LISTEN": f"127.0.0.1:{cluster.website_port(1)}"}
         if version:
             with tarfile.open(RELEASES / f"{version}.features.tar.xz") as archive:
                 archive.extractall(directory)
@@ -100,6 +102,37 @@ def write_snapshots_and_jobs(cluster, s3):
     cluster.command("fork", "create", "snapshots", "fork", "--snapshot", "first")
     move = [cluster.binary, "mv", "--recursive", "s3://snapshots/folder", "s3://snapshots/moved"]
     subprocess.run(move, env=Key.root(cluster).variables, check=True, capture_output=True)
+
+
+def write_appends_and_planes(cluster, s3):
+    """Writes logs that have grown by appends, a join of them, and numbers that are stored in byte planes."""
+    s3.create_bucket(Bucket="appends")
+    for bucket, key, sizes in [
+        ("appends", "inline", [100] * 3),
+        # So many small pieces are merged.
+        ("appends", "merged", [20_000] + [300] * 80),
+        ("appends", "pieces", [300_000] * 3),
+        ("encrypted", "appended", [20_000] * 3),
+    ]:
+        for number, size in enumerate(sizes):
+            s3.put_object(Bucket=bucket, Key=key, Body=text(number, size), WriteOffsetBytes=sum(sizes[:number]))
+    names = [f"s3://appends/{key}" for key in ("inline", "pieces", "merged", "pieces", "joined")]
+    subprocess.run([cluster.binary, "concat", *names], env=Key.root(cluster).variables, check=True, capture_output=True)
+
+    numbers = random.Random(2)
+    for code in "efd":
+        weights = struct.pack(f"<10000{code}", *(numbers.gauss(0, 0.02) for _ in range(10_000)))
+        s3.put_object(Bucket="appends", Key=f"planes/{code}", Body=weights)
+
+
+def write_site(cluster, s3):
+    """Publishes a site with a domain, and then uploads a draft."""
+    s3.create_bucket(Bucket="site")
+    cluster.command("website", "enable", "site", "--public")
+    s3.put_object(Bucket="site", Key="index.html", Body="published", ContentType="text/html")
+    cluster.command("website", "publish", "site")
+    cluster.command("website", "add-domain", "site", "www.example.com")
+    s3.put_object(Bucket="site", Key="index.html", Body="draft", ContentType="text/html")
 
 
 def write_identities(cluster):
@@ -159,16 +192,19 @@ def describe(cluster):
                 )
     cluster.command("settings", "export", str(cluster.directory / "export"))
     export = json.loads((cluster.directory / "export").read_text())
+    for domain in export.get("domains") or []:
+        lines.append(line(**domain, page=cluster.visit(domain["domain"]).body.decode()))
     return lines + [line(**{part: export[part]}) for part in ("keys", "identities", "remotes", "webhooks", "quotas")]
 
 
-def record(program):
-    version = version_of(program)
+def record(program, version):
     with tempfile.TemporaryDirectory() as name:
         with running(Path(name), program) as cluster:
             s3 = cluster.s3(1)
             write_content(cluster, s3)
             write_snapshots_and_jobs(cluster, s3)
+            write_appends_and_planes(cluster, s3)
+            write_site(cluster, s3)
             write_identities(cluster)
             write_pending_work(cluster, s3)
             lines = describe(cluster)

@@ -19,7 +19,7 @@ import time
 
 from .cluster import QUIET, content, started, wait_until
 from .ports import are_free
-from .releases import BASE_PORT, RELEASES, SECRETS, release_ports, unpack, version_of
+from .releases import BASE_PORT, RELEASES, SECRETS, release_ports, unpack
 
 PEER = ("127.0.0.1", BASE_PORT + 2)
 BEHIND_PROXY = ("127.0.0.1", BASE_PORT + 3)
@@ -174,8 +174,7 @@ def is_anti_entropy(exchange):
     return kind in (DIGESTS, BALLOTS) or (kind == REGISTER and key[0] == PART_ROW)
 
 
-def record(program):
-    version = version_of(program)
+def record(program, version):
     exchanges, background = capture(version, program)
     # Background tasks change some rows after a start: the second replay follows them.
     first, second = (replay(version, program, exchanges, delay) for delay in (0, 10))

@@ -65,15 +65,10 @@ def unpack(version, directory):
         archive.extractall(directory)
 
 
-def version_of(program):
-    return subprocess.check_output([program, "version"], text=True).split()[-1]
-
-
-def record(program):
+def record(program, version):
     """Writes a small data set through three nodes, and packs their directories.
 
     VERSION.jsonl beside the archive lists what has to be read back."""
-    version = version_of(program)
     archive = RELEASES / f"{version}.tar.xz"
     with release_ports(), tempfile.TemporaryDirectory() as directory:
         write_secrets(directory)
