@@ -60,19 +60,16 @@ def test_a_node_that_continues_executes_no_write_that_has_waited_for_it(fresh_cl
     if is_proxied:
         assert [status(link) for link in links] == [503] * len(links)
 
-    def has_answered_all():
-        return sum(line.get("status") is not None and line["msg"] == "request" for line in cluster.log(1)) > 14
-
-    wait_until(has_answered_all, "the node does not answer the requests")
+    # The node accepts connections in their order, and closes those that have waited, also the idle one.
+    signer.request("HEAD", "/state")
+    signer.close()
+    wait_until(
+        lambda: cluster.node_total(1, "triolet_connections_open", port="s3") <= (not is_proxied),
+        "an old connection stays open",
+    )
     for key in KEYS:
         assert s3.get_object(Bucket="state", Key=key)["Body"].read() == b"new", key
     assert s3.get_object_tagging(Bucket="state", Key="tagged")["TagSet"] == NEW_TAGS
     assert s3.get_bucket_tagging(Bucket="state")["TagSet"] == NEW_TAGS
     assert code(s3.head_bucket, Bucket="late") == "404"
-
-    # The node has closed the idle connection, on which a write would be refused.
-    wait_until(
-        lambda: cluster.node_total(1, "triolet_connections_open", port="s3") == 0 or not is_proxied,
-        "an old connection stays open",
-    )
     wait_until(lambda: not code(pooled.put_object, Bucket="state", Key="later"), "the node refuses new writes")

@@ -10,10 +10,12 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from lib import feature_data, frames
+from lib import copy_data, feature_data, frames
 from lib.cluster import BINARY, QUICK, code, content, started, wait_until
 from lib.dataset import ALICE
+from lib.identities import Key
 from lib.inventory import fingerprint, inventory
+from lib.many_copies import copy_all, run_s5cmd, wait_until_nothing_is_left
 from lib.receiver import Receiver
 from lib.releases import BASE_PORT, RELEASES, release_ports, unpack
 
@@ -154,6 +156,25 @@ def test_the_features_of_a_release_keep_their_data_and_finish_their_work(release
         cluster.command("webhook", "set", "receiver", receiver.url)
         cluster.command("webhook", "resend", "source", "receiver")
         wait_until(lambda: [event.key for event in receiver.events()] == ["pending"], "the event is not delivered")
+
+
+@pytest.mark.parametrize("release", [path.name.split(".copies")[0] for path in RELEASES.glob("*.copies.tar.xz")])
+def test_an_object_with_thousands_of_copies_is_copied_renamed_extended_and_restored(release, tmp_path):
+    with copy_data.running(tmp_path, version=release) as cluster:
+        s3, root, body = cluster.s3(1, attempts=1), Key.root(cluster), copy_data.BODY
+        name, source = {"Bucket": copy_data.BUCKET}, f"{copy_data.BUCKET}/{copy_data.SOURCE}"
+        copy_all(cluster, root, source, range(500))
+        s3.rename_object(**name, Key="renamed", RenameSource=f"/{copy_data.BUCKET}/00000")
+        s3.put_object(**name, Key="00001", Body=b"more", WriteOffsetBytes=len(body))
+        cluster.command("snapshot", "create", copy_data.BUCKET, "--name", "good")
+        s3.delete_object(**name, Key=copy_data.SOURCE)
+        cluster.command("snapshot", "rollback", copy_data.BUCKET, "good", "--yes", "--no-undo")
+        found = [s3.get_object(**name, Key=key)["Body"].read() for key in (copy_data.SOURCE, "renamed", "00001")]
+        assert found == [body, body, body + b"more"]
+
+        cluster.command("snapshot", "delete", copy_data.BUCKET, "good", "--yes")
+        run_s5cmd(cluster, root, [f"rm s3://{copy_data.BUCKET}/*"])
+        wait_until_nothing_is_left(cluster, 240)
 
 
 def test_a_directory_of_a_development_build_is_refused_and_left_untouched(fresh_cluster):

@@ -31,7 +31,7 @@ def test_a_deletion_erases_its_bytes_and_the_node_goes_on(tmp_path):
         s3.create_bucket(Bucket="photos")
         s3.put_object(Bucket="photos", Key="deleted", Body=deleted)
         s3.put_object(Bucket="photos", Key="kept", Body=kept)
-        [volume] = (cluster.data(1) / "chunks").iterdir()
+        [volume] = (cluster.data(1) / "chunks").glob("volume-*")
 
         def has_deleted_bytes():
             stored = volume.read_bytes()
