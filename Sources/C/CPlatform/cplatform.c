@@ -86,7 +86,10 @@ int cplatform_end_of_hole(int descriptor, int64_t offset, int64_t *end)
     *end = lseek(descriptor, offset, SEEK_DATA);
     if (*end >= 0) return 0;
     // No data follows.
-    return errno == ENXIO ? cplatform_size(descriptor, end) : errno;
+    if (errno == ENXIO) return cplatform_size(descriptor, end);
+    // The file system cannot tell. If its disk is broken, the read that follows fails.
+    *end = offset;
+    return 0;
 }
 
 #ifdef __linux__
