@@ -4,7 +4,7 @@ import json
 import shutil
 
 import pytest
-from lib.cluster import content, digest, wait_until
+from lib.cluster import content, digest, started, wait_until
 
 BUCKET = "ring"
 MIB = 1 << 20
@@ -94,3 +94,13 @@ def test_an_emptied_node_is_replaced(fresh_cluster):
     assert_serves(cluster, 2, 3)
     cluster.s3(2, attempts=5).put_object(Bucket=BUCKET, Key="new", Body=b"new")
     assert cluster.s3(3).get_object(Bucket=BUCKET, Key="new")["Body"].read() == b"new"
+
+
+def test_a_node_with_a_cluster_of_its_own_is_not_added(fresh_cluster, tmp_path):
+    (tmp_path / "other").mkdir()
+    shutil.copy(fresh_cluster.directory / "peer_secret", tmp_path / "other")
+    for other in started(tmp_path / "other", nodes=1):
+        other.s3(1).create_bucket(Bucket="own")
+        refused = layout(fresh_cluster, "add", f"127.0.0.1:{other.peer_port(1)}", check=False)
+        assert refused.returncode == 4 and "a node of another cluster" in refused.stderr
+        assert [bucket["Name"] for bucket in other.s3(1).list_buckets()["Buckets"]] == ["own"]

@@ -14,18 +14,23 @@ extension Membership {
 
     /// Nodes that respond at the given addresses and are no members: new directories, and nodes that have been removed.
     ///
+    /// A node of another cluster is none of them: it would lose its data by joining.
+    ///
     /// - Returns: each once, in order of id.
     package func nonMembers(at addresses: [String], connector: any SeedConnector) async -> [LayoutNode] {
         let replies = await gather(
             from: Array(Set(addresses)).sorted(),
             background: self.environment.background,
-            request: { await self.describe($0, connector: connector)?.node },
+            request: { await self.describe($0, connector: connector) },
             enough: { _ in false }
         )
         let members = Set(self.metadata.layouts.layout?.members ?? [])
         var found: [NodeID: LayoutNode] = [:]
-        for node in replies.compactMap(\.reply) where !members.contains(node.id) {
-            found[node.id] = node
+        for other in replies.compactMap(\.reply) where !members.contains(other.node.id) {
+            // The first node of a cluster keeps its place in all layouts, also after it has left.
+            let founder = other.layout?.nodes.first?.id
+            guard founder == nil || founder == self.metadata.layouts.layout?.record.nodes.first?.id else { continue }
+            found[other.node.id] = other.node
         }
         return found.values.sorted { $0.id < $1.id }
     }

@@ -107,11 +107,11 @@ struct LayoutCandidates {
     func resolve(_ change: LayoutChangeRequest) throws(AdminError) -> MembershipChange {
         switch (change.add, change.remove, change.replace, change.set, change.forget) {
         case (let name?, nil, nil, nil, nil):
-            return .add(try Self.find(name, in: self.waiting, kind: "waiting node"))
+            return .add(try self.waitingNode(name))
         case (nil, let name?, nil, nil, nil): return .remove(try self.member(name).id)
         case (nil, nil, let replacement?, nil, nil):
             let old = try self.member(replacement.old)
-            let new = try Self.find(replacement.new ?? old.name, in: self.waiting, kind: "waiting node")
+            let new = try self.waitingNode(replacement.new ?? old.name)
             return .replace(old.id, by: new)
         case (nil, nil, nil, let update?, nil): return .update(try self.updated(by: update))
         case (nil, nil, nil, nil, let name?):
@@ -141,6 +141,12 @@ struct LayoutCandidates {
             capacityBytes: update.capacity ?? old.capacityBytes,
             address: address.description
         )
+    }
+
+    private func waitingNode(_ name: String) throws(AdminError) -> LayoutNode {
+        do { return try Self.find(name, in: self.waiting, kind: "waiting node") } catch {
+            throw AdminError(error.kind, error.message + "; a node of another cluster needs an empty directory to join")
+        }
     }
 
     private func member(_ name: String) throws(AdminError) -> LayoutNode {
