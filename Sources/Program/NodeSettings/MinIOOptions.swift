@@ -29,12 +29,14 @@ package struct MinIOOptions: Hashable, Sendable {
 
     package init(arguments: [String], environment: [String: String]) {
         var environment = environment
+        var errors: [String] = []
         if let path = environment.removeValue(forKey: "MINIO_CONFIG_ENV_FILE") {
-            environment.merge(Self.variables(inFile: path)) { _, fromFile in fromFile }
+            environment.merge(Self.variables(inFile: path, errors: &errors)) { _, fromFile in fromFile }
         }
         // MinIO takes an empty variable for an absent one.
         environment = environment.filter { !$0.key.hasPrefix("MINIO_") || !$0.value.isEmpty }
         self.environment = environment.filter { !$0.key.hasPrefix("MINIO_") }
+        self.errors = errors
         let names = environment.keys.filter { $0.hasPrefix("MINIO_") }.sorted()
         // The first name of a setting counts: the present one, not MINIO_ACCESS_KEY.
         let present = names.filter { $0.hasPrefix("MINIO_ROOT_") }
@@ -50,7 +52,7 @@ package struct MinIOOptions: Hashable, Sendable {
         options["console-address"] = environment["MINIO_CONSOLE_ADDRESS"]
         self.read(arguments, into: &options)
         self.add(options)
-        if environment["MINIO_BROWSER"] == "off" {
+        if ["off", "false", "0", "disabled"].contains(environment["MINIO_BROWSER"]?.lowercased()) {
             self.set("console.listen", "MINIO_BROWSER", "none")
         }
         if self.directories.isEmpty, let volumes = environment["MINIO_VOLUMES"] {
@@ -204,16 +206,22 @@ package struct MinIOOptions: Hashable, Sendable {
     ]
 
     /// The lines `NAME=value` and `export NAME="value"` of a file; as in MinIO it may be missing.
-    private static func variables(inFile path: String) -> [String: String] {
+    private static func variables(inFile path: String, errors: inout [String]) -> [String: String] {
+        let text: String
+        do { text = try PlainFile(path, O_RDONLY).text() } catch {
+            if FileManager.default.fileExists(atPath: path) { errors.append("cannot read \(path): \(error)") }
+            return [:]
+        }
         var variables: [String: String] = [:]
-        for line in ((try? PlainFile(path, O_RDONLY).text()) ?? "").split(whereSeparator: \.isNewline) {
-            let parts = String(line).trimmed().trimmingPrefix("export ").split(separator: "=", maxSplits: 1)
-            guard parts.count == 2, case let name = parts[0].trimmed(),
-                ["MINIO_", "TRIOLET_"].contains(where: name.hasPrefix)
-            else { continue }
-            let isQuoted =
-                parts[1].count > 1 && parts[1].first == parts[1].last && ["\"", "'"].contains(parts[1].prefix(1))
-            variables[name] = String(isQuoted ? parts[1].dropFirst().dropLast() : parts[1])
+        let lines = text.trimmingPrefix("\u{FEFF}").split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        for (index, line) in lines.map({ $0.trimmed() }).enumerated() where !line.isEmpty && !line.hasPrefix("#") {
+            guard let (_, name, value) = line.wholeMatch(of: /(?:export\s+)?([\w.-]+)\s*=(.*)/)?.output else {
+                errors.append("invalid line \(index + 1) of \(path) (expected NAME=value, in UTF-8)")
+                break
+            }
+            guard ["MINIO_", "TRIOLET_"].contains(where: name.hasPrefix) else { continue }
+            let isQuoted = value.count > 1 && value.first == value.last && ["\"", "'"].contains(value.prefix(1))
+            variables[String(name)] = String(isQuoted ? value.dropFirst().dropLast() : value)
         }
         return variables
     }

@@ -179,6 +179,7 @@ package struct NodeConfiguration: Sendable {
         where text.isEmpty || text.utf8.count > 255 {
             reader.addError("invalid \(key): \(text.utf8.count) bytes (expected 1 to 255)")
         }
+        if identity.data.isEmpty { reader.addError("node.data is empty (expected a directory)") }
         let level = reader.choice("log.level")
         let format = reader.choice("log.format")
         guard let s3, let admin, let peer, let level, let format else { return nil }

@@ -32,7 +32,7 @@ struct SettingSources: Sendable {
     /// Reads all sources.
     ///
     /// - Parameters:
-    ///   - flags: `--section-key value` or `--section-key=value`; the last of equal flags counts.
+    ///   - flags: `--section-key value` or `--section-key=value`; of equal flags the last counts, or all of a list.
     ///   - environment: only `S3_BUCKET` and names with the prefix `TRIOLET_` are read.
     ///   - file: a YAML file; by default that of `TRIOLET_CONFIG`, if it is set.
     init(flags: [String], environment: [String: String], file: String?) {
@@ -95,7 +95,8 @@ struct SettingSources: Sendable {
                 self.errors.append("missing value of \(flag) (expected \(setting.values))")
                 continue
             }
-            self.values[setting.key] = GivenValue(text: text, origin: flag)
+            let earlier = setting.kind == .list ? self.values[setting.key].map { $0.text + "," } : nil
+            self.values[setting.key] = GivenValue(text: (earlier ?? "") + text, origin: flag)
         }
     }
 
@@ -171,8 +172,13 @@ struct SettingSources: Sendable {
                 self.errors.append("invalid value of \(origin) (expected \(expected))")
                 continue
             }
-            if self.values[setting.key] == nil {
+            guard let first = self.values[setting.key] else {
                 self.values[setting.key] = GivenValue(text: text, origin: origin)
+                continue
+            }
+            // An unset variable of a template must not make a node form a cluster of its own.
+            if setting.key == "peer.seeds", first.text.trimmed().isEmpty, !text.isEmpty {
+                self.errors.append("\(first.origin) is empty, and would hide \(origin) (remove one of them)")
             }
         }
         for name in unknown.sorted() { self.addUnknown(name, from: source) }

@@ -55,11 +55,32 @@ struct ConfigurationTests {
         #expect(self.errors(file: try self.directory.file("empty.yaml", "\(list): {}")).count == 1)
     }
 
-    @Test("An empty secret, and a setting that a file has twice, are refused")
+    @Test("Empty values that would turn something off, and a setting that a file has twice, are refused")
     func ambiguousValues() throws {
         #expect(self.errors(environment: ["TRIOLET_ADMIN_TOKEN": ""]).first?.contains("is empty") == true)
         let file = try self.directory.file("twice.yaml", "node: { zone: a }\nnode.zone: b")
         #expect(self.errors(file: file) == ["node.zone occurs twice in \(file)"])
+        #expect(self.errors(environment: ["TRIOLET_NODE_DATA": ""]).count == 1)
+        let seeds = try self.directory.file("seeds.yaml", "peer: { seeds: [a:1] }")
+        #expect(self.errors(environment: ["TRIOLET_PEER_SEEDS": ""], file: seeds).first?.contains("would hide") == true)
+    }
+
+    @Test("Repeated flags of a list add up")
+    func repeatedFlags() throws {
+        let flags = ["--s3-domains", "a.example", "--s3-domains", "b.example"]
+        #expect(try NodeConfiguration.load(flags: flags, environment: [:]).s3.domains == ["a.example", "b.example"])
+    }
+
+    @Test("Each line of MinIO's file of variables is read or refused")
+    func fileOfVariables() throws {
+        func options(_ text: String) throws -> MinIOOptions {
+            let file = try self.directory.file("config.env", text)
+            return MinIOOptions(arguments: ["/absent"], environment: ["MINIO_CONFIG_ENV_FILE": file])
+        }
+        let read = try options("\u{FEFF}TRIOLET_ADMIN_TOKEN=\r\n# a note\r\n\r\nexport  MINIO_REGION='a=b'\r\n")
+        #expect(read.errors.isEmpty)
+        #expect(["TRIOLET_ADMIN_TOKEN", "TRIOLET_S3_REGION"].map { read.environment[$0] } == ["", "a=b"])
+        #expect(try options("\nTRIOLET_ADMIN_TOKEN: secret").errors.first?.hasPrefix("invalid line 2") == true)
     }
 
     @Test("The size limit of copies is that of S3, another size, or none")
