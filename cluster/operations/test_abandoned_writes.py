@@ -1,6 +1,7 @@
 """Writes that wait at a frozen node while their client writes anew: docs/protocol/registers.md, "Abandoned writes"."""
 
 import json
+import subprocess
 import time
 from http.client import HTTPResponse
 
@@ -9,6 +10,7 @@ from lib.cluster import code, wait_until
 from lib.fast import FastClient
 from lib.faults import paused
 from lib.held import connect, plain_head
+from lib.identities import Key
 
 TAGS = b"<Tagging><TagSet><Tag><Key>age</Key><Value>old</Value></Tag></TagSet></Tagging>"
 NEW_TAGS = [{"Key": "age", "Value": "new"}]
@@ -58,7 +60,7 @@ def test_a_node_that_continues_executes_no_write_that_has_waited_for_it(fresh_cl
         # Without the end of its connections, the node has to notice that it has stood still.
         time.sleep(max(0, began + 2.5 - time.monotonic()) if is_proxied else 0)
     if is_proxied:
-        assert [status(link) for link in links] == [503] * len(links)
+        assert [status(link) for link in links] == [503] * 2 * len(REQUESTS) + [408]
 
     # The node accepts connections in their order, and closes those that have waited, also the idle one.
     signer.request("HEAD", "/state")
@@ -73,3 +75,19 @@ def test_a_node_that_continues_executes_no_write_that_has_waited_for_it(fresh_cl
     assert s3.get_bucket_tagging(Bucket="state")["TagSet"] == NEW_TAGS
     assert code(s3.head_bucket, Bucket="late") == "404"
     wait_until(lambda: not code(pooled.put_object, Bucket="state", Key="later"), "the node refuses new writes")
+
+
+def test_commands_outlast_a_pause_of_their_node(fresh_cluster):
+    cluster, s3 = fresh_cluster, fresh_cluster.s3(1)
+    s3.create_bucket(Bucket="state")
+    s3.put_object(Bucket="state", Key="old", Body=b"old")
+    commands = [
+        ["bucket", "create", "other", "--admin", f"127.0.0.1:{cluster.base_port + 21}"],
+        ["mv", "s3://state/old", "s3://state/new"],
+    ]
+    variables = Key.root(cluster).variables
+    with paused(cluster, 3):
+        processes = [subprocess.Popen([cluster.binary, *command], env=variables) for command in commands]
+        time.sleep(3)
+    assert [process.wait() for process in processes] == [0, 0]
+    assert [code(s3.head_bucket, Bucket="other"), code(s3.head_object, Bucket="state", Key="new")] == [None, None]

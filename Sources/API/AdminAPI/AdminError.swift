@@ -24,6 +24,8 @@ package struct AdminError: Error, Hashable, Sendable {
         case misdirected
         /// Too many sign-ins have failed.
         case throttled
+        /// The client may have given up while the request waited; it can be sent again.
+        case abandoned
         /// Too few nodes reply; a change may have been made nevertheless.
         case unavailable
     }

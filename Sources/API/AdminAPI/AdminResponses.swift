@@ -47,6 +47,7 @@ extension AdminError {
         case .notJSON: .unsupportedMediaType
         case .misdirected: .misdirectedRequest
         case .throttled: .tooManyRequests
+        case .abandoned: .requestTimeout
         case .unavailable: .serviceUnavailable
         }
     }

@@ -50,7 +50,7 @@ package struct AdminRouter: HTTPResponder {
                 try await self.authorize(request, route.access)
             }
             if head.method.isChange, exchange.body.isAbandoned() {
-                throw AdminError(.unavailable, "the connection was closed, or the node was paused: try again")
+                throw AdminError(.abandoned, "the connection was closed, or the node was paused: try again")
             }
             response = try await AuditNote.$current.withValue(note) { [request] in
                 try await route.handler(request)

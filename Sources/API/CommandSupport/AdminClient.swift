@@ -62,9 +62,23 @@ package struct AdminClient {
         // The admin port requires this content type for every change, even if the request has no body
         // (docs/reference/admin-api.md).
         if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
-        let response: Response
+        var response = try await self.fetch(method, target, headers: headers, body: body)
+        for _ in 0..<RefusedRequest.retries where response.status == 408 {
+            await RefusedRequest.pause()
+            response = try await self.fetch(method, target, headers: headers, body: body)
+        }
+        guard valid.contains(response.status) else { throw self.failure(response) }
+        return response
+    }
+
+    private func fetch(
+        _ method: HTTPMethod,
+        _ target: String,
+        headers: HTTPHeaders,
+        body: String
+    ) async throws(Failure) -> Response {
         do {
-            response = try await self.url.endpoint(idleTimeout: self.idleTimeout).fetch(
+            return try await self.url.endpoint(idleTimeout: self.idleTimeout).fetch(
                 target,
                 method: method,
                 headers: headers,
@@ -74,8 +88,6 @@ package struct AdminClient {
         } catch {
             throw Failure("no response from \(self.url.address): \(PlainError.text(error))", .degraded)
         }
-        guard valid.contains(response.status) else { throw self.failure(response) }
-        return response
     }
 
     private func failure(_ response: Response) -> Failure {

@@ -59,11 +59,21 @@ extension S3Client {
         var client = self
         client.http.idleTimeout = .seconds(30)
         let response: S3Response
-        do { response = try await client.send(request) } catch {
+        do { response = try await client.sendUntilAdmitted(request) } catch {
             throw self.failure(error, about: subject, doubt: doubt)
         }
         guard let node = try? response.document() else { throw S3Options.otherServer }
         return node
+    }
+
+    /// Repeats a request after `SlowDown`, which says that nothing was written.
+    private func sendUntilAdmitted(_ request: S3Request) async throws -> S3Response {
+        for _ in 0..<RefusedRequest.retries {
+            do { return try await self.send(request) } catch let failure as S3Failure where failure.code == "SlowDown" {
+                await RefusedRequest.pause()
+            }
+        }
+        return try await self.send(request)
     }
 
     /// Converts the error of an S3 request into a `Failure` with a message and an exit code.

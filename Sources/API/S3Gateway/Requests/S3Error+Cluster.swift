@@ -178,7 +178,7 @@ extension S3Error {
             (.serviceUnavailable, "Too few nodes answered; nothing was changed. Please try again.")
         case .cancelled:
             (
-                .serviceUnavailable,
+                .slowDown,
                 "The connection was closed, or the node was paused; nothing was changed. Please try again."
             )
         case .notReady: (.serviceUnavailable, "The cluster is starting. Please try again.")
