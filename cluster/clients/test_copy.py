@@ -4,7 +4,9 @@ import statistics
 import time
 
 import pytest
-from lib.cluster import QUIET, content, digest, started, wait_until
+from lib.cluster import QUICK, QUIET, content, digest, started, wait_until
+from lib.identities import Key
+from lib.many_copies import copy_all, run_s5cmd, wait_until_nothing_is_left
 
 MEBIBYTE = 1 << 20
 
@@ -156,3 +158,22 @@ def test_independent_copy_moves_each_chunk_once(fresh_cluster):
     cluster.s3(1).delete_object(Bucket="copy-independent", Key="source")
     answer = cluster.s3(3).get_object(Bucket="copy-independent", Key="target")
     assert digest(answer["Body"].read()) == digest(data), "an independent copy survives its source"
+
+
+def test_256_clients_copy_one_object_through_all_nodes_and_leave_nothing(tmp_path):
+    """cluster/bench/many-copies is the long form."""
+    # A manifest has room for 60 such keys, so 2,500 copies need a second level of children.
+    source, copies, body = "t" * 1_000, 2_500, content(1, 100_000)
+    for cluster in started(tmp_path, environment=QUICK):
+        key = Key.create(cluster)
+        cluster.command("bucket", "create", "mail")
+        cluster.command("key", "grant", key.access_key, "mail", "--read", "--write")
+        key.s3.put_object(Bucket="mail", Key=source, Body=body)
+        copy_all(cluster, key, f"mail/{source}", range(copies))
+        assert cluster.total("triolet_s3_requests_total", code="500") == 0
+        key.s3.delete_object(Bucket="mail", Key=source)
+        for number in 0, copies - 1:
+            assert key.s3.get_object(Bucket="mail", Key=f"{source}-{number}")["Body"].read() == body
+        assert cluster.total("triolet_chunks_stored") == 3
+        run_s5cmd(cluster, key, ["rm s3://mail/*"])
+        wait_until_nothing_is_left(cluster, 240)

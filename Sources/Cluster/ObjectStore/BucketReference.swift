@@ -55,7 +55,7 @@ package protocol BucketSelector: Sendable {
 
 /// The permissions of a request, which may end while it waits.
 package protocol RevocablePermissions: AnyObject, Sendable {
-    /// Whether the client may have given up, and written anew since; the store asks between each prepare and its accept.
+    /// Whether the client may have given up, and written anew since; the store asks before each accept.
     var isAbandoned: Bool { get }
 
     /// Authorizes the request again if it has waited; otherwise it returns without any message.
