@@ -309,7 +309,8 @@ let package = Package(
         .target(
             name: "CommandSupport",
             dependencies: [
-                "AdminAPI", "OutgoingHTTP", "Platform", "S3Client", "S3Protocol", "StoreModel", .arguments, .nioCore,
+                "AdminAPI", "OutgoingHTTP", "Platform", "Runtime", "S3Client", "S3Protocol", "StoreModel", .arguments,
+                .nioCore,
                 .nioHTTP1, .nioPosix,
             ],
             path: "Sources/API/CommandSupport"

@@ -25,7 +25,7 @@ package struct Endpoint<Owner: Sendable, Body: Codable & Sendable, Response: Cod
         /// The status of the response, if the handler succeeds.
         package var status: HTTPResponseStatus
         /// Returns whether the client has closed its connection, as an interrupted command does.
-        package let isAbandoned: @Sendable () async -> Bool
+        package let isAbandoned: @Sendable () -> Bool
 
         /// Whether the request has the parameter `only_new`.
         package var wantsOnlyNew: Bool { self.query["only_new"] == "true" }

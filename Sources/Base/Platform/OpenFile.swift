@@ -10,7 +10,6 @@ import Synchronization
 final class OpenFile: DiskFile {
     /// Maximum number of buffers that one system call writes.
     static let buffersPerWrite = 64
-    private static let zeroes = ByteBuffer(repeating: 0, count: 1 << 20)
 
     private let file: DescriptorCache.Entry
     private let threads: FileThreads
@@ -124,9 +123,8 @@ final class OpenFile: DiskFile {
         var size: Int64 = 0
         var status = unsafe cplatform_size(descriptor, &size)
         let end = min(range.upperBound, size)
-        for start in stride(from: range.lowerBound, to: end, by: Self.zeroes.readableBytes) where status == 0 {
-            var zeroes = Self.zeroes
-            zeroes.moveWriterIndex(to: min(zeroes.readableBytes, Int(end - start)))
+        for start in stride(from: range.lowerBound, to: end, by: ByteBuffer.blankBytesMax) where status == 0 {
+            let zeroes = ByteBuffer.blank(min(ByteBuffer.blankBytesMax, Int(end - start)))
             status = Self.write([zeroes], to: descriptor, at: start, .passing)
         }
         return status

@@ -98,3 +98,15 @@ extension DiskError {
         }
     }
 }
+
+extension ByteBuffer {
+    package static let blankBytesMax = 1 << 20
+    private static let zeroes = ByteBuffer(repeating: 0, count: Self.blankBytesMax)
+
+    /// At most ``blankBytesMax`` zeroes, which are not copied.
+    package static func blank(_ count: Int) -> ByteBuffer {
+        var bytes = Self.zeroes
+        bytes.moveWriterIndex(to: count)
+        return bytes
+    }
+}

@@ -19,11 +19,10 @@ package struct SettingReader {
     func given(_ key: String) -> String? { self.values[key]?.text }
 
     /// The given text or the default.
-    package func text(_ key: String) -> String { self.given(key) ?? Self.setting(key).standard }
+    package func text(_ key: String) -> String { self.given(key) ?? Self.setting(key).defaultText ?? "" }
 
     package func list(_ key: String) -> [String] {
-        let text = self.given(key) ?? Self.setting(key).defaultText ?? ""
-        return text.split(separator: ",").map { $0.trimmed() }.filter { !$0.isEmpty }
+        self.text(key).split(separator: ",").map { $0.trimmed() }.filter { !$0.isEmpty }
     }
 
     package mutating func count(_ key: String) -> Int? {

@@ -40,15 +40,6 @@ extension DiskError {
 }
 
 extension ByteBuffer {
-    private static let zeroes = ByteBuffer(repeating: 0, count: 1 << 20)
-
-    /// At most 1 MiB of zeroes, which are not copied.
-    static func blank(_ count: Int) -> ByteBuffer {
-        var bytes = Self.zeroes
-        bytes.moveWriterIndex(to: count)
-        return bytes
-    }
-
     /// Whether all bytes are zero; at most 1 MiB.
     var isBlank: Bool { self == Self.blank(self.readableBytes) }
 }
