@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
-from lib.cluster import content, wait_until
+from lib.cluster import content, started, wait_until
 from lib.rows import change_rows, flip, places
 
 BUCKET = "damage"
@@ -207,3 +207,27 @@ def test_an_empty_directory_is_a_new_node(fresh_cluster):
     assert served(cluster, 1) == 0 and served(cluster, 3) == 0
     cluster.restart(2)
     assert_others_serve(cluster)
+
+
+def test_a_scrub_fails_while_damage_remains_and_only_an_operator_gives_content_up(tmp_path):
+    needle = content(1, 100_000)[:64]
+
+    def damage(cluster, node):
+        for volume in (cluster.data(node) / "chunks").glob("volume-*"):
+            with open(volume, "rb") as file:
+                place = file.read(1 << 20).find(needle)
+            if place >= 0:
+                flip(volume, place)
+
+    for cluster in started(tmp_path, nodes=2):
+        cluster.s3(1).create_bucket(Bucket=BUCKET)
+        cluster.s3(1).put_object(Bucket=BUCKET, Key="key", Body=content(1, 100_000))
+        damage(cluster, 1)
+        assert "1 corrupt" in cluster.command("scrub", "start", "--wait", "1m").stdout
+        damage(cluster, 1), damage(cluster, 2)
+        assert cluster.command("scrub", "start", "--wait", "5s", check=False).returncode == 3
+
+        assert "no layout change" in cluster.command("layout", "give-up", "--yes", check=False).stderr
+        assert cluster.command("layout", "remove", "n2", "--yes", "--wait", "1s", check=False).returncode == 3
+        assert "--yes" in cluster.command("layout", "give-up", check=False).stderr
+        assert "stable" in cluster.command("layout", "give-up", "--yes").stdout

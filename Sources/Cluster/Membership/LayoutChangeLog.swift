@@ -137,15 +137,15 @@ package final class LayoutChangeLog: Sendable {
 
     /// Records that an attempt to complete the change has failed; warns if this goes on.
     ///
-    /// `up` are the members that respond, `missing` the chunks without enough copies.
-    func recordObstacle(_ joint: Layout, up: Set<NodeID>, missing: Int = 0, record: String? = nil) {
+    /// `up` are the members that respond, `missing` the chunks without enough copies, and `lost` those without any.
+    func recordObstacle(_ joint: Layout, up: Set<NodeID>, missing: Int = 0, lost: Int = 0, record: String? = nil) {
         let now = self.time.now
         let down = joint.members.filter { !up.contains($0) }
         let isDue = self.state.withLock { state in
             guard state.epoch == joint.epoch, var change = state.change else { return false }
             defer { state.change = change }
             change.progress = change.progress ?? MigrationProgress()
-            change.progress?.obstacle = .init(down: down, missingChunks: missing, record: record)
+            change.progress?.obstacle = .init(down: down, missingChunks: missing, lostChunks: lost, record: record)
             let since = change.blockedSince ?? now
             change.blockedSince = since
             guard now.elapsed(since: since) >= Self.obstacleDelay, change.nextWarning.map({ now >= $0 }) ?? true else {
@@ -159,6 +159,7 @@ package final class LayoutChangeLog: Sendable {
         if !down.isEmpty { metadata["nodes.down"] = "\(joint.names(of: down))" }
         if let record { metadata["record.undecodable"] = "\(record)" }
         if missing > 0 { metadata["chunks.missing"] = "\(missing)" }
+        if lost > 0 { metadata["chunks.lost"] = "\(lost)" }
         self.logger.warning(
             "layout change waits: start nodes that are down, free space on full disks",
             metadata: metadata
@@ -169,10 +170,7 @@ package final class LayoutChangeLog: Sendable {
     func recordLost(_ chunks: [ChunkName]) {
         guard !chunks.isEmpty else { return }
         self.logger.warning(
-            """
-            layout change completes without some chunks, which no responding node has: \
-            start the nodes that are down, or restore the objects
-            """,
+            "layout change completes without the chunks that an operator has given up",
             metadata: ["chunks": "\(chunks.count)", "first": "\(chunks[0])"]
         )
     }

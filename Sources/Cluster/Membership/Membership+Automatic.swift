@@ -43,7 +43,7 @@ extension Membership {
             await self.adopt(next)
             guard next == joint else { return }
             self.logger.info("automatic layout change", metadata: ["change": "\(change)"])
-            try await self.complete(Layout(joint), operation: "\(change)")
+            try await self.complete(self.migration(to: Layout(joint)), of: Layout(joint), operation: "\(change)")
         } catch {
             self.logger.warning(
                 "automatic layout change failed, retrying",

@@ -42,7 +42,7 @@ extension Membership {
                 guard change.isDone(in: layout.record) else {
                     throw ClusterError(.busy, "\(change)", facts: ["epoch": "\(layout.epoch)"])
                 }
-                try await self.complete(layout, operation: "\(change)")
+                try await self.complete(self.migration(to: layout), of: layout, operation: "\(change)")
                 continue
             }
             if change.isDone(in: layout.record) {
@@ -66,8 +66,7 @@ extension Membership {
     }
 
     /// Retries until the stable layout that follows a joint one is in force.
-    func complete(_ joint: Layout, operation: String) async throws(ClusterError) {
-        let migration = self.migration(to: joint)
+    func complete(_ migration: PartitionMigration, of joint: Layout, operation: String) async throws(ClusterError) {
         for _ in 0..<Self.attemptsMax {
             if await self.attemptCompletion(of: joint, migration) { return }
             guard !Task.isCancelled else { break }

@@ -1,4 +1,5 @@
 import Logging
+import Maintenance
 import MetadataClient
 package import ObjectStore
 import PeerProtocol
@@ -65,6 +66,20 @@ extension Membership {
             await self.environment.time.sleep(for: Self.changePause)
         }
         return try outcome.value?.get()
+    }
+
+    /// Lets the change in progress end without the content that none of the nodes has which are up now.
+    ///
+    /// This node completes the change in the background. It forgets the consent if it restarts or gives up trying.
+    package func giveUpContent(of joint: Layout) async {
+        precondition(joint.isJoint, "A change is in progress.")
+        let migration = self.migration(to: joint)
+        migration.content.givesUpWith = await self.metadata.nodesUp()
+        self.environment.background.runLong {
+            _ = await self.logger.attempt("give up lost content") {
+                try await self.complete(migration, of: joint, operation: "give up lost content")
+            }
+        }
     }
 }
 

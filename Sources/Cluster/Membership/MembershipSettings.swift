@@ -17,8 +17,6 @@ package struct MembershipSettings: Sendable {
     /// write needs are enough.
     package var contentTimeout: Duration = .seconds(600)
     /// Whether waiting nodes become members without an operator.
-    ///
-    /// Then no layout change gives up a chunk of which it finds no copy; it waits instead.
     package var isAutomatic = false
     #if INJECTED_BUGS
     package var injectedBugs: Set<InjectedBug> = []

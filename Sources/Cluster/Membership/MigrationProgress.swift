@@ -16,6 +16,8 @@ package struct MigrationProgress: Hashable, Sendable {
         package let down: [NodeID]
         /// Chunks that are not on all of their new replicas.
         package let missingChunks: Int
+        /// Chunks that no responding node has; they are counted once `contentTimeout` has passed.
+        package let lostChunks: Int
         /// The name of a record that lists chunks and cannot be decoded.
         package let record: String?
     }

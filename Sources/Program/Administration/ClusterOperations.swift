@@ -102,7 +102,9 @@ struct ClusterOperations: Sendable {
         guard let name = change.remove ?? change.replace?.old else { return nil }
         let node = try LayoutCandidates.find(name, in: self.members.filter { $0.capacityBytes > 0 }, kind: "member")
         guard await self.admin.redundancy.check()?.up.contains(node.id) != true else { return nil }
-        return await self.lossText().map { "\(node.name) is down, and \($0)" }
+        return await self.lossText().map {
+            "\(node.name) is down, and \($0); the change waits for such content until: triolet layout give-up"
+        }
     }
 
     /// Refuses a layout change that lacks its majority, since no confirmation could help it.

@@ -17,11 +17,23 @@ extension NodeAdmin {
         await self.layout(waiting: self.nonMembers(at: []))
     }
 
-    /// The layout from which a change can start.
-    func stableLayout() throws(AdminError) -> Layout {
+    private func memberLayout() throws(AdminError) -> Layout {
         guard let layout = self.node.layouts.layout, self.coordinator.membership.isMember else {
             throw AdminError(.unavailable, "this node is not a member of the cluster (use the admin port of a member)")
         }
+        return layout
+    }
+
+    /// The layout of the change in progress.
+    func jointLayout() throws(AdminError) -> Layout {
+        let layout = try self.memberLayout()
+        guard layout.isJoint else { throw AdminError(.conflict, "no layout change is in progress") }
+        return layout
+    }
+
+    /// The layout from which a change can start.
+    func stableLayout() throws(AdminError) -> Layout {
+        let layout = try self.memberLayout()
         guard !layout.isJoint else {
             throw AdminError(
                 .conflict,

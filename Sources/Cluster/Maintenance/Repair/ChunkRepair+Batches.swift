@@ -104,7 +104,10 @@ extension ChunkRepair {
         var pulls: [Pull] = []
         var replicas: [ChunkName: Int] = [:]
         for entry in batch.entries {
-            let targets = answers.missing[entry.chunk] ?? []
+            // A pull verifies the node's own copy first.
+            let targets =
+                batch.verifiesCopies
+                ? entry.primaryReplicas.filter(answers.up.contains) : answers.missing[entry.chunk] ?? []
             let sources = entry.primaryReplicas.filter {
                 !targets.contains($0) && answers.up.contains($0)
             }
@@ -117,7 +120,9 @@ extension ChunkRepair {
         let outcomes = await self.execute(pulls, in: batch.mode, sparing: summary.full)
         let deleted = await self.deleted(among: pulls.map { ($0.chunk, [$0.node]) })
         for (pull, outcome) in zip(pulls, outcomes) where !deleted.contains(pull.chunk.manifest) {
-            summary.count(outcome, on: pull.node, isUrgent: pull.isUrgent)
+            if !batch.verifiesCopies || outcome != .intact(bytes: 0) {
+                summary.count(outcome, on: pull.node, isUrgent: pull.isUrgent)
+            }
             if outcome.isIntact { replicas[pull.chunk, default: 0] += 1 }
         }
         let incomplete = batch.entries.filter {

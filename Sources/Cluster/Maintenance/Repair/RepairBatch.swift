@@ -26,6 +26,8 @@ package struct RepairBatch: Sendable {
     /// Each with the primary location of each place, and the most content that a chunk has.
     private(set) var stripes: [(sized: SizedStripe, locations: [NodeID], chunkBytes: Int)] = []
     let mode: Mode
+    /// Whether the replicas read and verify their copies; otherwise their indexes are trusted.
+    package var verifiesCopies = false
     /// The chunks of ``entries`` and ``stripes``, grouped by node.
     private(set) var chunks: [NodeID: [ChunkName]] = [:]
 

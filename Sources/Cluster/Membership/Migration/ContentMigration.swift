@@ -18,8 +18,8 @@ extension Membership {
     /// One pass, after the rows have been migrated.
     ///
     /// Until `contentTimeout` every chunk has to be on all of its primary replicas. After that as many copies as a
-    /// write needs are enough, and chunks that no responding node has are reported; with automatic membership, and
-    /// while a disk is scanned, the change waits for them.
+    /// write needs are enough. The change waits for chunks that no responding node has, until an operator gives them
+    /// up.
     ///
     /// - Returns: whether the stable layout may follow.
     func migrateContent(to joint: Layout, _ progress: ContentProgress) async -> Bool {
@@ -29,12 +29,11 @@ extension Membership {
         // A new address, for example, moves nothing.
         guard joint.movesChunks else { return true }
         let waited = progress.start(at: self.environment.time.now)
-        var pass = ContentPass(
-            joint,
-            up: await self.metadata.nodesUp(),
-            isOverdue: waited >= self.settings.contentTimeout
-        )
-        let epoch = pass.isOverdue ? await self.epochWithoutScans() : nil
+        let up = await self.metadata.nodesUp()
+        // The operator has not seen what is missing without a node that has failed since.
+        let givesUp = progress.givesUpWith?.isSubset(of: up) == true
+        var pass = ContentPass(joint, up: up, isOverdue: givesUp || waited >= self.settings.contentTimeout)
+        let epoch = givesUp ? await self.epochWithoutScans() : nil
         if let key = progress.skipped {
             // All rows are read again only once this one can be decoded, which may take days.
             if await self.metadata.records.isDecodable(key) == true {
@@ -63,11 +62,11 @@ extension Membership {
         }
         var mayGiveUp = pass.lost.isEmpty
         // A chunk that no index had may be on a disk that was being scanned during the pass.
-        if !mayGiveUp, !self.settings.isAutomatic, let epoch {
+        if !mayGiveUp, let epoch, await self.metadata.nodesUp().isSuperset(of: up) {
             mayGiveUp = await self.epochWithoutScans() == epoch
         }
         guard pass.isOverdue ? pass.scarce == 0 && mayGiveUp : pass.underReplicated.isEmpty else {
-            self.log.recordObstacle(joint, up: pass.up, missing: pass.underReplicated.count)
+            self.log.recordObstacle(joint, up: pass.up, missing: pass.underReplicated.count, lost: pass.lost.count)
             return false
         }
         self.repair.recordLost(pass.lost.count)
@@ -284,6 +283,7 @@ extension Membership {
 
     private func migrateBatch(_ pass: inout ContentPass) async {
         var summary = RepairSummary()
+        pass.batch.verifiesCopies = pass.verifiesCopies
         let missing = await self.repair.repair(pass.batch, up: pass.up, into: &summary)
         self.repair.recordMigration(summary)
         self.log.recordContent(summary, upTo: pass.position, of: pass.joint)

@@ -16,6 +16,7 @@ final class ContentProgress: Sendable {
         var start: MonotonicInstant?
         var underReplicated: [UnderReplicatedChunk]?
         var skipped: RegisterKey?
+        var givesUpWith: Set<NodeID>?
     }
 
     private let state = Mutex(State())
@@ -37,6 +38,12 @@ final class ContentProgress: Sendable {
         set { self.state.withLock { $0.skipped = newValue } }
     }
 
+    /// The nodes that were up when an operator gave up the content that they lack; nil if none has.
+    var givesUpWith: Set<NodeID>? {
+        get { self.state.withLock { $0.givesUpWith } }
+        set { self.state.withLock { $0.givesUpWith = newValue } }
+    }
+
     /// Nil until a pass has read all manifests.
     var underReplicated: [UnderReplicatedChunk]? {
         get { self.state.withLock { $0.underReplicated } }
@@ -51,6 +58,8 @@ struct ContentPass {
     let up: Set<NodeID>
     /// Whether `contentTimeout` has passed, so that fewer copies are enough.
     let isOverdue: Bool
+    /// Whether nodes leave and fewer than three stay, so that an unnoticed damage could be that of the last copy.
+    let verifiesCopies: Bool
     var batch = RepairBatch()
     /// The partition of the last manifest read.
     var position: PartitionID?
@@ -71,5 +80,7 @@ struct ContentPass {
         self.joint = joint
         self.up = up
         self.isOverdue = isOverdue
+        let staying = joint.record.nodes.count { $0.capacityBytes > 0 }
+        self.verifiesCopies = staying < min(3, joint.members.count)
     }
 }

@@ -1,5 +1,7 @@
 package import AdminAPI
 import CommandSupport
+import Coordinator
+import Membership
 import NIOHTTP1
 import NodeSettings
 import PeerProtocol
@@ -11,7 +13,7 @@ import StorageNode
 extension Endpoints {
     static let ofCluster: [any AnyEndpoint<Administrator>] = [
         Self.cluster, Self.nodes, Self.status, Self.layout, Self.planLayout, Self.changeLayout,
-        Self.rotateSecret, Self.traffic, Self.claimStop,
+        Self.giveUpContent, Self.rotateSecret, Self.traffic, Self.claimStop,
     ]
 
     package static let cluster = Endpoint<EmptyBody, ClusterSummary>(
@@ -67,6 +69,21 @@ extension Endpoints {
             return loss
         }
         if try await !admin.local.begin(change) { call.status = .accepted }
+        return await admin.local.layout()
+    }
+
+    package static let giveUpContent = Endpoint<EmptyBody, LayoutReport>(
+        .POST, "/v1/layout/give-up", access: .localReads,
+        .init(
+            "giveUpContent", "Let the layout change end without the content that no running node has.",
+            query: [.confirm],
+            statuses: [.accepted]
+        )
+    ) { admin, call in
+        let joint = try admin.local.jointLayout()
+        try await call.confirm { "this gives up, for good, the content that no running node has (triolet repair lost)" }
+        await admin.local.coordinator.membership.giveUpContent(of: joint)
+        call.status = .accepted
         return await admin.local.layout()
     }
 

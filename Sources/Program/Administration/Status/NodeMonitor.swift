@@ -100,6 +100,11 @@ final class NodeMonitor: Sendable {
             if !obstacle.down.isEmpty {
                 causes.append("nodes that are down: \(layout.names(of: obstacle.down))")
             }
+            if obstacle.lostChunks > 0 {
+                causes.append(
+                    "\(obstacle.lostChunks) chunks that no running node has (triolet repair lost, or: layout give-up)"
+                )
+            }
             guard causes.isEmpty else { return causes.joined(separator: "; ") }
             return obstacle.missingChunks > 0
                 ? "space or a source for \(obstacle.missingChunks) chunks" : "a majority of each replica set"

@@ -11,7 +11,7 @@ struct LayoutCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "layout",
         abstract: "Show the nodes of the cluster; add, change, replace and remove nodes.",
-        verbs: [Show.self, Replace.self, Add.self, Set.self, Remove.self, Forget.self]
+        verbs: [Show.self, Replace.self, Add.self, Set.self, Remove.self, GiveUp.self, Forget.self]
     )
 
     struct Show: AsyncParsableCommand {
@@ -125,6 +125,32 @@ struct LayoutCommand: AsyncParsableCommand {
         func run() async throws { try await self.change.run(.init(forget: self.node)) }
     }
 
+    struct GiveUp: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "give-up",
+            abstract: "End a layout change without the content that no running node has.",
+            discussion: "`triolet repair lost` lists those objects. Start the nodes that are down instead, if you can.",
+            example: "layout give-up --yes"
+        )
+
+        @Flag(help: "Confirm the loss.") var yes = false
+
+        @Option(help: "Show the progress for at most this time; the change continues without the command.") var wait =
+            WaitTime(.seconds(120))
+
+        @OptionGroup var port: AdminOption
+
+        func run() async throws {
+            let before = try await self.port.layout()
+            try await self.port.send(
+                EmptyBody(),
+                to: Endpoints.giveUpContent,
+                query: self.port.query(confirming: self.yes)
+            )
+            try await self.port.printLayout(from: before.epoch + 1, waiting: self.wait)
+        }
+    }
+
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove",
@@ -156,6 +182,16 @@ extension AdminOptions {
     fileprivate func layout() async throws -> LayoutReport {
         try await self.call(Endpoints.layout)
     }
+
+    /// Waits until the layout has an epoch, and prints it.
+    fileprivate func printLayout(from epoch: UInt64, waiting time: WaitTime) async throws {
+        let isDone = try await self.wait(for: \.isMigration, atMost: time.duration) { $0.epoch >= epoch }
+        let report = try await self.layout()
+        try self.print(report, LayoutText.lines(report))
+        guard isDone else {
+            throw Failure("the layout change is still in progress (monitor it with: triolet status --watch)", .degraded)
+        }
+    }
 }
 
 /// Options of all commands that change the layout.
@@ -176,22 +212,14 @@ struct LayoutChangeOptions: ParsableArguments {
         guard !self.plan else { return try self.port.print(plan, LayoutText.lines(plan)) }
         if let note = LayoutText.note(plan) { Terminal.printError(note) }
         let before = try await self.port.layout()
-        var (report, isDone) = try await self.port.send(
+        let (report, isDone) = try await self.port.send(
             change,
             to: Endpoints.changeLayout,
             query: self.port.query(confirming: isConfirmed)
         )
-        if !isDone {
-            // A change takes two epochs: joint, stable.
-            isDone = try await self.port.wait(for: \.isMigration, atMost: self.wait.duration) {
-                $0.epoch >= before.epoch + 2
-            }
-            report = try await self.port.layout()
-        }
+        // A change takes two epochs: joint, stable.
+        guard isDone else { return try await self.port.printLayout(from: before.epoch + 2, waiting: self.wait) }
         try self.port.print(report, LayoutText.lines(report))
-        guard isDone else {
-            throw Failure("the layout change is still in progress (monitor it with: triolet status --watch)", .degraded)
-        }
     }
 }
 

@@ -104,6 +104,7 @@ struct ScrubCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "start",
             abstract: "Start a new scrub pass at full speed.",
+            discussion: "--wait also waits for the repair of what it finds. Exit code 3 if damage remains.",
             example: "scrub start --node n1"
         )
 
@@ -157,6 +158,7 @@ extension NodeSelection {
         try ExitCode.degraded(if: !isComplete)
         guard let time else { return }
         func isWork(_ task: TaskReport) -> Bool { task.kind.rawValue == work.rawValue }
+        let began = ContinuousClock.now
         var last = started
         let isDone = try await self.wait(for: isWork, atMost: time.duration) { _ in
             let now = try await self.repairs()
@@ -178,8 +180,33 @@ extension NodeSelection {
             try ExitCode.degraded(if: last.contains { $0.report.repair.copiesMissing != 0 })
         case .scrub:
             try ScrubCommand.checkDisks(in: last)
+            try await self.checkIsRepaired(atMost: max(.seconds(5), time.duration - (.now - began)))
         }
     }
+
+    /// Fails unless all replicas are complete once the damaged ones have had their repair.
+    ///
+    /// All nodes are asked, since a damaged copy counts in the share of any of them.
+    private func checkIsRepaired(atMost time: Duration) async throws {
+        let deadline = ContinuousClock.now + time
+        while true {
+            var repairs: [RepairReport.Repair] = []
+            for member in try await self.call(Endpoints.nodes).nodes where member.up && member.capacityBytes > 0 {
+                repairs.append(try await self.call(Endpoints.repairsOfNode, of: member.id).repair)
+            }
+            if repairs.allSatisfy({ $0.copiesMissing == 0 && $0.waiting == 0 }) { return }
+            let isSettled = repairs.allSatisfy {
+                $0.copiesMissing != nil && !$0.running && ($0.waiting == 0 || $0.oldestSeconds > Self.repairSeconds)
+            }
+            guard !isSettled, .now < deadline else {
+                throw Failure("replicas are damaged or missing (see: triolet repair status, repair lost)", .degraded)
+            }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    /// A copy that has waited this long for its repair has failed several tries.
+    private static let repairSeconds = 10.0
 }
 
 extension RepairReport {

@@ -82,7 +82,9 @@ struct BadDiskTests {
                     .replace(cluster.nodes[2].storage.id, by: cluster.nodes[3].storage.description),
                     waiting: .seconds(30)
                 )
-                #expect(stable == nil)
+                await cluster[0].membership.giveUpContent(of: try #require(cluster[0].metadata.layouts.layout))
+                await cluster.wait(.seconds(10))
+                #expect(stable == nil && cluster[0].layout?.isJoint == true)
                 await cluster.scanDisks()
                 await cluster.wait(.seconds(30))
                 #expect(cluster[0].metadata.layouts.layout?.isJoint == false)

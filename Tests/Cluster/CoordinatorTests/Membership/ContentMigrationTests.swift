@@ -383,26 +383,40 @@ struct ContentMigrationTests {
         }
     }
 
-    @Test("With automatic membership a change waits for a chunk without any copy")
-    func neverLost() throws {
-        try TestCluster.run(
-            settings: { $0.membership.isAutomatic = true },
-            { cluster in
-                try await cluster[0].put(object("a"), Self.small)
-                await cluster.wait()
-                let chunk = try #require(await Self.chunks(cluster.nodes[0]).first)
-                for index in 0..<3 { _ = await cluster.ask(index, .dropCopies([chunk])) }
-                let larger = try await cluster.adding(cluster.simulator.machine("n4"))
-                await larger.wait(.seconds(1))
-                let change = MembershipChange.add(larger.nodes[3].storage.description)
-                let layout = try await larger[0].membership.beginLayoutChange(change, waiting: .seconds(700))
-                #expect(layout == nil && larger[0].layout?.isJoint == true)
-                #expect(larger[0].maintenance.repair.status.lost == 0)
-            }
-        )
+    @Test("A change waits for a leaving node that has the only copy, however long that is down")
+    func onlyCopy() throws {
+        try Self.run { cluster in
+            try await cluster[0].put(object("a"), Self.small)
+            await cluster.wait()
+            let chunk = try #require(await Self.chunks(cluster.nodes[0]).first)
+            for index in 0..<2 { _ = await cluster.ask(index, .dropCopies([chunk])) }
+            Self.isolate(2, in: cluster)
+            let change = MembershipChange.replace(cluster.nodes[2].storage.id, by: cluster.nodes[3].storage.description)
+            #expect(try await cluster[0].membership.beginLayoutChange(change, waiting: .seconds(700)) == nil)
+            #expect(cluster[0].membership.progress?.obstacle?.lostChunks == 1)
+            cluster.network.restoreLinks()
+            await cluster.wait(.seconds(30))
+            #expect(cluster[0].layout?.isJoint == false && cluster[0].maintenance.repair.status.lost == 0)
+            Self.crash(2, cluster)
+            #expect(try await cluster[1].get(object("a")) == Self.small)
+        }
     }
 
-    @Test("A chunk without any copy does not stop a layout change, and is reported")
+    @Test("The last copy is verified before the node with the other one leaves")
+    func lastCopy() throws {
+        try TestCluster.run(2) { cluster in
+            try await cluster[0].put(object("a"), Self.small)
+            await cluster.wait()
+            let disk = cluster.nodes[0].machine.disk
+            let volume = try #require(try await disk.list().first { $0.hasPrefix("volume-") })
+            disk.flipBit(0, ofByte: 50_000, in: volume)
+            _ = try await cluster[0].membership.changeLayout(.remove(cluster.nodes[1].storage.id))
+            Self.crash(1, cluster)
+            #expect(try await cluster[0].get(object("a")) == Self.small)
+        }
+    }
+
+    @Test("A chunk without any copy stops a layout change until it is given up, and is reported")
     func lost() throws {
         try Self.run { cluster in
             try await cluster[0].put(object("a"), content(100_000))
@@ -412,11 +426,11 @@ struct ContentMigrationTests {
             for index in 0..<3 { _ = await cluster.ask(index, .dropCopies([chunk])) }
             let (third, new) = (cluster.nodes[2].storage, cluster.nodes[3].storage)
             let change = MembershipChange.replace(third.id, by: new.description)
-            let start = cluster.simulator.nanoseconds
-            let layout = try await cluster[0].membership.changeLayout(change)
-            #expect(layout.epoch == 3)
-            #expect(cluster.simulator.nanoseconds - start >= 600_000_000_000)
-            #expect(cluster[0].maintenance.repair.status.lost == 1)
+            #expect(try await cluster[0].membership.beginLayoutChange(change, waiting: .seconds(60)) == nil)
+            await cluster[1].membership.giveUpContent(of: try #require(cluster[1].metadata.layouts.layout))
+            await cluster.wait(.seconds(10))
+            #expect(cluster[0].layout?.epoch == 3)
+            #expect(cluster[1].maintenance.repair.status.lost == 1)
             #expect(await Self.copies(cluster, [0, 1, 3]) == [3])
             let summary = await cluster[0].maintenance.repair.runRound()
             let other = await cluster[1].maintenance.repair.runRound()
