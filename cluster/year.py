@@ -372,14 +372,14 @@ class Site:
             machine.wait_until_ready()
             time.sleep(1)
 
-    def recover(self, directories):
+    def recover(self, directories, code=0):
         self.proxy.kill()
         for machine in self.members:
             machine.stop(signal.SIGKILL)
             shutil.rmtree(machine.data, ignore_errors=True)
         for machine in self.members[1:]:
             machine.start()
-        run(*self.members[0].command("recover"), "--accept-data-loss", "--from", *directories)
+        run(*self.members[0].command("recover"), "--accept-data-loss", "--from", *directories, codes=[code])
         self.members[0].start()
         self.members[0].wait_until_ready()
         self.clients.forget_generation()
@@ -395,11 +395,11 @@ class Site:
             machine.stop(signal.SIGKILL)
         left, folder = self.directory / "left", self.directory / "salvaged"
         run("cp", "-a", "--sparse=always", self.members[-1].data, left)
-        run(BINARY, "salvage", left, "--to", folder)
+        run(BINARY, "salvage", left, "--to", folder, codes=[3])
         for key in [key for key in self.clients.possible if not key.startswith(f"{self.clients.generation}/")]:
             file = folder / "objects" / BUCKET / key
             self.clients.check(key, file.read_bytes() if file.exists() else None)
-        self.recover([left])
+        self.recover([left], code=3)
 
     WITHOUT_MAJORITY = [power_cut_of_all, restore_from_the_copies, lost_majority_and_salvage]
     STEPS = [

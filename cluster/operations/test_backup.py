@@ -149,7 +149,7 @@ def test_recover_forms_a_new_cluster_with_all_that_clients_saw(backup, fresh_clu
     assert ("too few replicas are left" in statement.stdout) == (count == 1)
     for _ in range(2):
         done = recover(cluster, copies, "--accept-data-loss")
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert done.returncode == (3 if count == 1 else 0), done.stdout + done.stderr
     cluster.restart(1)
 
     s3 = cluster.s3(3)
@@ -195,10 +195,9 @@ def test_salvage_writes_files_and_lists_what_is_missing(backup, cluster, tmp_pat
     subprocess.run(["cp", "-a", "--sparse=always", backup["copies"][1], tmp_path / "chunks-only"], check=True)
     shutil.rmtree(tmp_path / "chunks-only/rows")
     folder = tmp_path / "whole"
-    assert (
-        "metadata unreadable"
-        in cluster.run("salvage", str(damaged), str(tmp_path / "chunks-only"), "--to", str(folder)).stdout
-    )
+    both = cluster.run("salvage", str(damaged), str(tmp_path / "chunks-only"), "--to", str(folder), check=False)
+    assert "metadata unreadable" in both.stdout and "missing:" not in both.stdout
+    assert both.returncode == 3 and "too few directories" in both.stderr
     index = [json.loads(line) for line in (folder / "index.jsonl").read_text().splitlines()]
     files = {
         (line["bucket"], line["key"], line["version"]): line
@@ -220,7 +219,8 @@ def test_salvage_fails_if_the_directories_lack_whole_partitions(tmp_path):
         cluster.down()
         result = cluster.run("salvage", str(cluster.data(1)), check=False)
         assert result.returncode == 3 and "partitions are missing, without a list" in result.stderr
-        cluster.run("salvage", str(cluster.data(1)), str(cluster.data(2)))
+        assert "too few" in cluster.run("salvage", str(cluster.data(1)), str(cluster.data(2)), check=False).stderr
+        cluster.run("salvage", *(str(cluster.data(node)) for node in (1, 2, 3)))
 
 
 def test_a_damaged_log_is_reported_and_a_damaged_directory_is_not_written(backup, cluster, tmp_path):
@@ -269,7 +269,7 @@ def test_salvage_writes_to_a_bucket_and_settings_are_imported(backup, fresh_clus
     s3.create_bucket(Bucket="rescue")
     s3.put_bucket_versioning(Bucket="rescue", VersioningConfiguration={"Status": "Enabled"})
     cluster.environment = cluster.keys()
-    cluster.run("salvage", str(backup["copies"][2]), "--to", "s3://rescue/old", "--part-size", "5MiB")
+    cluster.run("salvage", *map(str, backup["copies"][1:]), "--to", "s3://rescue/old", "--part-size", "5MiB")
     for key, size in PLAIN.items():
         got = s3.get_object(Bucket="rescue", Key=f"old/plain/{key}")
         assert (got["Body"].read(), got["Metadata"], got["TagCount"]) == (content(size, size), {"kind": "test"}, 1)

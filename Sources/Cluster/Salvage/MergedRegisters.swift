@@ -19,8 +19,8 @@ struct MergedRegisters {
         }
     }
 
-    /// The next register with its values, newest first; none if all its rows are damaged.
-    mutating func next() async -> (key: RegisterKey, values: [RegisterValue])? {
+    /// The next register with its rows, newest first; none if all of them are damaged.
+    mutating func next() async -> (key: RegisterKey, rows: [OfflineRows.Row])? {
         for index in self.cursors.indices {
             while self.cursors[index].page.isEmpty, let start = self.cursors[index].next {
                 let page = await self.cursors[index].rows.page(from: start, to: self.end)
@@ -38,11 +38,11 @@ struct MergedRegisters {
                 } else { await self.cursors[index].rows.row(of: key) }
             if let row { rows.append(row) }
         }
-        return (key, rows.valuesNewestFirst)
+        return (key, rows.newestFirst)
     }
 }
 
 extension [OfflineRows.Row] {
-    /// The values of one register's rows, by descending ballot.
-    var valuesNewestFirst: [RegisterValue] { self.sorted { $0.ballot > $1.ballot }.map(\.value) }
+    /// The rows of one register, by descending ballot.
+    var newestFirst: Self { self.sorted { $0.ballot > $1.ballot } }
 }

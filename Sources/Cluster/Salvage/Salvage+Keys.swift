@@ -1,5 +1,6 @@
 import Content
 import Encryption
+import MetadataStore
 import NIOCore
 package import ObjectStore
 package import StoreModel
@@ -26,6 +27,8 @@ package struct SalvagedKey: Sendable {
     /// Oldest first.
     package var versions: [SalvagedVersion] = []
     package var losses: [SalvageLoss] = []
+    /// Whether a late deletion of the key is ignored.
+    var hasReturned = false
 }
 
 /// Something of a key that is known to be missing.
@@ -59,10 +62,11 @@ package struct SalvageLoss: Hashable, Sendable {
 }
 
 extension Salvage {
-    /// Resolves a key from its values in all directories, newest first.
+    /// Resolves a key from its rows in all directories, newest first.
     ///
     /// - Complexity: all versions of the key are in memory.
-    func key(_ key: ObjectKey, of bucket: BucketID, values: [RegisterValue]) async -> SalvagedKey {
+    func key(_ key: ObjectKey, of bucket: BucketID, rows: [OfflineRows.Row]) async -> SalvagedKey {
+        let values = rows.map(\.value)
         let name = ObjectName(self.name(of: bucket), key)
         var found = SalvagedKey(name: name, bucket: bucket)
         guard let newest = values.first, let stored = try? ObjectRecord(newest) else {
@@ -79,6 +83,15 @@ extension Salvage {
             }
             return found
         }
+        found = await self.resolve(record, of: name, in: bucket, values: values)
+        return await self.undoingLateDeletion(of: found, record, rows: rows) ?? found
+    }
+
+    /// The whole versions of a record; one of `values` may take the place of the newest.
+    func resolve(_ record: ObjectRecord, of name: ObjectName, in bucket: BucketID, values: [RegisterValue]) async
+        -> SalvagedKey
+    {
+        var found = SalvagedKey(name: name, bucket: bucket)
         let (versions, lost) = await self.versions(of: record)
         if lost > 0 { found.losses.append(SalvageLoss(name, .archivedVersions(lost))) }
         for version in versions {
@@ -148,7 +161,7 @@ extension Salvage {
     }
 
     /// Nil if its list of segments or one of its chunks is in no directory.
-    private func whole(_ version: Version) async -> SalvagedVersion? {
+    func whole(_ version: Version) async -> SalvagedVersion? {
         guard case .manifest(let manifest, var segments, let digest, _) = version.content else {
             return SalvagedVersion(version: version, segments: [])
         }

@@ -1,5 +1,5 @@
 import MetadataStore
-import ObjectStore
+package import ObjectStore
 package import Runtime
 import StoreModel
 
@@ -41,6 +41,10 @@ package struct SalvageSummary: Hashable, Sendable {
     package var lacksSettings = false
     /// The partitions of which no directory has a replica; their keys are missing, and no loss names them.
     package var lostPartitions = 0
+    /// The partitions with too few replicas among the directories; keys may be missing, and no loss names them.
+    package var partialPartitions = 0
+    /// The keys since the last report whose late deletion was ignored.
+    package var returned: [ObjectName] = []
 }
 
 extension Salvage {
@@ -58,14 +62,16 @@ extension Salvage {
         var summary = SalvageSummary()
         summary.lacksSettings = !self.undecodable.isEmpty || self.encryptedAccessKeys + self.encryptedServers > 0
         summary.lostPartitions = self.coverage.lost
+        summary.partialPartitions = self.coverage.partial + (self.coverage.hasSettings ? 0 : 1)
         var isAtEnd = false
         while !isAtEnd {
             var keys: [SalvagedKey] = []
             while keys.count < Self.parallelKeys, !isAtEnd {
                 let next = await rows.next()
                 isAtEnd = next == nil
-                guard case (.object(let bucket, let name), let values)? = next else { continue }
-                var key = await self.key(name, of: bucket, values: values)
+                guard case (.object(let bucket, let name), let found)? = next, self.incompleteForks[bucket] == nil
+                else { continue }
+                var key = await self.key(name, of: bucket, rows: found)
                 self.dropUndecryptable(of: &key, keepsCustomerKeys: target.keepsCustomerKeys)
                 if !key.versions.isEmpty || !key.losses.isEmpty { keys.append(key) }
             }
@@ -85,7 +91,9 @@ extension Salvage {
             }
             summary.losses += losses.count
             summary.damaged = self.sources.filter { $0.rows?.hasSkippedRows == true }.map(\.name)
+            summary.returned = keys.filter(\.hasReturned).map(\.name)
             report(summary, losses)
+            summary.returned = []
         }
         return summary
     }

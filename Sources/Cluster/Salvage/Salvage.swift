@@ -40,8 +40,11 @@ package struct Salvage: Sendable {
     let keys: ClusterKeys
     /// The newest layout in any directory.
     package let layout: LayoutRecord?
+    package let coverage: SalvageCoverage
     /// Sorted by name.
     package private(set) var buckets: [(name: BucketName, record: BucketRecord)] = []
+    /// Forks that were not complete, and so never had clients; they are left out.
+    package private(set) var incompleteForks: [BucketID: BucketName] = [:]
     /// With secrets in clear text; an issuer whose client secret cannot be decrypted has none.
     package private(set) var accessKeys = AccessKeysRecord()
     /// The remotes and webhooks whose secrets could be decrypted, and the domains of the buckets that exist.
@@ -63,11 +66,17 @@ package struct Salvage: Sendable {
         self.sources = sources
         self.keys = clusterKeys
         self.layout = sources.compactMap { $0.rows?.layout }.max { $0.epoch < $1.epoch }
-        var rows = MergedRegisters(sources, from: [0x40], to: [0x41])
-        while let (key, values) = await rows.next() {
+        self.coverage = SalvageCoverage(of: sources, by: self.layout)
+        var registers = MergedRegisters(sources, from: [0x40], to: [0x41])
+        while let (key, rows) = await registers.next() {
+            let values = rows.drop { $0.value.body == nil && self.isAfterCutoff($0.time) }.map(\.value)
             guard case .bucket(let name) = key,
                 let record: BucketRecord = self.decode(values, of: "the settings of bucket \(name)")
             else { continue }
+            guard record.state != .filling else {
+                self.incompleteForks[record.id] = name
+                continue
+            }
             self.buckets.append((name, record))
             self.names[record.id] = name
         }
@@ -120,8 +129,6 @@ package struct Salvage: Sendable {
         }.map(\.name)
     }
 
-    package var coverage: SalvageCoverage { SalvageCoverage(of: self.sources, by: self.layout) }
-
     /// The name of a bucket; `lost-` and its id if no directory has its record.
     func name(of bucket: BucketID) -> BucketName {
         guard let name = self.names[bucket] ?? BucketName("lost-\(bucket)") else {
@@ -136,7 +143,7 @@ package struct Salvage: Sendable {
         for source in self.sources {
             if let row = await source.rows?.row(of: key) { rows.append(row) }
         }
-        return rows.valuesNewestFirst
+        return rows.newestFirst.map(\.value)
     }
 
     // MARK: Content

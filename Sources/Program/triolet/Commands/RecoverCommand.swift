@@ -24,7 +24,7 @@ struct RecoverCommand: AsyncParsableCommand {
             others as usual, all with empty data directories. It writes everything in the old \
             directories into the new cluster, and ends. Then start this node as usual. The old \
             directories are not changed, and the command can be repeated. Exit code 3 if \
-            objects are missing.
+            objects are or may be missing.
             """,
         example: "recover --from /backup/n1 --from /backup/n2"
     )
@@ -86,10 +86,7 @@ struct RecoverCommand: AsyncParsableCommand {
         let output = SalvageOutput()
         do {
             let summary = try await ClusterRecovery(into: startup.node.coordinator).run(salvage, report: output.report)
-            Terminal.print(
-                "The new cluster has the data\(summary.losses + summary.lostPartitions > 0 ? " that was found" : "")."
-                    + " Start this node, then run: triolet status"
-            )
+            Terminal.print("The new cluster has the data that was found. Start this node, then run: triolet status")
             try output.finish(summary)
         } catch let error as ClusterError where error.code == .bucketAlreadyOwned {
             throw Failure(

@@ -13,7 +13,7 @@ import StoreModel
 struct SalvageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "salvage",
-        abstract: "Read all objects out of data directories. Exit code 3 if some are missing.",
+        abstract: "Read all objects out of data directories. Exit code 3 if some are or may be missing.",
         discussion: """
             The directories are those of stopped nodes, or copies of them: any number, of any \
             times, damaged or not. None is changed. For s3:// the key is that of AWS_ACCESS_KEY_ID \

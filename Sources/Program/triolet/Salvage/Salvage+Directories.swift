@@ -112,7 +112,7 @@ extension Salvage {
             "- Writes after \(Self.text(coverage.cutoff)) may be missing,"
                 + " and objects deleted after it may reappear."
         )
-        lines.append("- Objects that were renamed or moved after it may be missing under both names.")
+        lines.append("- Objects that were renamed or moved after it may be under the old name, or under both.")
         for source in self.sources where source.rows?.isLastWriteEstimated == true {
             lines.append("- \(source.name) has no time of its last write, as before release 0.4.0. The one above is")
             lines.append("  an estimate, which may be days too late: go by the time at which it was copied or stopped.")
@@ -168,8 +168,8 @@ extension Salvage {
                 lines.append("- The snapshots of \(name) are not restored (see --snapshot): \(others).")
             }
         }
-        for (name, record) in self.buckets where record.state == .filling {
-            lines.append("- \(name) is a fork that was not complete.")
+        for name in self.incompleteForks.values.sorted() {
+            lines.append("- \(name) is a fork that was not complete, and is left out.")
         }
         lines += self.undecodable.map { "- Missing, because the record is damaged: \($0)." }
         if self.buckets.contains(where: { $0.record.settings[.notification] != nil }) {
@@ -188,7 +188,10 @@ struct SalvageOutput {
     private let progress = ProgressLine()
 
     func report(_ summary: SalvageSummary, _ losses: [SalvageLoss]) {
-        if !losses.isEmpty { self.progress.clear() }
+        if !losses.isEmpty || !summary.returned.isEmpty { self.progress.clear() }
+        for name in summary.returned {
+            Terminal.print("returned: \(Terminal.printable("\(name)")): it was deleted or renamed after that time")
+        }
         for loss in losses {
             Terminal.print("missing: \(Terminal.printable("\(loss.name)")): \(Self.text(loss.reason))")
         }
@@ -215,6 +218,12 @@ struct SalvageOutput {
             throw Failure("settings are missing, as listed", .degraded)
         }
         guard summary.damaged.isEmpty else { throw Failure("keys may be missing", .degraded) }
+        guard summary.partialPartitions == 0 else {
+            throw Failure(
+                "too few directories: writes that their nodes had missed are missing, without a list",
+                .degraded
+            )
+        }
     }
 
     private static func text(_ summary: SalvageSummary) -> String {

@@ -1,5 +1,6 @@
 import Coordinator
 import Maintenance
+import Membership
 import MetadataClient
 import MetadataStore
 import NIOCore
@@ -103,6 +104,43 @@ struct RecoveryTests {
         }
     }
 
+    @Test(
+        "An object that is moved between the copies of two nodes returns, and one that was deleted before does not",
+        arguments: [Versioning.never, .enabled]
+    )
+    func movedMeanwhile(versioning: Versioning) throws {
+        try TestCluster.run(6) { old in
+            for node in old.nodes { await node.coordinator.membership.raiseFormat() }
+            if versioning == .enabled { try await old[0].set(.versioning(versioning), of: photos) }
+            for number in 0..<30 { try await old[0].put(object("a/\(number)"), content(number)) }
+            try await old[0].put(object("deleted"), content(1))
+            try await old[0].delete(object("deleted"))
+            await old.wait()
+            try await old.snapshot()
+            try await old[0].put(object("later"), content(1))
+            await old.wait()
+            var early: [SalvageSource] = []
+            for node in old.nodes[..<3] {
+                let rows = await OfflineRows(try await node.machine.copyOfEngine(in: old.simulator))
+                early.append(await SalvageSource(name: node.machine.name, rows: rows, disk: node.machine.disk))
+            }
+            await old.wait()
+            for number in 0..<30 {
+                _ = try await old[0].copy(CopyRequest(source: object("a/\(number)"), target: object("b/\(number)")))
+                try await old[0].delete(object("a/\(number)"))
+            }
+            await old.wait()
+            for node in old.nodes { node.machine.crash() }
+            let salvage = await Salvage(early + Self.salvage(Array(old.nodes[3...])).sources)
+            let new = try await old.another(1)
+            try await ClusterRecovery(into: new[0]).run(salvage)
+            let sizes = try await new.sizes()
+            #expect((0..<30).allSatisfy { (number: Int) in sizes["a/\(number)"] == number })
+            #expect(sizes["deleted"] == nil)
+            #expect((0..<30).contains { sizes["b/\($0)"] == nil }, "The copies lack some targets.")
+        }
+    }
+
     @Test("The stated time is that of the last write, also if the ballots are an hour ahead of the clock")
     func cutoffFollowsClock() throws {
         try TestCluster.run { old in
@@ -165,5 +203,20 @@ struct RecoveryTests {
             #expect(try await new[0].get(object("b")) == content(5))
             #expect(try await new[0].usage(of: photos).oldVersions == 2)
         }
+    }
+}
+
+extension SimulatedMachine {
+    /// The rows as a backup has them that is taken now.
+    fileprivate func copyOfEngine(in simulator: Simulator) async throws -> any KeyValueEngine {
+        let copy = simulator.machine("copy of \(self.name)").engine
+        var batch = RowBatch()
+        for family in ColumnFamily.allCases {
+            for (key, value) in try await self.engine.scan(family, from: [], to: [0xFF], limit: 10_000) {
+                batch.put(family, key, value)
+            }
+        }
+        try await copy.commit(batch, durable: true)
+        return copy
     }
 }
