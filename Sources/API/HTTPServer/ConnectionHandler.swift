@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import NIOHTTP1
+import Platform
 import Runtime
 
 /// Channel handler of a connection: passes request parts to the serving task and writes responses.
@@ -14,6 +15,8 @@ final class ConnectionHandler: ChannelInboundHandler {
 
     private(set) var state: HTTPConnectionState
     let presence = ClientPresence()
+    /// Stands before the decoder.
+    let rawHead: RawHead
 
     private var encoder = ResponseEncoder()
     private var context: ChannelHandlerContext?
@@ -31,6 +34,7 @@ final class ConnectionHandler: ChannelInboundHandler {
     /// `firstByteTimeout` is the longest wait for the first request.
     init(limits: HTTPLimits, firstByteTimeout: Duration) {
         self.state = HTTPConnectionState(limits: limits, firstByteTimeout: firstByteTimeout)
+        self.rawHead = RawHead(bytesMax: limits.headerBytes)
     }
 
     // MARK: Reading
@@ -294,9 +298,13 @@ extension ConnectionHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         switch self.unwrapInboundIn(data) {
-        case .head(let head): self.deliver(.head(head))
+        case .head(var head):
+            if let fields = self.rawHead.values(restoring: head.headers) { head.headers = HTTPHeaders(fields) }
+            self.deliver(.head(head))
         case .body(let buffer): self.deliver(.body(buffer))
-        case .end: self.deliver(.end)
+        case .end:
+            self.rawHead.messageDidEnd()
+            self.deliver(.end)
         }
     }
 

@@ -84,7 +84,7 @@ package struct HTTPChannel: Sendable {
                     )
                 }
             }
-            try pipeline.addHandlers([self.decoder(), handler])
+            try pipeline.addHandlers([handler.rawHead, self.decoder(), handler])
             return connection
         }
         // The listener closes only connections that were configured.

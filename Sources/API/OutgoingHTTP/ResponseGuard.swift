@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import Platform
 
 /// Passes to async-http-client only the responses that its state machines are known to handle.
 ///
@@ -53,6 +54,7 @@ final class ResponseGuard: ChannelDuplexHandler {
     private static let finalStatuses: ClosedRange<UInt> = 200...999
 
     private let idleTimeout: TimeAmount
+    private let rawHead = RawHead(bytesMax: ResponseGuard.undecodedBytesMax)
     private var context: ChannelHandlerContext?
     private var state = State.idle
     private var undecodedBytes = 0
@@ -80,6 +82,7 @@ final class ResponseGuard: ChannelDuplexHandler {
         let handler = ResponseGuard(idleTimeout: idleTimeout)
         try pipeline.addHandler(handler, position: .after(decoder))
         try pipeline.addHandler(ByteCounter(for: handler), position: .before(decoder))
+        try pipeline.addHandler(handler.rawHead, position: .before(decoder))
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -94,8 +97,11 @@ final class ResponseGuard: ChannelDuplexHandler {
     // Each method sets the state first: the library may send the next request from within a call.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         self.undecodedBytes = 0
-        switch (self.state, Self.unwrapInboundIn(data)) {
+        let part = Self.unwrapInboundIn(data)
+        if case .end = part { self.rawHead.messageDidEnd() }
+        switch (self.state, part) {
         case (.awaitingHead, .head(var head)) where Self.finalStatuses.contains(head.status.code):
+            if let fields = self.rawHead.values(restoring: head.headers) { head.headers = HTTPHeaders(fields) }
             let isRefusal = head.status.code >= 300 && !self.isRequestSent
             self.state = isRefusal ? .receivingRefusal : .receivingBody
             if isRefusal { self.watchProgress(of: context.channel) }

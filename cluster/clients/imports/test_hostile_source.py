@@ -42,7 +42,6 @@ def test_no_short_changed_or_invalid_object_is_committed(move):
         "huge": (header("content-length", str(1 << 60)), "SourceInvalid"),
         "undated": (header("last-modified", "never"), "SourceInvalid"),
         "wordy": (header("x-amz-meta-long", "x" * 7000), "UnsupportedMetadata"),
-        "latin": (header("x-amz-meta-name", "M\xfcller"), "UnsupportedMetadata"),
         "held": (header("x-amz-object-lock-legal-hold", "ON"), "LockNotEnabled"),
         "redirected": (error(307, "TemporaryRedirect"), "SourceInvalid"),
         "denied": (error(403, "AccessDenied"), "SourceDenied"),

@@ -178,12 +178,8 @@ extension RemoteObject {
     package init(_ headers: [HeaderField]) throws(RemoteError) {
         var budget = TextBudget(of: "the headers", bytesMax: TextBudget.headBytes)
         for header in headers where !header.value.isASCII {
-            // The object is rejected if a non-ASCII header exceeds the size budget or contains U+FFFD. That character
-            // stands for bytes that were not valid UTF-8, and the import could not store those bytes unchanged.
-            guard (try? budget.charge(header.value, ofField: header.name)) != nil,
-                !header.value.unicodeScalars.contains("\u{FFFD}")
-            else {
-                throw RemoteError(.unsupportedMetadata, "\(header.name) is too long, or no UTF-8")
+            guard (try? budget.charge(header.value, ofField: header.name)) != nil else {
+                throw RemoteError(.unsupportedMetadata, "\(header.name) is too long")
             }
         }
         guard let size = UInt64(headers.first("content-length") ?? ""), size <= Limit.assembledBytes,
@@ -220,6 +216,8 @@ extension RemoteObject {
                 at: CalendarTime(seconds: 0)
             )
         } catch { throw RemoteError(.unsupportedMetadata, error.message) }
+        // Amazon's event hold lasts until it is released, as a legal hold does; the date beside it keeps moving.
+        if headers.first("x-amz-object-lock-event-hold")?.uppercased() == "ON" { self.attributes.lock.legalHold = true }
     }
 }
 

@@ -4,9 +4,13 @@ import StoreModel
 ///
 /// Source: RFC 2047; S3 User Guide, "User-defined object metadata".
 package enum EncodedWord {
-    /// The text as a header's value: itself if it is printable ASCII, otherwise one word.
+    /// The text as a header's value: itself if it is printable ASCII that is read back alike, otherwise one word.
     package static func encode(_ text: String) -> String {
-        if text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) || $0 == 9 }) { return text }
+        if text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) || $0 == 9 }) {
+            // HTTP drops the white space around a value.
+            let isPadded = min(text.utf8.first ?? .max, text.utf8.last ?? .max) <= 0x20
+            return isPadded || Self.decode(text) != text ? Self.base64(text) : text
+        }
         let isBinary = text.unicodeScalars.contains {
             $0 == "\u{FFFD}" || [.control, .format, .privateUse, .unassigned].contains($0.properties.generalCategory)
         }
