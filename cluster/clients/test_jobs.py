@@ -341,11 +341,14 @@ def test_a_kept_time_is_shown_and_compared_but_ages_nothing(cluster, bucket):
         ("_delta_log/metadata.json", None),
     ],
 )
-def test_formats_with_absolute_paths_get_a_warning(cluster, key, format):
+def test_formats_with_absolute_paths_get_a_warning_and_stop_a_move(cluster, key, format):
     s3, run, bucket = cluster.s3(1), Commands(cluster), f"format-{format}".lower()
     s3.create_bucket(Bucket=bucket)
     s3.put_object(Bucket=bucket, Key=f"a/{key}")
-    for line in "cp -r --detach --dry-run", "mv -r":
+    if format:
+        assert "--break-tables" in run(f"mv -r s3://{bucket}/a s3://{bucket}/b", exits=1)
+        assert [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket)["Contents"]] == [f"a/{key}"]
+    for line in "cp -r --detach --dry-run", "mv -r" + " --break-tables" * bool(format):
         assert re.findall("look like an? (\\w+)", run(f"{line} s3://{bucket}/a s3://{bucket}/b")) == [format] * bool(
             format
         )

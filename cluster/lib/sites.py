@@ -130,7 +130,8 @@ class Pair:
     def status(self):
         result = self.cluster.command("replication", "status", self.bucket, "--json", check=False)
         report = SimpleNamespace(**{"error": None, "sender": None} | json.loads(result.stdout))
-        assert result.returncode == (3 if report.failed or report.error else 0), result.stderr
+        has_stopped = vars(report).get("points", {}).get("stopped")
+        assert result.returncode == (3 if report.failed or report.error or has_stopped else 0), result.stderr
         return report
 
     def settle(self):

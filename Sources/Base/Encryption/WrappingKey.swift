@@ -50,6 +50,20 @@ package enum EncryptionRequest: Hashable, Sendable {
         self = setting.keyName.map { .named($0, label: setting.label) } ?? .managed
     }
 
+    /// Writes what tells it from other requests; a customer's key cannot be derived from that.
+    package func writeIdentity(to writer: inout ByteWriter) {
+        switch self {
+        case .managed: writer.write(UInt8(1))
+        case .named(let name, let label):
+            writer.write(UInt8(2))
+            writer.writeString(name)
+            label.encode(into: &writer)
+        case .customer(let key):
+            writer.write(UInt8(3))
+            writer.write(key.etags.fingerprint)
+        }
+    }
+
     /// The default of a bucket, else that of a cluster that `encryptsAll`; nil if there is none.
     package init?(defaultOf bucket: BucketSettings, encryptsAll: Bool) {
         let own = bucket.encryption.flatMap { EncryptionRequest($0) }

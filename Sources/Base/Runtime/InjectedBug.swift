@@ -87,6 +87,7 @@ package enum InjectedBug: String, Hashable, Sendable, CaseIterable {
 
     // Jobs.
     case moveIgnoresSourceChange = "a move deletes a source that has changed since its copy (JOB-4)"
+    case jobComparesClocks = "a job tells later writes by their times (JOB-2)"
     case jobReplacesLaterWrite = "a resumed job replaces a client's write to the target (JOB-2)"
     case abandonedWriteProposed = "a write is proposed without a check that its client still waits"
     case lateForwardedChange = "a node executes a forwarded change that has waited through its suspension"

@@ -148,6 +148,8 @@ package final class ChangeReceiver: ChangeHandler {
         // Only changes of objects are forwarded.
         guard case .object = request.key else { throw RecordError.invalid("register") }
         var context = WriteContext(generation: request.generation, closed: request.closed)
+        context.charged = request.charged ?? request.closed
+        context.recordsGeneration = request.recordsGeneration
         if request.marksImportState { context.importStates = .marked }
         context.feed = try request.feed.map(FeedContext.init(decoding:))
         #if INJECTED_BUGS

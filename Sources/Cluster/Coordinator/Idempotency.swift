@@ -1,5 +1,6 @@
 import Content
 import Cryptography
+import Encryption
 import MetadataClient
 import Metrics
 package import ObjectStore
@@ -130,6 +131,16 @@ extension ByteWriter {
         self.writeString(name.bucket.name.text)
         self.writeBytes(name.key.bytes)
         if let snapshot = name.snapshot { self.write(snapshot) }
+    }
+
+    /// Writes all that a request asks of its new object; a request that asks for something else is no retry.
+    mutating func write(_ attributes: ObjectAttributes, _ encryption: EncryptionRequest?) {
+        attributes.metadata.encode(into: &self)
+        attributes.storageClass.encode(into: &self)
+        self.writeList(attributes.tags)
+        attributes.access.encode(into: &self)
+        attributes.lock.encode(into: &self)
+        self.writeOptional(encryption) { $1.writeIdentity(to: &$0) }
     }
 
     mutating func writeConditions(of token: ClientToken?) {

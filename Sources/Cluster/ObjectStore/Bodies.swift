@@ -36,9 +36,13 @@ package protocol ObjectHandle: Sendable {
     ///
     /// - Throws: as ``BodyReader/next()``.
     func parts() async throws(ClusterError) -> PartList?
+    /// Ascending offsets between which it has so few pieces that a part copy can share them; none by default.
+    func partCuts() async throws(ClusterError) -> [UInt64]
 }
 
 extension ObjectHandle {
+    package func partCuts() async throws(ClusterError) -> [UInt64] { [] }
+
     /// Starts reading an object that needs no key of a customer.
     package func read(_ range: Range<UInt64>) -> any BodyReader { self.read(range, key: nil) }
 }

@@ -244,7 +244,7 @@ extension ClusterError.Code {
         case .snapshotConflict: "a snapshot or a job of the bucket forbids it"
         case .snapshotProtected: "the snapshot is protected"
         case .snapshotUnavailable: "a snapshot needs all nodes"
-        case .forkInProgress: "the fork is still being filled"
+        case .forkInProgress: "the fork is still being filled, or is being removed after a failure"
         case .rollbackInProgress: "a rollback restores the key"
         case .replicaOnly: "only its replication changes the bucket"
         case .bucketMovesLive: "this has to wait for the finish of the bucket's live import"

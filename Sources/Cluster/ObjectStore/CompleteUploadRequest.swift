@@ -1,3 +1,4 @@
+package import Encryption
 package import StoreModel
 
 /// A part as a client names it when it completes an upload.
@@ -26,6 +27,12 @@ package struct CompleteUploadRequest: Sendable {
     package var accessCheck: AccessCheck = { _, _ in }
     /// Whether parts before the last one may be smaller than ``Limit/partBytesMin``.
     package var allowsSmallParts = false
+    /// If set, only an object with the tags of the upload is replaced, and only if it passes this check.
+    package var tagsCheck: (@Sendable (ObjectSummary) throws(ClusterError) -> Void)?
+    /// Returns the checksum for which the parts that lack it have to be read; nil if none has to.
+    package var partChecksums: @Sendable (UploadSummary, [PartSummary]) -> CopyChecksums? = { _, _ in nil }
+    /// The key of SSE-C, for such a read.
+    package var customerKey: CustomerKey?
     /// The size that the object must have, in bytes; nil if the client did not send one.
     package var size: UInt64?
     /// Computes the object's checksums from the listed parts, in order; its errors fail the completion.

@@ -64,7 +64,7 @@ package enum BucketChange: RegisterChange {
             record.generation += 1
             return try Self.write(record, after: current, outcome: .aborted)
         case (.finishDelete(let id, let generation), let record?)
-        where record.id == id && record.state == .deleting && record.generation == generation:
+        where record.id == id && (record.state == .deleting || record.isDiscarded) && record.generation == generation:
             return .write(body: nil, hasGarbage: false, .deleted)
         case (.set(let id, let setting), var record?) where record.state == .active && record.id == id:
             let before = record.settings

@@ -7,6 +7,10 @@ package struct WriteContext: Sendable {
     package let generation: UInt64
     /// The generation that the newest snapshot closes; 0 if there is none.
     package let closed: UInt64
+    /// The same for the snapshots that count in quotas.
+    package var charged: UInt64
+    /// See ``BucketRecord/recordsGenerations``.
+    package var recordsGeneration = false
     package var importStates = ImportStates.removed
     /// Nil if neither a subscription nor replication covers the key.
     package var feed: FeedContext?
@@ -14,10 +18,13 @@ package struct WriteContext: Sendable {
     package init(generation: UInt64 = 0, closed: UInt64 = 0) {
         self.generation = generation
         self.closed = closed
+        self.charged = closed
     }
 
-    package init(of bucket: BucketRecord) {
+    package init(of bucket: BucketRecord, under format: ClusterFormat) {
         self.init(generation: bucket.generation, closed: bucket.closedGeneration)
+        if format >= .fourth { self.charged = bucket.chargedGeneration }
+        self.recordsGeneration = bucket.recordsGenerations
         if bucket.settings.isImporting { self.importStates = .marked }
     }
 }

@@ -27,6 +27,8 @@ package struct CompleteUploadChange: RegisterChange {
     package var attempt: RequestTry?
     /// What the key must still have if the completion has a condition.
     package var base = Upload.Base.unknown
+    /// Whether the key's object must have the tags of ``version``.
+    package var needsSameTags = false
     /// The manifest of the upload's parts.
     package let manifest: ManifestID
 
@@ -53,6 +55,9 @@ package struct CompleteUploadChange: RegisterChange {
             return .keep(.refused(refusal))
         }
         if self.condition != .none, self.base.isOutdated(by: record) { return .keep(.keyChanged) }
+        if self.needsSameTags, Set(record.current?.tags ?? []) != Set(self.version.tags) {
+            return .keep(.refused(.preconditionFailed))
+        }
         let added = record.withValidTime(self.version)
         for dropping in [
             self.close(in: &record, at: ballot),

@@ -187,11 +187,10 @@ package enum Limit {
     /// Places for active jobs that the root key leaves to the admin API.
     package static let administratorJobs = 2
 
-    /// Snapshots of one bucket that access keys have created; it can have as many protected ones, and as many recovery
-    /// points.
+    /// Snapshots of one bucket of each ``Snapshot/Kind``.
     package static let snapshots = 100
 
-    /// Revisions of one key: one for each snapshot, and further ones that wait for pruning.
+    /// Revisions of one key: one for each snapshot.
     package static let revisions = 4 * snapshots
 
     /// Waiting events of one key at which its changes are refused.

@@ -5,8 +5,9 @@ package import StoreModel
 /// Forwarded change: the receiver proposes a change of a register in the sender's place.
 ///
 ///     receiver's incarnation u32 | sender's incarnation u32 | number u64 | register key
-///     | generation u64 | deadline u64 | ceiling? | kind u8, with 4 added to mark the import state
-///     | with 2 added to the kind: closed generation u64
+///     | generation u64 | deadline u64 | ceiling? | kind u8, with 4 added to mark the import state,
+///     and 16 to record the generation
+///     | with 2 added to the kind: closed generation u64 | with 32 added: charged generation u64
 ///     | with 8 added: context of events: u32 length, bytes | change: u32 length, bytes
 ///
 /// Source: docs/protocol/registers.md, "Forwarded changes".
@@ -33,6 +34,10 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
     package var ceiling: Ballot?
     /// The generation that the bucket's newest snapshot closes; 0 if it has none.
     package var closed: UInt64 = 0
+    /// The same for the snapshots that count in quotas; nil if it is ``closed``.
+    package var charged: UInt64?
+    /// See `BucketRecord.recordsGenerations`.
+    package var recordsGeneration = false
     /// Whether the bucket moves in from another store, so that the change marks its key as local.
     package var marksImportState = false
     /// The encoded `FeedContext`; nil if no subscription covers the key.
@@ -62,7 +67,7 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         self.deadline = try reader.read()
         self.ceiling = try reader.readOptional()
         let tag: UInt8 = try reader.read()
-        guard (1...16).contains(tag) else { throw .unknownTag(tag) }
+        guard (1...64).contains(tag) else { throw .unknownTag(tag) }
         let flags = tag - 1
         self.kind = flags & 1 == 0 ? .put : .delete
         self.marksImportState = flags & 4 != 0
@@ -70,6 +75,8 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
             self.closed = try reader.read()
             guard self.closed > 0 else { throw .invalid("closed generation") }
         }
+        self.recordsGeneration = flags & 16 != 0
+        if flags & 32 != 0 { self.charged = try reader.read(UInt64.self) }
         if flags & 8 != 0 { self.feed = try reader.readBytes(limit: Self.changeBytesMax) }
         self.change = try reader.readBytes(limit: Self.changeBytesMax)
     }
@@ -86,8 +93,11 @@ package struct ChangeRequest: Hashable, Sendable, BinaryRecord {
         if self.closed > 0 { tag += 2 }
         if self.marksImportState { tag += 4 }
         if self.feed != nil { tag += 8 }
+        if self.recordsGeneration { tag += 16 }
+        if self.charged != nil { tag += 32 }
         writer.write(tag)
         if self.closed > 0 { writer.write(self.closed) }
+        if let charged = self.charged { writer.write(charged) }
         if let feed = self.feed { writer.writeBytes(feed) }
         writer.writeBytes(self.change)
     }

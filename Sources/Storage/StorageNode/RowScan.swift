@@ -229,8 +229,10 @@ struct RowScan: Sendable {
                 return record.difference(from: generation).map { .live($0.encoded) } ?? .deleted
             case .revised:
                 return .live(
-                    record.revisions.map {
-                        Revision($0.version.withoutContent, in: $0.generations, isOwner: $0.isOwner)
+                    record.revisions.map { revision in
+                        var listed = revision
+                        listed.version = revision.version.withoutContent
+                        return listed
                     }.encoded
                 )
             case .outboxes: return .live(record.outbox.encoded)

@@ -8,7 +8,7 @@ import time
 import pytest
 from lib.cluster import code, content, wait_until
 from lib.identities import Key, allow, deny, policy
-from lib.moves import MIB, add_remote
+from lib.moves import MIB, add_remote, error
 
 NAMES = [
     "a b+c%20",
@@ -126,6 +126,8 @@ def test_a_tag_here_does_not_silently_keep_newer_content_out(move, has_versions)
     assert move.finish(status=1).problems == {"a": "Outdated"}
     move.new.put_object(**move.at("a"), Body="later")
     # The later version of the source stays behind, although its content is here.
+    if has_versions:
+        assert move.finish(status=1).problems == {"a": "VersionsLeftBehind"}
     assert move.finish(*["--accept-loss"] * has_versions).local_keys == (0 if has_versions else 1)
 
 
@@ -158,7 +160,9 @@ def test_a_bad_old_version_holds_up_the_newer_ones_until_its_loss_is_accepted(mo
     move.tap.tamper = lambda answer: answer.path[-32:] in bad and setattr(answer, "status", 500)
     assert (move.run("--versions", status=1).failed_keys, move.contents()) == (2, {})
     move.new.put_object(**move.at("b"), Body="here")
-    assert move.finish("--accept-loss").problems == {"a": "SourceUnavailable", "b": "VersionsLeftBehind"}
+    # The last run has not shown the loss of b.
+    for status in 1, 0:
+        assert move.finish("--accept-loss", status=status).failed_keys == 2
     assert move.contents() == {"a": "a", "b": "here"}
 
 
@@ -172,6 +176,65 @@ def test_versions_that_a_clients_write_has_left_behind_keep_the_import_open(move
     move.command(move.source, "--check", status=1)
     assert move.finish(status=1).problems == {"key": "VersionsLeftBehind"}
     move.finish("--accept-loss")
+
+
+def test_old_versions_and_named_keys_that_stay_behind_keep_the_import_open(move, tmp_path):
+    move.keep_versions()
+    move.put("a", "a", "b")
+    move.run()
+    assert move.finish("--accept-loss", status=1).problems == {"a": "HasOldVersions"}
+    (tmp_path / "keys").write_text("mistyped\n")
+    failed = move.finish("--accept-loss", "--keys", tmp_path / "keys", status=1)
+    assert failed.problems == {"a": "HasOldVersions", "mistyped": "NotAtSource"}
+    assert move.finish("--accept-loss").state == "done"
+
+
+def test_old_versions_that_cannot_be_listed_keep_the_import_open_until_that_is_accepted(move):
+    move.keep_versions()
+    move.put("a")
+    move.run()
+    move.tap.tamper = lambda answer: "versions" in answer.path and error(403, "AccessDenied")(answer)
+    assert "refuses" in move.finish("--accept-loss", status=1).failure
+    assert move.finish("--accept-loss").state == "done"
+
+
+def test_more_failures_than_a_report_names_are_accepted_only_if_they_are_the_same(move):
+    move.keep_versions()
+    move.put(*[str(number) for number in range(110)] * 2)
+    move.run()
+    assert move.finish(status=1).failed_keys == 110
+    first = move.old.list_object_versions(Bucket=move.bucket, Prefix="99")["Versions"][-1]
+    move.old.delete_object(**move.at("99"), VersionId=first["VersionId"])
+    move.put("other", "other")
+    assert move.finish("--accept-loss", status=1).failed_keys == 110
+    assert move.finish("--accept-loss").state == "done"
+
+
+def test_an_event_hold_arrives_as_a_legal_hold_and_hidden_locks_keep_the_import_open(move):
+    move.keep_versions()
+    move.old.put_object_lock_configuration(Bucket=move.bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+    move.put("contract")
+
+    def like_amazon(answer):
+        answer.headers["x-amz-object-lock-event-hold"] = "ON"
+        if "?object-lock" in answer.path:
+            rule = b"<Rule><DefaultRetention><DefaultEventHold/></DefaultRetention></Rule></ObjectLockConfiguration>"
+            answer.body = answer.body.replace(b"</ObjectLockConfiguration>", rule)
+        if "?retention" in answer.path:
+            error(403, "AccessDenied")(answer)
+
+    move.tap.tamper = like_amazon
+    assert "event hold" in move.command(move.source, "--yes")
+    assert move.new.head_object(**move.at("contract"))["ObjectLockLegalHoldStatus"] == "ON"
+    assert "--accept-hidden-locks" in move.command("finish", move.bucket, "--accept-loss", status=1)
+    move.finish("--accept-hidden-locks")
+
+
+def test_a_header_in_latin_1_arrives_as_its_text(move):
+    move.put("menu")
+    move.tap.tamper = lambda answer: answer.headers.update({"content-disposition": "Caf\xe9"})
+    move.run()
+    assert move.new.head_object(**move.at("menu"))["ContentDisposition"].encode("latin-1") == "Caf\xe9".encode()
 
 
 def test_a_deny_that_is_not_valid_here_stops_the_import_until_the_bucket_has_its_own(move):
@@ -245,7 +308,7 @@ def test_settings_arrive_under_another_name_and_lifecycle_rules_wait_for_the_fin
     move.old.delete_bucket_lifecycle(Bucket=move.source.split("/")[1])
     assert "lifecycle differs" in move.command(move.source, "--check")
     assert "rules have changed" in move.command("finish", move.bucket, status=1)
-    move.finish("--accept-loss")
+    move.finish("--accept-old-lifecycle")
     wait_until(lambda: not move.listed(move.new), "the rule does not act after the finish")
     move.new.delete_bucket(Bucket=move.bucket)
 

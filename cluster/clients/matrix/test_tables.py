@@ -51,7 +51,7 @@ class Lake(Store):
         return self.cluster.command("fork", "create", self.own, f"{self.own}-fork", "--snapshot", "good").stderr
 
     def move(self):
-        return self.cluster.run("mv", "-r", self.table, self.moved).stderr
+        return self.cluster.run("mv", "-r", "--break-tables", self.table, self.moved).stderr
 
     def roll_back(self):
         return self.cluster.command("snapshot", "rollback", self.own, "good", "--yes").stderr

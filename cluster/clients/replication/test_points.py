@@ -4,11 +4,13 @@ import base64
 import contextlib
 import re
 import shutil
+import socket
 import struct
 import subprocess
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlsplit
 
 import pytest
 from lib.cluster import code, content, started, wait_until
@@ -169,8 +171,7 @@ def test_neither_a_schedule_nor_a_new_consent_takes_the_place_of_points(pair, se
     for _ in range(11):
         thief.take_point()
     assert len(pair.points()) == 12
-    assert "--no-undo" in pair.promote("--yes", check=False).stderr
-    thief.take_point()
+    assert "undo-" in pair.promote("--yes").stdout
 
 
 def test_a_source_that_is_set_up_again_waits_for_the_administrator(pair, second):
@@ -331,3 +332,31 @@ def test_the_requests_of_a_point_follow_the_changes_and_not_the_size(pair, objec
     counts = Counter(method.decode() for method, path in requests if method != b"GET" or b"replica-target" not in path)
     print(f"{objects} objects: {dict(counts)}")
     assert counts.pop("HEAD") <= 25 and counts == {"PUT": 5, "DELETE": 5, "POST": 3}
+
+
+def test_headers_in_latin_1_and_metadata_that_looks_encoded_reach_a_point(pair):
+    pair.start(*ON_REQUEST)
+    url = urlsplit(pair.here.generate_presigned_url("put_object", pair.at("menu")))
+    head = f"PUT {url.path}?{url.query} HTTP/1.1\r\nHost: {url.netloc}\r\nContent-Disposition: Caf\xe9\r\n"
+    with socket.create_connection((url.hostname, url.port)) as connection:
+        # A head may arrive in several reads.
+        connection.sendall(head.encode("latin-1"))
+        time.sleep(0.1)
+        connection.sendall(b"Content-Length: 1\r\n\r\n1")
+        assert connection.recv(12) == b"HTTP/1.1 200"
+    words = {"twice": "=?UTF-8?Q?a?=", "padded": " a "}
+    encoded = {name: f"=?UTF-8?B?{base64.b64encode(text.encode()).decode()}?=" for name, text in words.items()}
+    pair.put("words", Metadata=encoded)
+    wait(pair)
+    assert pair.there.head_object(**pair.at("menu"))["ContentDisposition"].encode("latin-1") == "Caf\xe9".encode()
+    assert pair.there.head_object(**pair.at("words"))["Metadata"] == encoded
+
+
+def test_points_that_have_stopped_are_a_failure_in_every_status(pair):
+    pair.start("--deletions", "--points-every", "2s")
+    wait(pair)
+    pair.target.command("quota", "set", "--bucket", pair.bucket, "--bytes", "1kB")
+    wait_until(lambda: pair.put("large", "x" * 2_000) and pair.status().points.get("stopped"), "the points go on")
+    assert "stopped" in pair.cluster.command("replication", "status", check=False).stdout
+    status = pair.cluster.command("status", check=False)
+    assert status.returncode == 3 and "recovery point" in status.stdout

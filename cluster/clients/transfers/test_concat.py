@@ -58,9 +58,52 @@ def test_a_change_meanwhile_leaves_the_target_and_no_upload(triolet, s3, bucket,
 def test_a_change_of_the_tags_of_the_target_is_not_undone(triolet, s3, bucket, proxy):
     log, piece = put(s3, bucket, log=b"log", piece=b"piece")
     tags = {"TagSet": [{"Key": "class", "Value": "secret"}]}
-    proxy.hook = lambda sent: sent.command == "PUT" and s3.put_object_tagging(Bucket=bucket, Key="log", Tagging=tags)
+
+    def tag_before_the_completion(sent):
+        if sent.command == "POST" and "uploadId" in sent.path:
+            s3.put_object_tagging(Bucket=bucket, Key="log", Tagging=tags)
+
+    proxy.hook = tag_before_the_completion
     assert "log: it has changed meanwhile" in triolet("concat", log, piece, log, exits=1)
     assert s3.get_object_tagging(Bucket=bucket, Key="log")["TagSet"] == tags["TagSet"]
+
+
+def test_a_join_and_an_append_drop_the_digests_of_the_old_bytes(triolet, s3, bucket):
+    noted = {"md5chksum": "old", "s3cmd-attrs": "gid:1/md5:old/mode:2", "mtime": "3"}
+    s3.put_object(Bucket=bucket, Key="log", Body=b"log", Metadata=noted)
+    log = f"s3://{bucket}/log"
+    triolet("concat", log, log, f"s3://{bucket}/twice")
+    for offset in 3, 4:
+        s3.put_object(Bucket=bucket, Key="log", Body=b"x", Metadata=noted, WriteOffsetBytes=offset)
+    for key in "twice", "log":
+        assert s3.head_object(Bucket=bucket, Key=key)["Metadata"] == {"s3cmd-attrs": "gid:1/mode:2", "mtime": "3"}
+
+
+def test_a_source_of_more_pieces_than_one_part_holds_is_shared(cluster, triolet, s3, bucket, proxy):
+    piece = content(1, 70_000)
+    [source] = put(s3, bucket, piece=piece)
+    triolet("concat", "--endpoint-url", cluster.endpoint(1), *[source] * 3100, f"s3://{bucket}/many")
+    triolet("concat", source, f"s3://{bucket}/many", f"s3://{bucket}/all")
+    moved = [int(sent.fields["x-triolet-copy-bytes-moved"]) for sent in proxy.seen if sent.command == "PUT"]
+    assert len(moved) == 3 and sum(moved) <= 8 * MIB
+    middle = 1550 * len(piece)
+    found = s3.get_object(Bucket=bucket, Key="all", Range=f"bytes={middle - len(piece)}-{middle + len(piece) - 1}")
+    assert found["Body"].read() == piece * 2 and found["ContentRange"].endswith(f"/{3101 * len(piece)}")
+
+
+def test_a_completion_compares_its_checksum_although_a_copied_part_has_none(cluster, s3, bucket):
+    body = content(1, MIB)
+    put(s3, bucket, source=body)
+    Key.root(cluster).request("PUT", f"/{bucket}/same", {}, body[1:])
+    right = s3.head_object(Bucket=bucket, Key="same", ChecksumMode="ENABLED")["ChecksumCRC64NVME"]
+    upload = {"Bucket": bucket, "Key": "key"}
+    upload["UploadId"] = s3.create_multipart_upload(**upload)["UploadId"]
+    part = s3.upload_part_copy(
+        **upload, PartNumber=1, CopySource=f"{bucket}/source", CopySourceRange=f"bytes=1-{MIB - 1}"
+    )
+    upload["MultipartUpload"] = {"Parts": [{"PartNumber": 1, "ETag": part["CopyPartResult"]["ETag"]}]}
+    assert code(s3.complete_multipart_upload, **upload, ChecksumCRC64NVME="AAAAAAAAAAA=") == "BadDigest"
+    assert s3.complete_multipart_upload(**upload, ChecksumCRC64NVME=right)["ChecksumCRC64NVME"] == right
 
 
 def test_a_forgotten_target_does_not_replace_the_last_source(triolet, s3, bucket):

@@ -92,15 +92,33 @@ def test_a_target_that_is_a_folder_gets_the_name_of_the_source(triolet, s3, buck
     assert tree("down") == {"file": b"1", "b": b"1", "c": b"1"}
 
 
-def test_an_upload_follows_no_link_and_names_all_that_it_leaves_out(triolet, s3, bucket):
+def test_an_upload_follows_links_unless_it_is_told_to_skip_them(triolet, s3, bucket):
     Path("up").mkdir()
+    Path("blobs").mkdir()
+    Path("blobs/weights").write_text("weights")
+    Path("up/file").symlink_to("../blobs/weights")
+    for name in "one", "two":
+        Path("up", name).symlink_to("../blobs")
+    assert "3 skipped" in triolet("cp", "-r", "--links", "skip", "up", f"s3://{bucket}")
+    assert keys(s3, bucket) == []
+    triolet("cp", "-r", "up", f"s3://{bucket}")
+    assert keys(s3, bucket) == ["file", "one/weights", "two/weights"]
+    assert s3.get_object(Bucket=bucket, Key="file")["Body"].read() == b"weights"
+
+
+def test_an_upload_fails_for_all_that_it_leaves_out_unasked(triolet, s3, bucket):
+    Path("up/.triolet").mkdir(parents=True)
     Path("up/file").touch()
-    Path("secret").touch()
-    Path("up/link").symlink_to("../secret")
-    Path("up/loop").symlink_to(".")
+    Path("up/.triolet/secret").touch()
+    links = {"loop": ".", "parent": "..", "self": "self", "root": "/dev/null", "nowhere": "absent"}
+    for name, target in (links | {"trial": ".triolet", "secret": "trial/secret"}).items():
+        Path("up", name).symlink_to(target)
     os.mkfifo("up/pipe")
-    output = triolet("cp", "-r", "up", f"s3://{bucket}")
-    assert all(f"skipped up/{name}:" in output for name in ("link", "loop", "pipe")) and "3 skipped" in output
+    Path("beside").touch()
+    for options in ["--dry-run"], []:
+        output = triolet("cp", "-r", *options, "up", f"s3://{bucket}", exits=1)
+        assert all(f"up/{name}: " in output for name in (*links, "trial", "secret", "pipe", ".triolet")), output
+    assert "trial cluster" in triolet("cp", "up/secret", f"s3://{bucket}", exits=1)
     Path(os.fsdecode(b"up/\xff")).touch()
     Path("up", *["x" * 250] * 5).mkdir(parents=True)
     output = triolet("cp", "-r", "up", f"s3://{bucket}", exits=1)

@@ -69,7 +69,7 @@ def test_the_root_key_of_an_installed_node_is_never_used(newcomer, cluster):
 
 def test_the_copy_of_a_folder_neither_publishes_nor_replaces_the_trial_cluster(newcomer, s3, bucket):
     Path(".triolet-left.partial").touch()
-    assert "2 skipped" in newcomer("cp", "-r", ".", f"s3://{bucket}")
+    assert "2 failed" in newcomer("cp", "-r", ".", f"s3://{bucket}", exits=1)
     assert s3.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
     s3.put_object(Bucket=bucket, Key=".triolet/access_key", Body=b"theirs")
     assert "is reserved" in newcomer("cp", "-r", f"s3://{bucket}", ".", exits=1)

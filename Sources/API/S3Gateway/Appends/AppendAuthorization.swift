@@ -92,8 +92,9 @@ final class AppendAuthorization: Sendable {
                 .check(.read, on: object)
         }
         let hasOtherACL = asked.access.grants != list.grants || asked.access.owner != list.owner
+        let user = asked.metadata.withoutDigests.user
         let other: String? =
-            if object.size > 0, !asked.metadata.user.isEmpty, asked.metadata.user != object.metadata.user {
+            if object.size > 0, !user.isEmpty, user != object.metadata.withoutDigests.user {
                 "metadata"
             } else if !asked.tags.isEmpty, Set(asked.tags) != Set(object.tags) {
                 "tags"

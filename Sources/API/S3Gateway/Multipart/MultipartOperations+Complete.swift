@@ -17,7 +17,19 @@ extension MultipartOperations {
         let list = try await self.completedParts(request)
         var complete = Self.completion(of: upload, list: list, condition: condition, expected: expected, key: key)
         complete.token = request.invocationID
-        complete.allowsSmallParts = try SmallPartsHeader.read(request.headers)
+        complete.allowsSmallParts = try JoinHeader.smallParts.isSet(in: request.headers)
+        complete.customerKey = key
+        if try JoinHeader.sameTags.isSet(in: request.headers) {
+            // The comparison shows the tags.
+            let context = try request.policyContext(version: nil)
+            let reading = try request.authorize(.init(.getObjectTagging), key: request.object.key, context: context)
+            complete.tagsCheck = { object throws(ClusterError) in
+                do throws(S3Error) { try reading.check(.read, on: object) } catch {
+                    throw ClusterError(.notAuthorized, cause: error)
+                }
+            }
+        }
+        complete.partChecksums = expected.partChecksums
         if let replica = try request.replica() {
             complete.replica = replica
             complete.condition = replica.condition
@@ -122,6 +134,14 @@ private struct CompletionChecks: Sendable {
             throw S3Error(.invalidRequest, "Value for \(name) header is invalid: '\(text)'")
         }
         self.size = size
+    }
+
+    /// How the parts have to be read so that the client's CRC64NVME can be compared; nil if they need not be.
+    @Sendable func partChecksums(_ upload: UploadSummary, _ parts: [PartSummary]) -> CopyChecksums? {
+        guard upload.checksum == nil, let checksum, checksum.checksum.algorithm == .crc64nvme, checksum.parts == nil,
+            parts.checksum(by: .crc64nvme) == nil
+        else { return nil }
+        return CopyChecksums(requiring: .crc64nvme)
     }
 
     /// The checksum of the object, of the kind that the upload was created with.

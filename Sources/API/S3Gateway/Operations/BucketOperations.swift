@@ -80,12 +80,15 @@ package final class BucketOperations: StoreClient {
                 try await self.store.createBucket(bucket, settings: settings)
             }
         } catch  where error.code == .bucketAlreadyOwnedByYou {
-            let existing = try await self.bucket(request).settings
+            let found = try await self.bucket(request)
+            let existing = found.settings
             // Only root's buckets count as own by a policy: another owner would get the uploads.
             let owner = existing.access.owner
             guard owner == request.sender.recordID || isByPolicy && owner.isEmpty else {
                 throw S3Error(.bucketAlreadyExists, nil, error.elements)
             }
+            // A fork that is not complete may still be removed.
+            guard !found.isFilling else { throw S3Error(ClusterError(.forkInProgress), about: request.subject) }
             guard document.tags.isEmpty, try existing.has(settings, statedBy: request) else { throw error }
         }
         return .empty(.ok, headers: ["Location": "/\(request.bucket)", "x-amz-bucket-arn": request.bucket.arn])

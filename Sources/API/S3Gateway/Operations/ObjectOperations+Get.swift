@@ -46,13 +46,24 @@ extension ObjectOperations {
         let summary = object.summary
         let key = try request.customerKey(toRead: summary.encryption, self.settings)
         let parts: PartList?
-        do throws(ClusterError) { parts = try await object.parts(for: request) } catch {
+        let wantsCuts = try request.method.isHead ? JoinHeader.partCuts.isSet(in: request.headers) : false
+        let cuts: [UInt64]
+        do throws(ClusterError) {
+            parts = try await object.parts(for: request)
+            cuts = wantsCuts ? try await object.partCuts() : []
+        } catch {
             if error.code == .versionGone { return nil }
             throw S3Error(error, about: request.subject)
         }
         var response = try ObjectResponse(summary, request.target, request.headers, at: request.now, parts: parts)
         if case .notModified = response.status {
             return .empty(.notModified, headers: response.headers)
+        }
+        if !cuts.isEmpty {
+            response.headers.add(
+                name: JoinHeader.partCuts.rawValue,
+                value: cuts.map(String.init).joined(separator: ",")
+            )
         }
         response.headers.addEncryption(summary.encryption, in: self.store, for: request)
         LockHeaders.write(request.visiblePart(of: summary.lock)) {

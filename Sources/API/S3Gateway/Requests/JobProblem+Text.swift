@@ -54,6 +54,11 @@ extension JobProblem {
             ("VersionsLeftBehind", "It was changed here early, or its versions are not listed.")
         case .targetIncomplete:
             ("TargetIncomplete", "The target is kept, and has fewer versions: an earlier job may have ended there.")
+        case .breaksTable:
+            (
+                "BreaksTable",
+                "Nothing was moved, since a table would break (to move it all the same: triolet mv --break-tables)."
+            )
         case .hasOldVersions:
             ("HasOldVersions", "Its old versions stay at the source: save them, and accept the loss (--accept-loss).")
         case .unsupportedKey: ("UnsupportedKey", "The other store cannot have this key.")
@@ -72,7 +77,8 @@ extension JobProblem {
                 "Objects with OpaqueETag may be damaged at the source, so the move is not finished:"
                     + " check them, and then accept them in the finish (--accept-opaque-etags)."
             )
-        case .keysFailed: ("KeysFailed", "Keys have failed, so the move is not finished.")
+        case .keysFailed:
+            ("KeysFailed", "Keys have failed, so the move is not finished.")
         }
     }
 }

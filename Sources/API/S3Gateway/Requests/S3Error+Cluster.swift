@@ -138,7 +138,7 @@ extension S3Error {
         case .snapshotConflict: (.invalidBucketState, nil)
         case .snapshotProtected: (.accessDenied, "Only an administrator can delete this snapshot.")
         case .snapshotUnavailable: (.serviceUnavailable, nil)
-        case .forkInProgress: (.slowDown, "This fork is still being filled. Please try again.")
+        case .forkInProgress: (.slowDown, "This fork is not complete. Please try again.")
         case .rollbackInProgress: (.rollbackInProgress, nil)
         case .replicaOnly: (.accessDenied, nil)
         case .bucketMovesLive:

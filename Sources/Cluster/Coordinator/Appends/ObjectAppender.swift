@@ -183,6 +183,7 @@ final class ObjectAppender: Sendable {
     private func attempt(_ request: AppendRequest, body: AppendBody) -> RequestTry? {
         self.idempotency.attempt(request.token, operation: .put, name: request.name) {
             request.condition.encode(into: &$0)
+            $0.write(request.attributes, request.encryption)
             $0.write(request.offset)
             $0.write(request.bytes)
             #if INJECTED_BUGS

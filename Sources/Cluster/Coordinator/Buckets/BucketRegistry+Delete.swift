@@ -38,11 +38,7 @@ extension BucketRegistry {
         guard case .deleting(let deleting) = begun else { throw ClusterError(.busy) }
         var isEmpty = false
         do throws(ClusterError) {
-            // Both by one layout: after a layout change other nodes may have to be fenced.
-            isEmpty = try await self.withStableLayout { layout throws(ClusterError) in
-                let fenced = try await self.fence(deleting, by: layout)
-                return try await self.isEmpty(deleting, at: fenced, by: layout)
-            }
+            isEmpty = try await self.fenceAndCheckIsEmpty(deleting)
         } catch {
             await self.abortDeletion(of: name, deleting)
             throw error
@@ -56,6 +52,22 @@ extension BucketRegistry {
             BucketChange.finishDelete(deleting.id, generation: deleting.generation)
         )
         guard finished.outcome == .deleted else { throw ClusterError(.busy) }
+    }
+
+    /// Deletes a fork that is discarded, unless a write of its job has appeared meanwhile.
+    package func deleteIfEmpty(_ name: BucketName, discarded fork: BucketRecord) async throws(ClusterError) {
+        precondition(fork.isDiscarded, "No client can write.")
+        guard try await self.fenceAndCheckIsEmpty(fork) else { return }
+        let change = BucketChange.finishDelete(fork.id, generation: fork.generation)
+        _ = try await self.metadata.writer.change(.bucket(name), change)
+    }
+
+    private func fenceAndCheckIsEmpty(_ bucket: BucketRecord) async throws(ClusterError) -> Bool {
+        // Both by one layout: after a layout change other nodes may have to be fenced.
+        try await self.withStableLayout { layout throws(ClusterError) in
+            let fenced = try await self.fence(bucket, by: layout)
+            return try await self.isEmpty(bucket, at: fenced, by: layout)
+        }
     }
 
     /// Runs `work` with the layout in force, and again if it fails because the layout has changed.

@@ -59,7 +59,7 @@ extension BucketRegistry {
         if self.metadata.settings.injects(.jobBeginsWithoutFence) { return record.generation }
         #endif
         // No node has cached a fork that was filling, and a cached freeze refuses no write.
-        let outlastsCaches = record.freeze != nil
+        let outlastsCaches = record.freeze != nil || step == .beginJob
         _ = try await self.withStableLayout { layout throws(ClusterError) in
             try await self.fence(record, by: layout, outlastingCaches: outlastsCaches)
         }

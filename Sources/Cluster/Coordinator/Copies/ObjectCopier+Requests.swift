@@ -27,6 +27,18 @@ extension ObjectCopier {
             $0.write(request.source)
             $0.writeString(request.sourceVersion?.description ?? "")
             $0.writeConditions(of: request.token)
+            var metadata = request.metadata ?? ObjectMetadata()
+            if request.metadata == nil { metadata.websiteRedirect = request.websiteRedirect }
+            let attributes = ObjectAttributes(
+                metadata: metadata,
+                storageClass: request.storageClass,
+                tags: request.tags ?? [],
+                access: request.access,
+                lock: request.lock
+            )
+            $0.write(attributes, request.encryption)
+            for isSet in [request.metadata != nil, request.tags != nil, request.mode == .automatic] { $0.write(isSet) }
+            $0.writeOptional(request.checksums.required)
         }
     }
 

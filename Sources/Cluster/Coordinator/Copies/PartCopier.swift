@@ -199,9 +199,8 @@ final class PartCopier: Sendable {
         guard let content = try await self.manifests.content(of: plan.version) else { return .sourceGone }
         let (covering, extents) = try await self.chunks(of: content, plan: plan)
         digests.etag = digests.etag.map { plan.keys.etag(ofSource: $0, isOfPart: plan.version.isMultipart) }
-        // Completing the upload may add one run at each end of the part.
         let keepsChunks =
-            extents != nil && plan.size > 0 && covering.runs.count <= self.metadata.clusterFormat.partRuns - 2
+            extents != nil && plan.size > 0 && covering.runs.count <= self.metadata.clusterFormat.sharedPartRuns
         if keepsChunks { try await self.checkRoom(forRuns: covering.runs.count, plan: plan) }
 
         let method = CopyMethod(

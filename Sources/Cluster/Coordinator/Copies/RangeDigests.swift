@@ -32,7 +32,7 @@ struct RangeDigests: Hashable, Sendable {
     /// Reads a range to compute its checksums, and its MD5 if it `needsETag`.
     ///
     /// - Returns: nil if the object's content is gone.
-    init?(reading body: ObjectBody, by algorithms: CopyChecksums, needsETag: Bool) async throws(ClusterError) {
+    init?(reading body: any BodySource, by algorithms: CopyChecksums, needsETag: Bool) async throws(ClusterError) {
         let observed = algorithms.observe(body)
         var md5 = needsETag ? Digest(.md5) : nil
         do {

@@ -57,7 +57,7 @@ extension ObjectOpener {
                     record: record,
                     customerKey: key
                 )
-                return ChunkReader(content, start + range.lowerBound..<start + range.upperBound)
+                return content.read(range)
             }
         )
     }
@@ -94,7 +94,7 @@ extension ObjectOpener {
 }
 
 /// A part of an open upload, whose chunks stay as long as the upload is open.
-private struct OpenUploadPart: ChunkedContent {
+struct OpenUploadPart: ChunkedContent {
     let manifests: ManifestStore
     let target: ObjectLocation
     let upload: Upload
@@ -103,6 +103,12 @@ private struct OpenUploadPart: ChunkedContent {
 
     var chunks: ChunkReplicas { self.manifests.chunks }
     var storageClass: StorageClass { self.upload.storageClass }
+
+    /// Starts reading a range of the part's bytes.
+    func read(_ range: Range<UInt64>) -> any BodyReader {
+        let start = self.record.extents.isEmpty ? self.record.content.lowerBound : 0
+        return ChunkReader(self, start + range.lowerBound..<start + range.upperBound)
+    }
 
     func segments() async throws(ClusterError) -> [SegmentRun] { self.record.segments }
 

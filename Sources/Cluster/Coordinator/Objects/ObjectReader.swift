@@ -69,6 +69,26 @@ package final class ObjectReader: ObjectHandle, ChunkedContent {
         } catch { throw await self.explain(error) }
     }
 
+    /// Halves the object until each range fits into the record of a part.
+    func partCuts() async throws(ClusterError) -> [UInt64] {
+        guard case .manifest = self.version.content else { return [] }
+        let runs: [SegmentRun]
+        let extents: [Extent]
+        do throws(ClusterError) {
+            runs = try await self.segments()
+            extents = try await self.manifests.extents(of: self.version, in: runs)
+        } catch { throw await self.explain(error) }
+        let runsMax = self.manifests.metadata.clusterFormat.sharedPartRuns
+        func cuts(in range: Range<UInt64>) -> [UInt64] {
+            let inside = extents.isEmpty ? [] : extents.slice(range)
+            let stored = (inside.first?.storedOffset ?? range.lowerBound)..<(inside.last?.stored ?? range).upperBound
+            guard range.count > 1, max(inside.count, CoveringRuns(runs, stored).runs.count) > runsMax else { return [] }
+            let middle = range.lowerBound + UInt64(range.count / 2)
+            return cuts(in: range.lowerBound..<middle) + [middle] + cuts(in: middle..<range.upperBound)
+        }
+        return max(runs.count, extents.count) > runsMax ? cuts(in: 0..<self.version.size) : []
+    }
+
     var chunks: ChunkReplicas { self.manifests.chunks }
 
     var storageClass: StorageClass { self.version.storageClass }

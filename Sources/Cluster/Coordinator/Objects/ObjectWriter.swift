@@ -40,6 +40,7 @@ final class ObjectWriter: Sendable {
         let key = try await self.metadata.keyring.newKey(request.encryption, in: target.bucket)
         let attempt = self.idempotency.attempt(request.token, operation: .put, name: request.name) {
             request.condition.encode(into: &$0)
+            $0.write(request.attributes, request.encryption)
         }
         let repeatable = attempt.map {
             PutChange.Request(.put, $0, began: self.metadata.ballots.now())

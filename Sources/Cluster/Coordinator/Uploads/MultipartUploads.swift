@@ -37,7 +37,10 @@ final class MultipartUploads: Sendable {
     }
 
     func createUpload(_ request: CreateUploadRequest) async throws(ClusterError) -> UploadSummary {
-        let attempt = self.idempotency.attempt(request.token, operation: .createUpload, name: request.name)
+        let attempt = self.idempotency.attempt(request.token, operation: .createUpload, name: request.name) {
+            $0.write(request.attributes, request.encryption)
+            $0.writeOptional(request.checksum)
+        }
         let drawn = UploadID(at: self.metadata.ballots.now(), random: self.metadata.environment.random.next())
         async let staging = self.stageInCachedBucket(drawn, for: request, attempt: attempt)
         let located = await outcome { () throws(ClusterError) in

@@ -38,6 +38,7 @@ final class UploadCompleter: Sendable {
         /// Identifies the tries of the request; nil if it has no token.
         var attempt: RequestTry?
         var replica: RemoteCopyAttributes?
+        var needsSameTags = false
         /// The change number that the upload's manifest had before the parts were read.
         var manifestChange: UInt64 = 1
         /// The present settings of the bucket, if ``target`` has a cached record.
@@ -124,6 +125,7 @@ final class UploadCompleter: Sendable {
         }
         plan.attempt = attempt
         plan.replica = request.replica
+        plan.needsSameTags = request.tagsCheck != nil
         plan.manifestChange = manifestChange
         if let layout, !layout.isJoint { plan.stableEpoch = layout.epoch }
         guard let upload = plan.upload else {
@@ -154,13 +156,17 @@ final class UploadCompleter: Sendable {
         if request.condition != .none, upload.base.isOutdated(by: plan.record) {
             throw ClusterError(.keyChanged)
         }
+        if let current = plan.record.current { try request.tagsCheck?(current.summary(in: plan.target.bucket)) }
         if let claim = try await self.firstLostPart(of: request, plan: plan) {
             // Chunks are also gone if their part was replaced, or their upload closed, meanwhile.
             let now = try await self.plan(request)
             let isSame = now.upload != nil && now.parts[claim.number] == plan.parts[claim.number]
             return isSame ? .refused(.lost(claim)) : nil
         }
-        let checksums = try request.checksums(UploadSummary(upload), assembly.parts)
+        guard let parts = try await self.checksummedParts(of: assembly, upload, at: plan.target, for: request) else {
+            return nil
+        }
+        let checksums = try request.checksums(UploadSummary(upload), parts)
         do throws(ClusterError) {
             // The parts have taken the room of the bytes.
             return try await self.versions.withDraft(
@@ -336,6 +342,7 @@ final class UploadCompleter: Sendable {
             upload,
             with: version,
             if: plan.condition,
+            needsSameTags: plan.needsSameTags,
             attempt: plan.attempt,
             entry: try await entered.get()
         )

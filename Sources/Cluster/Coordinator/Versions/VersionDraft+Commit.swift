@@ -158,6 +158,7 @@ extension VersionDraft {
         _ upload: Upload,
         with version: Version,
         if condition: WriteCondition,
+        needsSameTags: Bool,
         attempt: RequestTry?,
         entry: ReferenceGuard
     ) async throws(ClusterError) -> CompleteUploadChange.Outcome {
@@ -168,6 +169,7 @@ extension VersionDraft {
         }
         change.attempt = attempt
         change.base = upload.base
+        change.needsSameTags = needsSameTags
         return try await self.propose(version, entry: entry) { terms throws(ClusterError) in
             try await self.metadata.change(self.target, terms) { bucket in
                 try self.checkEncryption(of: version, in: bucket)
@@ -343,7 +345,9 @@ extension VersionDraft {
 extension Version {
     /// Takes what an append keeps of the version that it extends; an empty object may get other metadata.
     fileprivate mutating func inherit(from base: Version) {
-        if base.size > 0 || self.metadata == ObjectMetadata() { self.metadata = base.metadata }
+        if base.size > 0 || self.metadata == ObjectMetadata() {
+            self.metadata = self.size == base.size ? base.metadata : base.metadata.withoutDigests
+        }
         self.storageClass = base.storageClass
         self.tags = base.tags
         self.access = base.access

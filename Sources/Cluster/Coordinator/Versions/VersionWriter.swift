@@ -87,8 +87,8 @@ package final class VersionWriter: Sendable {
 }
 
 extension ObjectRecord {
-    /// Whether a snapshot of the bucket shows this version, so that replacing it frees nothing in a quota.
+    /// Whether a snapshot that counts in quotas shows this version, so that replacing it frees nothing there.
     func hasInSnapshot(_ version: Version, of bucket: BucketRecord) -> Bool {
-        bucket.snapshots.contains { self.version(at: $0.generation)?.id == version.id }
+        bucket.snapshots.contains { $0.kind != .helper && self.version(at: $0.generation)?.id == version.id }
     }
 }

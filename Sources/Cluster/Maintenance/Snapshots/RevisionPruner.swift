@@ -71,7 +71,7 @@ struct RevisionPruner: MaintenancePart, Worker {
                 guard case .live(let bytes) = row.content, !ownOnly || self.metadata.turn(of: row.key) == 0 else {
                     return false
                 }
-                return (try? [Revision](decoding: bytes))?.contains(where: change.removes) == true
+                return (try? [Revision](decoding: bytes))?.contains(where: change.changes) == true
             }
             found += due.count
             let outcomes = await self.metadata.inBatches(due.map(\.key)) { key in
@@ -101,9 +101,9 @@ struct RevisionPruner: MaintenancePart, Worker {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.pruneIgnoresNewerSnapshots), var bucket {
             bucket.generation = .max
-            return PruneChange(by: bucket)
+            return PruneChange(by: bucket, under: self.metadata.clusterFormat)
         }
         #endif
-        return PruneChange(by: bucket)
+        return PruneChange(by: bucket, under: self.metadata.clusterFormat)
     }
 }

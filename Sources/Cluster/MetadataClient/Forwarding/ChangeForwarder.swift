@@ -74,6 +74,8 @@ package struct ChangeForwarder: Sendable {
         )
         request.receiver = receiver
         request.closed = context.closed
+        request.charged = context.charged == context.closed ? nil : context.charged
+        request.recordsGeneration = context.recordsGeneration
         request.marksImportState = context.importStates == .marked
         request.feed = context.feed?.encoded
         request.number = self.incarnations.nextNumber()

@@ -116,7 +116,7 @@ extension MetadataClient {
             }
             do {
                 let change = try await make(retries.bucket)
-                var context = WriteContext(of: retries.bucket)
+                var context = WriteContext(of: retries.bucket, under: self.clusterFormat)
                 if terms.keepsImportState { context.importStates = .kept }
                 context.feed = try self.feed(at: target.key, in: retries.bucket, terms: terms)
                 #if INJECTED_BUGS
@@ -220,7 +220,7 @@ extension MetadataClient {
         await self.makeRoom(at: retries.location)
         try await self.changeDespiteFence(
             retries.location.key,
-            change: PruneChange(by: bucket),
+            change: PruneChange(by: bucket, under: self.clusterFormat),
             generation: bucket.generation
         )
         try retries.pruned(by: bucket, at: self.environment.time.now)

@@ -61,7 +61,7 @@ extension MetadataClient {
         let amount = QuotaLedger.Amount(bytes: bytes ?? 0, objects: 1)
         return try await self.admit(amount, at: target, mayGrow: bytes == nil) { () throws(ClusterError) in
             // A snapshot may keep the replaced version, also one that is created during the write.
-            guard !target.bucket.keepsVersions, target.bucket.snapshots.isEmpty,
+            guard !target.bucket.keepsVersions, target.bucket.chargedGeneration == 0,
                 let old = try await self.record(target)[.null]
             else { return QuotaLedger.Amount() }
             return QuotaLedger.Amount(bytes: old.size, objects: 1)

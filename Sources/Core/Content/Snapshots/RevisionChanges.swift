@@ -8,16 +8,27 @@ package import StoreModel
 package struct PruneChange: RegisterChange {
     /// The generations that the listed snapshots close.
     private let shown: [UInt64]
+    /// Those of them whose revisions count in quotas.
+    private let charged: [UInt64]
     /// The generation of the bucket's record.
     private let generation: UInt64
 
     /// `bucket` is nil if it does not exist any more.
-    package init(by bucket: BucketRecord?) {
+    package init(by bucket: BucketRecord?, under format: ClusterFormat) {
+        self.charged = bucket?.snapshots.filter { format < .fourth || $0.kind != .helper }.map(\.generation) ?? []
         self.shown = bucket?.snapshots.map(\.generation) ?? []
         self.generation = bucket?.generation ?? .max
     }
 
-    package func removes(_ revision: Revision) -> Bool {
+    /// Whether the revision is removed, or stops to count in quotas.
+    package func changes(_ revision: Revision) -> Bool { self.removes(revision) || self.exempts(revision) }
+
+    private func exempts(_ revision: Revision) -> Bool {
+        revision.isCharged && !self.removes(revision) && revision.generations.upperBound <= self.generation
+            && !self.charged.contains(where: revision.generations.contains)
+    }
+
+    private func removes(_ revision: Revision) -> Bool {
         revision.generations.upperBound <= self.generation && !self.shown.contains(where: revision.generations.contains)
     }
 
@@ -26,7 +37,9 @@ package struct PruneChange: RegisterChange {
         var record = try ObjectRecord(value)
         let before = record.revisions.count
         if let ceiling = record.prune(at: ballot, self.removes) { return .retry(above: ceiling) }
-        guard record.revisions.count < before else { return .keep(0) }
+        let exempted = record.revisions.indices.filter { self.exempts(record.revisions[$0]) }
+        for index in exempted { record.revisions[index].isCharged = false }
+        guard record.revisions.count < before || !exempted.isEmpty else { return .keep(0) }
         return record.decision(before - record.revisions.count).checked(after: value, at: ballot)
     }
 }

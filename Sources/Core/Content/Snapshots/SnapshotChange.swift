@@ -20,6 +20,10 @@ package struct SnapshotChange: RegisterChange {
         case delete(Snapshot)
         /// Makes a fork that is filling active, in the next generation.
         case open
+        /// Gives up a fork that is filling, for good, and starts a generation.
+        case discard
+        /// Starts the generation from which a job spares the changes of clients, if the bucket is active.
+        case beginJob
         /// Freezes keys from the next generation on, if the bucket is active and has no freeze.
         case freeze(WriteFreeze)
         /// Ends the freeze of this job with the next generation, if the bucket is active.
@@ -62,7 +66,7 @@ package struct SnapshotChange: RegisterChange {
             record.generation = generation + 1
             guard let snapshot else { break }
             assert(snapshot.generation + 1 == generation, "A snapshot closes the paused generation.")
-            assert(record.snapshots.count < 3 * Limit.snapshots, "Only a pause adds a snapshot.")
+            assert(record.snapshots.count < ClusterFormat.newest.bucketSnapshots, "Only a pause adds a snapshot.")
             record.snapshots.append(snapshot)
         case .seal(let generation), .startJob(let generation):
             guard let index = record.snapshots.firstIndex(where: { $0.generation == generation }) else { return false }
@@ -77,8 +81,16 @@ package struct SnapshotChange: RegisterChange {
             record.snapshots.remove(at: index)
             record.deletedSnapshots &+= 1
         case .open:
-            guard record.state == .filling else { return false }
+            guard record.state == .filling, !record.isDiscarded else { return false }
             record.state = .active
+            record.generation += 1
+        case .discard:
+            guard record.state == .filling, !record.isDiscarded else { return false }
+            record.forkSource = nil
+            record.generation += 1
+        case .beginJob:
+            guard record.state == .active else { return false }
+            record.recordsGenerations = true
             record.generation += 1
         case .freeze(let freeze):
             guard record.state == .active, record.freeze == nil else { return false }

@@ -7,7 +7,7 @@ import StoreModel
 extension WriteContext {
     /// Whether a change of this value may have to keep a revision, or to record its generation.
     func concernsSnapshots(_ value: RegisterValue?) -> Bool {
-        self.closed > 0 || ObjectRecord.hasGeneration(in: value?.body)
+        self.closed > 0 || self.recordsGeneration || ObjectRecord.hasGeneration(in: value?.body)
     }
 
     /// The decision of a change, with the old current version as a revision if a snapshot shows it.
@@ -29,9 +29,11 @@ extension WriteContext {
             if isDropped {
                 record.garbage.removeAll { $0.entry == .version(version.id) && $0.fence == ballot }
             }
-            record.revisions.append(Revision(version, in: old.since..<self.generation, isOwner: isDropped))
+            var revision = Revision(version, in: old.since..<self.generation, isOwner: isDropped)
+            revision.isCharged = self.charged > 0 && old.since <= self.charged
+            record.revisions.append(revision)
         }
-        let isNeeded = self.closed > 0 || !record.revisions.isEmpty
+        let isNeeded = self.closed > 0 || self.recordsGeneration || !record.revisions.isEmpty
         record.since = isNeeded ? max(old.since, self.generation) : 0
 
         guard record.revisions.count <= Limit.revisions,

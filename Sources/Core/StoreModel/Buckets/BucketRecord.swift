@@ -1,7 +1,7 @@
 /// The record of one bucket.
 ///
-///     version u8 = 1 or 5 | state u8 | id u64 | generation u64 | created u64 | settings
-///     | in version 5: fork source? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
+///     version u8 = 1, 5 or 6 | state u8 | id u64 | generation u64 | created u64 | settings
+///     | from version 5: fork source? | deleted snapshots u64 | snapshots: u32 count, each | freeze?
 ///     | undecided below u64?
 ///
 /// The generation grows with each snapshot, each attempt to delete the bucket and each change of its versioning,
@@ -13,7 +13,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         case deleting = 2
         /// All nodes are being fenced for a snapshot; writes wait.
         case paused = 3
-        /// The bucket is a fork that its job still fills; clients are refused.
+        /// The bucket is a fork that is not complete; clients are refused.
         case filling = 4
     }
 
@@ -22,7 +22,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var generation: UInt64
     package var created: HybridTime
     package var settings: BucketSettings
-    /// Oldest first; at most ``Limit/snapshots`` each of points, protected ones, and others.
+    /// Oldest first; at most ``Limit/snapshots`` of each kind.
     package var snapshots: [Snapshot] = []
     /// Counts deleted snapshots, so that nodes know when revisions can be pruned.
     package var deletedSnapshots: UInt64 = 0
@@ -32,6 +32,13 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
     package var freeze: WriteFreeze?
     /// Set while an absent node may have a job's write of an earlier generation (rule JOB-8).
     package var undecidedBelow: UInt64?
+    /// Whether changes of objects record their generation even without snapshots, as they do since the first job.
+    ///
+    /// It is encoded as version 6, which needs ``ClusterFormat/fourth``.
+    package var recordsGenerations = false
+
+    /// Whether the bucket is a fork that has failed, and whose objects are being deleted.
+    package var isDiscarded: Bool { self.state == .filling && self.forkSource == nil }
 
     /// Whether a new version leaves the existing ones in place.
     package var keepsVersions: Bool { self.settings.versioning == .enabled }
@@ -52,7 +59,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         let version: UInt8 = try reader.read()
-        guard version == 1 || version == 5 else { throw .unsupportedVersion(version) }
+        guard [1, 5, 6].contains(version) else { throw .unsupportedVersion(version) }
         let tag: UInt8 = try reader.read()
         guard let state = State(rawValue: tag) else { throw .unknownTag(tag) }
         self.state = state
@@ -60,10 +67,11 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         self.generation = try reader.read()
         self.created = try HybridTime(from: &reader)
         self.settings = try BucketSettings(from: &reader)
-        if version == 5 {
+        self.recordsGenerations = version == 6
+        if version >= 5 {
             self.forkSource = try reader.readOptional()
             self.deletedSnapshots = try reader.read()
-            self.snapshots = try reader.readList(limit: 3 * Limit.snapshots)
+            self.snapshots = try reader.readList(limit: ClusterFormat.newest.bucketSnapshots)
             self.freeze = try reader.readOptional()
             self.undecidedBelow = try reader.readOptional()
         }
@@ -72,6 +80,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
 
     /// A bucket that needs none of the later fields keeps the bytes of release 0.2.0.
     private var formatVersion: UInt8 {
+        guard !self.recordsGenerations else { return 6 }
         let hasHadSnapshots = !self.snapshots.isEmpty || self.deletedSnapshots > 0 || self.forkSource != nil
         return hasHadSnapshots || self.freeze != nil || self.undecidedBelow != nil ? 5 : 1
     }
@@ -83,7 +92,7 @@ package struct BucketRecord: Hashable, Sendable, BinaryRecord {
         writer.write(self.generation)
         self.created.encode(into: &writer)
         self.settings.encode(into: &writer)
-        guard self.formatVersion == 5 else { return }
+        guard self.formatVersion >= 5 else { return }
         writer.writeOptional(self.forkSource)
         writer.write(self.deletedSnapshots)
         writer.writeList(self.snapshots)

@@ -21,7 +21,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         case unlistedKeys = 2
         /// In an import with versions the job visits the objects that their list has omitted.
         case omittedKeys = 4
-        /// In a live import the job reports the keys whose old versions would stay behind.
+        /// In an import without versions the job reports the keys whose old versions would stay behind.
         case oldVersions = 6
         /// The job fetches the content again that this cluster has lost, or reports it.
         case lostContent = 5
@@ -37,7 +37,7 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     package let mode: Mode
     /// Whether a finish deletes what has vanished from the source.
     package var deletesVanished = false
-    /// Whether a finish ends the import although keys have failed.
+    /// Whether a finish ends the import despite the failures of the run before it.
     package var acceptsLoss = false
     /// Whether a finish ends the import although objects have the problem `opaqueETag`.
     package var acceptsOpaqueETags = false
@@ -55,6 +55,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
     /// means that keys before the position may have lost content.
     package var losses: UInt64 = 0
     package var counts = ImportCounts()
+    /// The sum of the hashes of all failed keys with their problems; nil before ``ClusterFormat/fourth``.
+    package var failuresHash: UInt64?
     /// What is done of the page in progress, including the bytes of unfinished objects.
     package var ofPage = KeyCount()
     /// Since when the job waits for the source, or in the last phase for all nodes; else nil.
@@ -70,7 +72,10 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         self.acceptsLoss = try reader.readBool()
         self.acceptsOpaqueETags = try reader.readBool()
         self.seeksOldVersions = try reader.readBool()
-        self.isFirst = try reader.readBool()
+        let flags: UInt8 = try reader.read()
+        guard flags < 4 else { throw .unknownTag(flags) }
+        self.isFirst = flags & 1 != 0
+        if flags & 2 != 0 { self.failuresHash = try reader.read(UInt64.self) }
         self.bytesPerSecond = try reader.read()
         self.phase = try Phase(from: &reader)
         self.cursor = try reader.readOptional { reader throws(RecordError) in
@@ -91,7 +96,8 @@ package struct ImportRun: Hashable, Sendable, BinaryRecord {
         writer.write(self.acceptsLoss)
         writer.write(self.acceptsOpaqueETags)
         writer.write(self.seeksOldVersions)
-        writer.write(self.isFirst)
+        writer.write(UInt8(self.isFirst ? 1 : 0) | UInt8(self.failuresHash == nil ? 0 : 2))
+        if let hash = self.failuresHash { writer.write(hash) }
         writer.write(self.bytesPerSecond)
         self.phase.encode(into: &writer)
         writer.writeOptional(self.cursor) { $0.writeBytes($1) }

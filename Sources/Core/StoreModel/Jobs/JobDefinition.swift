@@ -69,6 +69,8 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
     package var isDryRun = false
     /// Whether copies show the time of their sources; a move always asks for that.
     package var keepsTimes: Bool
+    /// Whether a move fails at once if it has counted a ``PathBoundFormat``; needs ``ClusterFormat/fourth``.
+    package var sparesTables = false
     package var existing = Existing.replace
     /// Nil keeps the storage class of each source.
     package var storageClass: StorageClass?
@@ -107,9 +109,10 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.isSingleKey = try reader.readBool()
         self.includesVersions = try reader.readBool()
         let flags: UInt8 = try reader.read()
-        guard flags < 4 else { throw .unknownTag(flags) }
+        guard flags < 8 else { throw .unknownTag(flags) }
         self.isDryRun = flags & 1 != 0
         self.keepsTimes = flags & 2 != 0
+        self.sparesTables = flags & 4 != 0
         self.existing = try Existing(from: &reader)
         self.storageClass = try reader.readOptional()
         if self.operation.readsSnapshot { self.snapshot = try JobSnapshot(from: &reader) }
@@ -121,7 +124,7 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.target?.encode(into: &writer)
         writer.write(self.isSingleKey)
         writer.write(self.includesVersions)
-        writer.write(UInt8(self.isDryRun ? 1 : 0) | UInt8(self.keepsTimes ? 2 : 0))
+        writer.write(UInt8(self.isDryRun ? 1 : 0) | UInt8(self.keepsTimes ? 2 : 0) | UInt8(self.sparesTables ? 4 : 0))
         self.existing.encode(into: &writer)
         writer.writeOptional(self.storageClass)
         assert(self.operation.readsSnapshot == (self.snapshot != nil), "The operation decides.")

@@ -107,11 +107,13 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case lossUnknown = 45
     /// A finish has left the move open because of objects with the problem `opaqueETag`.
     case opaqueETagsFound = 46
-    /// The source has old versions of the key, which a live import does not take.
+    /// The source has old versions of the key, which the import does not take.
     case hasOldVersions = 47
 
     /// A job with versions has kept a target that has fewer of them than its source.
     case targetIncomplete = 48
+    /// A move has counted keys of a ``PathBoundFormat``, and has moved nothing.
+    case breaksTable = 49
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {
@@ -130,6 +132,11 @@ package struct JobProgress: Hashable, Sendable, BinaryRecord {
     package struct Entry: Hashable, Sendable {
         package let key: ObjectKey
         package let problem: JobProblem
+
+        package init(key: ObjectKey, problem: JobProblem) {
+            self.key = key
+            self.problem = problem
+        }
     }
 
     /// Entries of the report.

@@ -52,8 +52,12 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
     package let sourceBucket: BucketID
     /// That of the source for a deletion.
     package let targetBucket: BucketID
-    /// The job replaces no target, and a deletion removes no key, that changes from this time on.
     package let created: HybridTime
+    /// The job replaces no target, and a deletion removes no key, that changes in this generation of ``targetBucket``
+    /// or later.
+    ///
+    /// A job from before ``ClusterFormat/fourth`` has none, and goes by ``created``.
+    package var generation: UInt64?
     /// When the runner has last written the record.
     package var updated: HybridTime
     package var state = State.counting
@@ -102,6 +106,11 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.runner = runner
     }
 
+    /// Whether a key of ``targetBucket`` has changed after the job's start; `since` is that of its record (rule JOB-2).
+    package func precedesChange(since: UInt64, at time: HybridTime) -> Bool {
+        self.generation.map { since >= $0 } ?? (time >= self.created)
+    }
+
     /// Ends the job, and drops what only a runner needs.
     package mutating func end(as state: State, failure: JobProblem? = nil) {
         assert(!state.isActive && (state == .failed) == (failure != nil), "A failed job says why.")
@@ -126,7 +135,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.state = try State(from: &reader)
         self.failure = try reader.readOptional()
         let flags: UInt8 = try reader.read()
-        guard flags < 8 else { throw .unknownTag(flags) }
+        guard flags < 16 else { throw .unknownTag(flags) }
         self.isCancelling = flags & 1 != 0
         self.hasRenewedTimes = flags & 4 != 0
         self.runner = try NodeID(from: &reader)
@@ -139,6 +148,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         }
         self.progress = try JobProgress(from: &reader)
         if self.definition.operation == .import { self.run = try ImportRun(from: &reader) }
+        if flags & 8 != 0 { self.generation = try reader.read(UInt64.self) }
         guard flags & 2 != 0 else { return }
         self.formats = try reader.readList(limit: PathBoundFormat.allCases.count)
         guard !self.formats.isEmpty else { throw .invalid("formats of a job") }
@@ -155,7 +165,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.state.encode(into: &writer)
         writer.writeOptional(self.failure)
         let warnings: UInt8 = (self.formats.isEmpty ? 0 : 2) | (self.hasRenewedTimes ? 4 : 0)
-        writer.write(UInt8(self.isCancelling ? 1 : 0) | warnings)
+        writer.write(UInt8(self.isCancelling ? 1 : 0) | warnings | UInt8(self.generation == nil ? 0 : 8))
         self.runner.encode(into: &writer)
         writer.write(self.revision)
         writer.writeOptional(self.position) { $0.writeBytes($1) }
@@ -166,6 +176,7 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
         self.progress.encode(into: &writer)
         assert((self.definition.operation == .import) == (self.run != nil), "The operation decides.")
         self.run?.encode(into: &writer)
+        if let generation = self.generation { writer.write(generation) }
         if !self.formats.isEmpty { writer.writeList(self.formats) }
     }
 }

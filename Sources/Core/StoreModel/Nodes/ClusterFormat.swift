@@ -9,14 +9,16 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
     package static let first = ClusterFormat(6)
     /// The format of release 0.3.0, which adds zstd, jobs, locks, encryption, snapshots and codes.
     package static let second = ClusterFormat(8)
-    /// The format of release 0.4.0, which adds byte planes, web sites, and manifests that state what they borrow.
+    /// The format that adds byte planes, web sites, and manifests that state what they borrow.
     package static let third = ClusterFormat(9)
+    /// The format of release 0.4.0, which adds the generations of jobs, and snapshots that count in no quota.
+    package static let fourth = ClusterFormat(10)
     /// The format of the development builds between 0.2.0 and 0.3.0, whose records have other versions.
     ///
     /// No node writes this format, and none starts on a directory that has it.
     package static let unreleased = ClusterFormat(7)
     /// The newest format that this release reads.
-    package static let newest = third
+    package static let newest = fourth
 
     package let number: UInt8
 
@@ -36,8 +38,11 @@ package struct ClusterFormat: Hashable, Comparable, Sendable, BinaryRecord {
         runs <= (extents == 0 ? self.segmentRuns : Limit.encryptedRuns) && extents <= Limit.extents
     }
 
-    /// The runs of one part that all members read: ``Limit/partRuns`` at most.
-    package var partRuns: Int { self < .second ? 1_024 : Limit.partRuns }
+    /// The runs that a part copy can share, so that all members read it after the completion has added one at each end.
+    package var sharedPartRuns: Int { (self < .second ? 1_024 : Limit.partRuns) - 2 }
+
+    /// The snapshots of one bucket that all members read.
+    package var bucketSnapshots: Int { (self < .fourth ? 3 : 4) * Limit.snapshots }
 
     package static func < (left: Self, right: Self) -> Bool { left.number < right.number }
 }

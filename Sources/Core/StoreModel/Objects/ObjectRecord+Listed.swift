@@ -32,11 +32,17 @@ extension ObjectRecord {
     /// - Returns: nil, or an error, if the record must be decoded.
     private static func onlyVersion(in body: [UInt8]) throws(RecordError) -> [UInt8]? {
         var reader = ByteReader(body)
-        // The record has one version, and no flags but that of an import state.
+        // The record has one version, and no other fields than a generation and an import state.
         guard try reader.read(UInt8.self) == Self.formatVersion else { return nil }
         let flags: UInt8 = try reader.read()
-        if flags == Self.importStateFlag { _ = try ImportState(from: &reader) }
-        guard flags & ~Self.importStateFlag == 0, try reader.read(UInt32.self) == 1 else { return nil }
+        guard flags & ~(Self.snapshotFlag | Self.importStateFlag) == 0 else { return nil }
+        if flags & Self.snapshotFlag != 0 {
+            // An empty list of revisions is its length and its count.
+            guard try reader.read(UInt64.self) > 0, try reader.read(UInt32.self) == 4, try reader.read(UInt32.self) == 0
+            else { return nil }
+        }
+        if flags & Self.importStateFlag != 0 { _ = try ImportState(from: &reader) }
+        guard try reader.read(UInt32.self) == 1 else { return nil }
         let start = reader.offset
         guard try Version.skipDescription(&reader) else { return nil }
         let content = reader.offset

@@ -89,7 +89,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     package var pending: Optional<PendingRename>
     /// The pages of older versions; nil if ``versions`` are all.
     package var archive: Optional<ArchiveRoot>
-    /// The generation of the last change of the current version; 0 if no snapshot existed then.
+    /// The generation of the last change of the current version; 0 if its bucket had neither a snapshot nor a job then.
     package var since: UInt64 = 0
     /// Oldest first, at most ``Limit/revisions``; there are none while ``since`` is 0.
     package var revisions: [Revision] = []
@@ -148,7 +148,7 @@ package struct ObjectRecord: Hashable, Sendable, BinaryRecord {
     static let formatVersion: UInt8 = 6
     private static let renameFlag: UInt8 = 1
     private static let archiveFlag: UInt8 = 2
-    private static let snapshotFlag: UInt8 = 4
+    static let snapshotFlag: UInt8 = 4
     static let importStateFlag: UInt8 = 8
     static let outboxFlag: UInt8 = 16
     /// The two flags of replication are the highest ones, and a record has at most one of them.

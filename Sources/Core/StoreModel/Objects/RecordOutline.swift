@@ -49,9 +49,12 @@ package struct RecordOutline: Sendable {
         usage.markers = entries &- all.count
         guard let revisions = self.revisions else { return usage }
         // Otherwise each snapshot would multiply a quota (rule S9).
-        for version in try [Revision](decoding: revisions).ownedVersions {
+        let kept = try [Revision](decoding: revisions)
+        for version in kept.chargedVersions {
             usage.oldVersions &+= 1
             usage.oldBytes &+= Int64(version.size)
+        }
+        for version in kept.ownedVersions {
             if case .inline = version.content { usage.ownedBytes &+= Int64(version.size) }
         }
         return usage

@@ -1,6 +1,6 @@
 /// A former current version of a key that a snapshot may show (multi-version concurrency control).
 ///
-///     first generation u64 | end u64 | is owner flag | version
+///     first generation u64 | end u64 | flags u8 (bit 0 owner, 1 free of charge) | version
 ///
 /// Source: docs/protocol/snapshots.md, "Revisions".
 package struct Revision: Hashable, Sendable, BinaryRecord {
@@ -8,6 +8,8 @@ package struct Revision: Hashable, Sendable, BinaryRecord {
     package let generations: Range<UInt64>
     /// Whether the key has dropped the version, so that its revisions keep its content.
     package var isOwner: Bool
+    /// False if only helper snapshots show it, so that it counts in no size; that needs ``ClusterFormat/fourth``.
+    package var isCharged = true
     /// Never a delete marker; its sequence number is 0.
     package var version: Version
 
@@ -21,14 +23,17 @@ package struct Revision: Hashable, Sendable, BinaryRecord {
 
     package init(from reader: inout ByteReader) throws(RecordError) {
         self.generations = try reader.readGenerations()
-        self.isOwner = try reader.readBool()
+        let flags: UInt8 = try reader.read()
+        guard flags < 4 else { throw .unknownTag(flags) }
+        self.isOwner = flags & 1 != 0
+        self.isCharged = flags & 2 == 0
         self.version = try Version(from: &reader)
         guard !self.version.isMarker else { throw .invalid("revision of a delete marker") }
     }
 
     package func encode(into writer: inout ByteWriter) {
         writer.write(generations: self.generations)
-        writer.write(self.isOwner)
+        writer.write(UInt8(self.isOwner ? 1 : 0) | UInt8(self.isCharged ? 0 : 2))
         self.version.encode(into: &writer)
     }
 }
@@ -52,6 +57,9 @@ extension [Revision] {
         var seen: Set<VersionID> = []
         return self.filter { $0.isOwner && seen.insert($0.version.id).inserted }.map(\.version)
     }
+
+    /// Those of them that count as old versions in sizes and quotas.
+    package var chargedVersions: [Version] { self.filter(\.isCharged).ownedVersions }
 }
 
 extension ObjectRecord {

@@ -31,9 +31,14 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
 
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
+    /// The beginning of the name of a snapshot that keeps the state before a rollback.
+    package static let undoPrefix = "undo-"
+    /// The beginning of the name of a snapshot that is taken for one fork.
+    package static let forkPrefix = "fork-"
+
     /// Whether only the cluster gives such names: to points, and snapshots of schedules and jobs.
     package var isReserved: Bool {
-        ["auto-", "undo-", "fork-", RecoveryPoint.prefix].contains(where: self.text.hasPrefix)
+        ["auto-", Self.undoPrefix, Self.forkPrefix, RecoveryPoint.prefix].contains(where: self.text.hasPrefix)
     }
 
     /// Whether it has the form of the names that the cluster gives: reserved, with a date.
@@ -54,6 +59,24 @@ package struct SnapshotName: Hashable, Sendable, BinaryRecord, CustomStringConve
 ///
 /// Source: docs/protocol/snapshots.md.
 package struct Snapshot: Hashable, Sendable, BinaryRecord {
+    /// Each kind has a limit of its own, so that none can crowd out another.
+    package enum Kind: Hashable, Sendable {
+        /// An access key has created it.
+        case ordinary
+        /// An administrator, a schedule or a publication has.
+        case protected
+        case point
+        /// The cluster has taken it for a round, a fork or a rollback. What only these keep counts in no quota.
+        case helper
+
+        package init(name: SnapshotName?, isProtected: Bool, isRound: Bool, isPoint: Bool) {
+            let isOfJob = [SnapshotName.undoPrefix, SnapshotName.forkPrefix].contains {
+                name?.text.hasPrefix($0) == true
+            }
+            self = isPoint ? .point : isRound || isOfJob ? .helper : isProtected ? .protected : .ordinary
+        }
+    }
+
     /// The generation of its bucket that the snapshot closes; at least 1.
     package let generation: UInt64
     /// Later than that of all older snapshots of the bucket.
@@ -114,6 +137,10 @@ package struct Snapshot: Hashable, Sendable, BinaryRecord {
         self.point?.encode(into: &writer)
     }
 
+    package var kind: Kind {
+        Kind(name: self.name, isProtected: self.isProtected, isRound: self.isRound, isPoint: self.point != nil)
+    }
+
     /// Whether clients and administrators see it.
     package var isVisible: Bool { self.isSealed && !self.isRound }
 
@@ -155,6 +182,9 @@ package struct ForkSource: Hashable, Sendable, BinaryRecord {
 extension BucketRecord {
     /// The generation that the newest snapshot closes, sealed or not; 0 without snapshots.
     package var closedGeneration: UInt64 { self.snapshots.last?.generation ?? 0 }
+
+    /// The generation that the newest snapshot closes which counts in quotas; 0 if there is none.
+    package var chargedGeneration: UInt64 { self.snapshots.last { $0.kind != .helper }?.generation ?? 0 }
 
     /// The visible snapshot with this name or version.
     package func snapshot(labelled label: String) -> Snapshot? {

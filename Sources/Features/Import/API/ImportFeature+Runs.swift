@@ -84,8 +84,7 @@ extension ImportFeature {
             if compares {
                 let comparison = try await planner.compareSettings(before: request)
                 warnings = comparison.differences
-                run.seeksOldVersions =
-                    upstream.isLive && comparison.mayHaveVersions && run.mode == .finish && !run.acceptsLoss
+                run.seeksOldVersions = !upstream.includesVersions && comparison.mayHaveVersions && run.mode == .finish
             }
             if upstream.isInternal {
                 try await planner.checkSourceIsHere()

@@ -127,24 +127,36 @@ struct ImportPlanner: Sendable {
     /// - Throws: ``AdminError`` if the import must not end yet.
     func compareSettings(before run: RunRequest) async throws -> (differences: [String], mayHaveVersions: Bool) {
         var plan = self.emptyPlan
-        let found = try await RemoteSettings(of: self.source, for: self.name)
+        var found = try await RemoteSettings(of: self.source, for: self.name)
         let own = try await self.settings(from: found, notingIn: &plan)
         if self.isPublic(own), !self.isPublic(found.settings) {
             plan.losses.append("PUBLIC: the bucket needs no key, unlike its source.")
         }
-        let result = (plan.losses, found.settings.versioning != .never || found.unreadable.contains("versioning"))
+        let result = (plan.losses, found.mayHaveVersions)
         guard run.mode == .finish else { return result }
         if run.keysComplete != true, try await self.source.isOfMinIO() {
             throw AdminError(.conflict, Self.omissionWarning)
         }
         if own[.lifecycle] != nil, own.lifecycleHash == own.upstream?.lifecycleHash,
-            own[.lifecycle] != found.settings[.lifecycle], run.acceptLoss != true
+            own[.lifecycle] != found.settings[.lifecycle], run.acceptOldLifecycle != true
         {
             throw AdminError(
                 .conflict,
                 "the source's lifecycle rules have changed, and the old ones would now act:"
-                    + " replace them here, or accept the loss (--accept-loss)"
+                    + " replace them here, or keep them (--accept-old-lifecycle)"
             )
+        }
+        if found.mayHaveLocks, run.acceptHiddenLocks != true,
+            let key = try await self.source.list(.probe, from: nil).keys.first?.key
+        {
+            try await found.checkPermissions(on: key)
+            guard !found.unreadable.contains("retention"), !found.unreadable.contains("legal-hold") else {
+                throw AdminError(
+                    .conflict,
+                    "the remote's key may not read locks, so they would stay behind:"
+                        + " allow it that, or go without them (--accept-hidden-locks)"
+                )
+            }
         }
         return result
     }

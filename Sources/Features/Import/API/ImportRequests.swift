@@ -70,8 +70,12 @@ package struct RunRequest: Sendable, Codable {
     ///
     /// This applies only to a run in the mode `finish`, which ends the import.
     package var delete: Bool?
-    /// Whether a run with the mode `finish` ends the import even if some keys could not be imported.
+    /// Whether a run with the mode `finish` ends the import despite the failures that the run before it has reported.
     package var acceptLoss: Bool?
+    /// Whether a finish lets the imported lifecycle rules act, although those of the source have changed since.
+    package var acceptOldLifecycle: Bool?
+    /// Whether a finish ends the import although the remote's key may not read the locks of objects.
+    package var acceptHiddenLocks: Bool?
     /// In a request to finish an import: whether the import ends even if objects have the problem `OpaqueETag`.
     ///
     /// The ETag of such an object looks like an MD5 but is not the MD5 of its content, so the object may be damaged at

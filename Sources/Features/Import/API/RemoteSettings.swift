@@ -29,11 +29,15 @@ package struct RemoteSettings: Sendable {
     package init(of source: RemoteBucket, for target: BucketName) async throws(RemoteError) {
         self.source = source
         try await self.readVersioning()
+        var losesDefault = false
         self.settings[.objectLock] = try await self.read("object-lock") { body throws(S3Error) in
             // The value has to be checked, because some stores answer with an empty document if object lock is off.
-            try XMLNode(parsing: body)["ObjectLockEnabled"] == "Enabled"
-                ? LockDocument.configuration(in: body).encoded : nil
+            guard try XMLNode(parsing: body)["ObjectLockEnabled"] == "Enabled" else { return nil }
+            let configuration = try? LockDocument.configuration(in: body)
+            losesDefault = configuration == nil
+            return (configuration ?? LockConfiguration()).encoded
         }
+        if losesDefault { self.note("The default retention or event hold of new objects: set a default here.") }
         if self.settings.hasObjectLock { self.settings.versioning = .enabled }
         self.settings[.encryption] = try await self.read("encryption") { body throws(S3Error) in
             try XMLNode(parsing: body).isBlank
@@ -65,12 +69,19 @@ package struct RemoteSettings: Sendable {
         }
     }
 
+    var mayHaveVersions: Bool { self.settings.versioning != .never || self.unreadable.contains("versioning") }
+
+    var mayHaveLocks: Bool {
+        self.settings.hasObjectLock || self.mayHaveVersions && self.unreadable.contains("object-lock")
+    }
+
     /// Records which attributes of an object the remote's access key may not read, since stores omit those attributes
     /// without an error.
     package mutating func checkPermissions(on key: ObjectKey) async throws(RemoteError) {
         let place = RemoteBucket.Place(bucket: self.source, key: key, version: nil)
-        for subresource in ["tagging"] + (self.settings.hasObjectLock ? ["retention", "legal-hold"] : [])
+        for subresource in ["tagging"] + (self.mayHaveLocks ? ["retention", "legal-hold"] : [])
         where try await place.send(.get, query: [(subresource, "")], headers: []).status == 403 {
+            self.unreadable.append(subresource)
             self.note("The \(subresource) of objects: the remote's key may not read it.")
         }
     }

@@ -28,12 +28,19 @@ final class ImportPage: Sendable {
     let step: ImportStep
     let bucket: BucketRecord
     let source: any RemoteStore
+    let accepted: AcceptedLosses
     let bandwidth: BandwidthLimit?
     private let requests: AsyncSemaphore
     /// Limits the concurrent downloads that are longer than one chunk, because each holds several chunks in memory.
     private let longRequests: AsyncSemaphore
 
-    init(of step: ImportStep, into bucket: BucketRecord, from source: any RemoteStore) {
+    init(
+        of step: ImportStep,
+        into bucket: BucketRecord,
+        from source: any RemoteStore,
+        accepting accepted: AcceptedLosses
+    ) {
+        self.accepted = accepted
         self.step = step
         self.bucket = bucket
         self.source = source

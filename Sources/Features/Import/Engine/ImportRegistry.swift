@@ -97,6 +97,7 @@ package struct ImportRegistry: Sendable {
         let ends = run.mode == .finish || run.mode == .abandon
         guard upstream.state == .open || ends && upstream.state != .finished else { throw Refusal.finished }
         var run = run
+        if self.metadata.clusterFormat >= .fourth { run.failuresHash = 0 }
         if run.mode == .abandon || upstream.state != .open { run.phase = .closing }
         if run.mode == .copy {
             let known = try await self.importStates(in: name, bucket: bucket, after: nil, limit: 1)

@@ -140,7 +140,8 @@ struct ImportStep: Sendable {
                 of: upstream,
                 for: ImportTarget(self.name, id: bucket.id),
                 through: self.imports.connector
-            )
+            ),
+            accepting: AcceptedLosses(by: self.job, among: self.run.acceptsLoss ? try await self.registry.jobs() : [])
         )
         switch self.run.phase {
         case .listedKeys: return try await self.visitListedKeys(page)
@@ -250,8 +251,13 @@ struct ImportStep: Sendable {
         return listed.next == nil ? self.afterVisits(job) : job
     }
 
-    /// Counts each key that has old versions at the source as failed, since a live import does not take those.
+    /// Counts each key that has old versions at the source as failed, since the import does not take those.
     private func visitOldVersions(_ page: ImportPage) async throws -> JobRecord {
+        guard !page.accepted.coverUnknownVersions else {
+            var job = self.afterVisits(self.tally.job)
+            job.run?.seeksOldVersions = false
+            return job
+        }
         var query = page.query
         query.includesVersions = true
         let listed = try await page.source.list(query, from: self.run.cursor)
@@ -289,10 +295,10 @@ struct ImportStep: Sendable {
         // While a disk is being scanned the search is skipped, because it would report chunks as lost that the scan has
         // yet to find.
         guard !redundancy.isScanning else {
-            return self.afterSearch(self.tally.job, isComplete: false)
+            return self.afterSearch(self.tally.job, isComplete: false, accepted: page.accepted)
         }
         if redundancy.knowsAllLosses, redundancy.deficit.lostChunks == 0, !self.imports.settings.refetchesAllContent {
-            return self.afterSearch(self.tally.job, isComplete: true)
+            return self.afterSearch(self.tally.job, isComplete: true, accepted: page.accepted)
         }
         let own = try await self.imports.importStates(
             in: self.name,
@@ -317,7 +323,7 @@ struct ImportStep: Sendable {
         job.position = own.next
         guard own.next == nil else { return job }
         let last = await self.registry.operations.redundancy.check()
-        return self.afterSearch(job, isComplete: last?.losses == job.run?.losses)
+        return self.afterSearch(job, isComplete: last?.losses == job.run?.losses, accepted: page.accepted)
     }
 
     /// The keys of the bucket that have references to these manifests, in order.
@@ -342,18 +348,18 @@ struct ImportStep: Sendable {
     ///
     /// `isComplete` is false if the search may have missed a loss: either the cluster may have lost content at keys
     /// that were already searched, or the search was skipped because a disk is being scanned.
-    private func afterSearch(_ job: JobRecord, isComplete: Bool) -> JobRecord {
+    private func afterSearch(_ job: JobRecord, isComplete: Bool, accepted: AcceptedLosses) -> JobRecord {
         var job = job
         job.position = nil
         let isFinish = self.run.mode == .finish
         var obstacle: JobProblem?
-        if isFinish, !self.run.acceptsOpaqueETags, job.run?.counts[.opaqueETags] != 0 {
+        if isFinish, !self.run.acceptsOpaqueETags, !accepted.coverOpaqueETags(of: job) {
             obstacle = .opaqueETagsFound
         }
-        if !isComplete, self.run.mode != .copy { obstacle = .lossUnknown }
-        if isFinish, job.progress.failed.keys > 0 { obstacle = .keysFailed }
+        if !isComplete, self.run.mode != .copy, !accepted.coverUnknownLosses { obstacle = .lossUnknown }
+        if isFinish, !accepted.coverFailures(of: job) { obstacle = .keysFailed }
 
-        if let obstacle, !self.run.acceptsLoss {
+        if let obstacle {
             job.end(as: .failed, failure: obstacle)
         } else if isFinish {
             job.run?.phase = .closing

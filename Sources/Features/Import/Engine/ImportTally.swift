@@ -20,6 +20,8 @@ struct KeyResult: Sendable {
     /// The text of the error that has caused a failure, for the log.
     var detail = ""
 
+    var failure: JobProblem? { self.problem?.isSkip == false ? self.problem : nil }
+
     mutating func note(_ problem: JobProblem) {
         if self.problem?.isSkip != false { self.problem = problem }
     }
@@ -95,11 +97,10 @@ final class ImportTally: Sendable {
             case .notAtSource?: .absent
             default: result.isDeleted ? .deleted : result.isChanged ? nil : .unchanged
             }
-        // Versions that a client's write has kept out count as a failure of a check and of a finish, after which the
-        // operator retires the source. Of a key that the source does not list it is unknown whether it has any.
-        let losesVersions = result.problem == .versionsLeftBehind && result.isLocal && job.run?.mode != .copy
-        if result.problem?.isSkip == false || losesVersions {
+        let isFailure = result.problem.map { job.run?.isFailure($0) == true } ?? false
+        if isFailure, let problem = result.problem {
             job.progress.failed += count
+            job.run?.recordFailure(problem, of: key)
         } else if let reason {
             job.progress.skipped += count
             job.run?.counts[reason] &+= 1
@@ -107,7 +108,7 @@ final class ImportTally: Sendable {
             job.progress.done += count
         }
         guard let problem = result.problem,
-            !problem.isSkip || problem == .vanished || problem == .versionsLeftBehind
+            isFailure || problem == .vanished || problem == .versionsLeftBehind
                 || job.progress.report.count(where: { $0.problem == problem }) < Self.examplesMax
         else { return }
         job.progress.report(problem, of: key)

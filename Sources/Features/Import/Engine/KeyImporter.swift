@@ -178,12 +178,14 @@ struct KeyImporter: KeyVisitor {
     ///
     /// Versions are imported oldest first, so once a newer version is stored, no later run can add the skipped one.
     private func skips(_ listed: RemoteVersion, after problem: JobProblem) -> Bool {
-        switch problem {
+        // A report has only the first failure of a key.
+        let isAccepted = self.page.accepted.mayCover(self.result.failure ?? problem, of: self.key)
+        return switch problem {
         case .needsCustomerKey, .unsupportedMetadata: true
         case .archived, .needsClusterKeys, .sourceDenied, .sourceInvalid, .locked, .lockNotEnabled:
-            self.run.acceptsLoss
+            isAccepted
         case .sourceDamaged, .sourceChanged, .sourceUnavailable:
-            self.run.acceptsLoss && self.failedVersions.count { $0 == listed.id } >= 2
+            isAccepted && self.failedVersions.count { $0 == listed.id } >= 2
         default: false
         }
     }

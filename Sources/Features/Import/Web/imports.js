@@ -171,7 +171,9 @@ function finish(bucket) {
         checkbox("Trust the lists of MinIO without that file", { name: "trusts" }),
         checkbox("Delete the keys that have vanished there", { name: "deletes" }),
         checkbox("Accept objects whose ETag is not their MD5", { name: "opaque" }),
-        checkbox("Finish although keys fail", { name: "accepts" }),
+        checkbox("Accept the failures of the last run", { name: "accepts" }),
+        checkbox("Keep lifecycle rules that have changed at the source", { name: "lifecycle" }),
+        checkbox("Go without locks that the remote's key may not read", { name: "locks" }),
     ], {
         action: "Finish",
         isDangerous: true,
@@ -189,6 +191,8 @@ function finish(bucket) {
                 delete: "deletes" in values,
                 accept_opaque_etags: "opaque" in values,
                 accept_loss: "accepts" in values,
+                accept_old_lifecycle: "lifecycle" in values,
+                accept_hidden_locks: "locks" in values,
             });
         },
     });

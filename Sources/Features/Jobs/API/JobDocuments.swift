@@ -56,6 +56,7 @@ extension JobDefinition {
         self.includesVersions = try choice("Versions", of: Self.flags) ?? false
         self.isDryRun = try choice("DryRun", of: Self.flags) ?? false
         if operation == .copy { self.keepsTimes = try choice("Preserve", of: Self.flags) ?? false }
+        if operation == .move { self.sparesTables = try choice("BreakTables", of: Self.flags) != true }
         if operation != .delete {
             self.existing = try choice("Existing", of: Self.existingChoices) ?? .replace
             self.storageClass = try fields.removeValue(forKey: "StorageClass").map { text throws(S3Error) in

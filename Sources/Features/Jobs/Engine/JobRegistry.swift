@@ -28,6 +28,9 @@ package final class JobRegistry: Sendable {
     package let settings: JobSettings
     package let logger: Logger
     private let alarm = Mutex(Alarm())
+    /// Spaces the fences of each sender: they delay the writers of a bucket that it may have no right to.
+    private let fences = KeyedMutex<JobSender.Party>()
+    private static let fenceSpacing = Duration.milliseconds(10)
 
     package init(store: Coordinator, settings: JobSettings, logger: Logger) {
         self.logger = logger
@@ -44,8 +47,8 @@ package final class JobRegistry: Sendable {
 
     /// Creates a job, which runs until it ends, even if this node crashes.
     ///
-    /// A job does not touch objects that were written after its start time. If `earlier` is given, the new job takes
-    /// over the start time of that job, and so also skips all objects written since that job began.
+    /// A job does not touch objects that were written after its start. If `earlier` has written to the same bucket, the
+    /// new job takes over its start, and so also skips all objects written since that job began.
     ///
     /// - Throws: `sourceBucketNotFound`, `bucketNotFound`, `rollbackInProgress`; after `outcomeUnknown` the job may be
     ///   running.
@@ -56,6 +59,8 @@ package final class JobRegistry: Sendable {
         following earlier: JobRecord? = nil
     ) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
         precondition(bucket.reference.name == definition.source.bucket, "It is the job's source.")
+        // A new cluster learns its format shortly after it has formed; during an upgrade jobs go by the clocks.
+        let hasGenerations = (try? await self.operations.buckets.checkFormat(.fourth)) != nil
         guard self.metadata.clusterFormat >= .second else { return .failure(.olderRelease) }
         guard !definition.overlaps else { return .failure(.overlap) }
         let source: BucketRecord
@@ -82,7 +87,34 @@ package final class JobRegistry: Sendable {
             return .failure(.targetNotVersioned)
         }
         try await bucket.reference.confirmPermissions()
-        return try await self.create(definition, for: sender, buckets: (source.id, target.id), following: earlier)
+        if !hasGenerations { definition.sparesTables = false }
+        let earlier = earlier?.targetBucket == target.id ? earlier : nil
+        var job = self.record(definition, for: sender, buckets: (source.id, target.id), started: earlier?.created)
+        job.generation = earlier?.generation
+        if hasGenerations, job.generation == nil, !definition.isDryRun {
+            job.generation = try await self.beginGeneration(for: job)
+        }
+        #if INJECTED_BUGS
+        if self.metadata.settings.injects(.jobComparesClocks) { job.generation = nil }
+        #endif
+        return try await self.create(job)
+    }
+
+    /// Starts a generation of the bucket that a job writes, in which all writes are that begin after the call.
+    private func beginGeneration(for job: JobRecord) async throws(ClusterError) -> UInt64 {
+        await self.fences.run(for: job.sender.party) {
+            await self.metadata.environment.time.sleep(for: Self.fenceSpacing)
+        }
+        for _ in 0..<BucketRegistry.attemptsMax {
+            let generation = try await self.operations.buckets.advance(
+                job.target.name,
+                id: job.targetBucket,
+                by: .beginJob
+            )
+            if let generation { return generation }
+            _ = try await self.metadata.writableBucket(job.target)
+        }
+        throw ClusterError(.busy, "the bucket is paused again and again")
     }
 
     /// Stores the record of a job whose definition has been validated, with this node as its runner.
@@ -90,20 +122,29 @@ package final class JobRegistry: Sendable {
         _ definition: JobDefinition,
         as id: JobID? = nil,
         for sender: JobSender,
-        buckets: (source: BucketID, target: BucketID),
-        following earlier: JobRecord? = nil
+        buckets: (source: BucketID, target: BucketID)
     ) async throws(ClusterError) -> Result<JobRecord, JobRefusal> {
+        try await self.create(self.record(definition, as: id, for: sender, buckets: buckets))
+    }
+
+    private func record(
+        _ definition: JobDefinition,
+        as id: JobID? = nil,
+        for sender: JobSender,
+        buckets: (source: BucketID, target: BucketID),
+        started: HybridTime? = nil
+    ) -> JobRecord {
         let now = self.metadata.ballots.now()
         var job = JobRecord(
             id: id ?? JobID(value: self.metadata.environment.random.next()),
             definition: definition,
             sender: sender,
             buckets: buckets,
-            created: min(now, earlier?.created ?? now),
+            created: min(now, started ?? now),
             runner: self.metadata.caller.own
         )
         job.updated = now
-        return try await self.create(job)
+        return job
     }
 
     /// Stores the record of a new job, unless too many jobs are active.

@@ -116,6 +116,10 @@ struct JobStep: Sendable {
 
     /// Lets a job begin to run once its keys are counted, if the quotas have room for those keys.
     private func begin(_ job: inout JobRecord, as kind: any JobKind) async throws(ClusterError) -> QuotaReservation? {
+        guard !job.definition.sparesTables || job.formats.isEmpty else {
+            job.end(as: .failed, failure: .breaksTable)
+            return nil
+        }
         guard !job.definition.isDryRun else {
             job.end(as: .done)
             return nil

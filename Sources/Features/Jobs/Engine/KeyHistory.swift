@@ -28,6 +28,8 @@ struct KeyHistory: Sendable {
     let newest: Version
     /// When the key was last changed, in any way.
     let modified: HybridTime
+    /// See `ObjectRecord.since`.
+    let since: UInt64
 
     /// Reads the current version of a key, or all its versions and delete markers if the job includes versions.
     ///
@@ -47,6 +49,7 @@ struct KeyHistory: Sendable {
         self.entries = entries.reversed()
         self.newest = newest
         self.modified = record.modified
+        self.since = record.since
     }
 }
 

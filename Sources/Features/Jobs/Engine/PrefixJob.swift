@@ -186,7 +186,7 @@ package final class PrefixJob: JobKind {
         #if INJECTED_BUGS
         if self.metadata.settings.injects(.jobReplacesLaterWrite) { return }
         #endif
-        guard record.newest == nil || record.modified < self.job.created else {
+        guard record.newest == nil || !self.job.precedesChange(since: record.since, at: record.modified) else {
             throw JobProblem.targetChanged
         }
     }
@@ -206,8 +206,7 @@ package final class PrefixJob: JobKind {
         copy.request.storageClass = self.definition.storageClass ?? version.storageClass
         copy.request.access = self.control.permissions.access
         if keepsTime { copy.request.keptTime = version.lastModified }
-        // The copy gets a time no earlier than the job's start, so any later write is newer than the job on every
-        // node's clock.
+        // A job without a generation then finds any later write newer than itself, on every node's clock.
         copy.earliest = self.job.created
         copy.attempt = self.attempt(ofCopy: mark)
         return try await self.operations.copier.copy(copy, under: self.control)
@@ -249,14 +248,12 @@ package final class PrefixJob: JobKind {
 
     // MARK: - Deleting
 
-    /// Deletes the versions that the key had when the job started, oldest first.
+    /// Deletes the versions that the key had when the job started, oldest first, unless it has changed since.
     private func delete(_ history: KeyHistory, at source: ObjectLocation) async throws {
         for entry in history.entries {
-            // Only data that is older than the job may be deleted. A job without versions checks when the key last
-            // changed, because an object that was renamed to this key keeps its old time. A job with versions checks
-            // the time of each version, which is safe because versioned buckets do not support renames.
+            // The deletion of an old version changes the time of the key, and a rename keeps that of its version.
             let modified = self.definition.includesVersions ? entry.modified : history.modified
-            guard modified < self.job.created else { throw JobProblem.sourceChanged }
+            guard !self.job.precedesChange(since: history.since, at: modified) else { throw JobProblem.sourceChanged }
             try await self.delete(entry, of: history, at: source)
         }
     }

@@ -14,6 +14,8 @@ package struct PointReport: Hashable, Sendable, Codable {
     /// Recovery points from before that time may contain the differences. The field is null once a later resync has
     /// found none.
     package var differed: UInt64?
+    /// True if the source takes no points any more; otherwise null.
+    package var stopped: Bool?
     /// The number of the request for a recovery point to which this report belongs; null if no point was requested.
     package var request: UInt64?
 

@@ -21,7 +21,15 @@ extension PointReport {
         )
     }
 
-    var isLate: Bool { self.exposedSeconds > RecoveryPoint.ageMax(interval: self.everySeconds) }
+    private var isLate: Bool { self.exposedSeconds > RecoveryPoint.ageMax(interval: self.everySeconds) }
+
+    /// Whether a point is long overdue, or two in a row have been missed for a known reason.
+    ///
+    /// The first point has to wait for all objects, which is no such reason.
+    func hasStopped(in state: ReplicationReport.State? = nil) -> Bool {
+        let isBlocked = self.obstacle != nil && state != .starting
+        return self.isLate || isBlocked && self.exposedSeconds > 2 * UInt64(self.everySeconds)
+    }
 
     /// The report as text, such as "the newest recovery point is 40 s old".
     package var summary: String {
@@ -85,7 +93,7 @@ extension ClusterReplication {
         var warnings: [StatusWarning] = []
         for report in self.replications where report.state != .promoted {
             guard let points = report.points else { continue }
-            if points.isLate {
+            if points.hasStopped(in: report.state) {
                 let reason = report.error ?? points.obstacle ?? "the round is slow"
                 warnings.append(
                     StatusWarning(
@@ -110,7 +118,7 @@ extension ClusterReplication {
                         cure: "if no job restores it, repeat: " + "triolet replication promote \(target.bucket)"
                     )
                 )
-            } else if target.points.isLate {
+            } else if target.points.hasStopped() {
                 warnings.append(
                     StatusWarning(
                         "the target bucket \(target.bucket): \(target.points.summary)",
@@ -142,5 +150,14 @@ extension ReplicationStatus {
             Double($0.everySeconds)
         }
         setGauge("replication_points_differed", of: sources) { $0.differed == nil ? 0 : 1 }
+    }
+}
+
+extension ReplicationReport {
+    /// Records why there is no newer recovery point, and whether the points have stopped.
+    mutating func setPointObstacle(_ obstacle: String?) {
+        self.points?.obstacle = obstacle
+        let hasStopped = self.state != .promoted && self.points?.hasStopped(in: self.state) == true
+        self.points?.stopped = hasStopped ? true : nil
     }
 }

@@ -25,7 +25,7 @@ extension ReplicationReport {
         self.markIfPromoted()
         self.omitsReplicas = rules.scope == .originals
         self.points = rules.hasPoints ? PointReport(of: rules, rounds: rounds, at: now) : nil
-        self.points?.obstacle = counts?.points?.obstacle
+        self.setPointObstacle(counts?.points?.obstacle)
         self.points?.differed = resync?.differed?.seconds
         self.deletions = rules.allowsDeletions
         self.delegated = rules.isDelegated
@@ -149,7 +149,7 @@ extension ReplicationFeature {
             report.contact = backlog.contact?.seconds
             report.error = backlog.error
             report.markIfPromoted()
-            report.points?.obstacle = backlog.pointObstacle
+            report.setPointObstacle(backlog.pointObstacle)
             // A sender that has only just started does not know the newest recovery point, so it reports none.
             if backlog.rounds == nil { report.points = nil }
             report.sender = name
@@ -262,6 +262,6 @@ extension ReplicationStatus {
         setGauge("replication_failed_keys") { Double($0.failed) }
         setGauge("replication_held_deletions") { Double($0.held) }
         setGauge("replication_last_contact_timestamp_seconds") { Double($0.contact ?? 0) }
-        setGauge("replication_stalled") { $0.state == .paused || $0.error != nil ? 1 : 0 }
+        setGauge("replication_stalled") { $0.state == .paused || $0.error != nil || $0.points?.stopped == true ? 1 : 0 }
     }
 }

@@ -103,6 +103,7 @@ function line(report) {
         [name(report.target), report.deletions && muted("with deletions")],
         row(
             badge(report.state, ["paused", "promoted"].includes(report.state) ? "warn" : "plain"),
+            report.points?.stopped && badge("recovery points have stopped", "warn"),
             report.failed > 0 && badge(count(report.failed, "failed key"), "warn"),
             report.held > 0 && badge(count(report.held, "held deletion"), "warn"),
         ),

@@ -152,7 +152,7 @@ final class SnapshotOperations: StoreClient {
         }
         guard job.state == .done, job.progress.failed.keys == 0 else {
             let reason = (job.failure ?? job.progress.report.first?.problem)?.text.message ?? "It was cancelled."
-            throw S3Error(.invalidBucketState, "The fork is incomplete: see the job \(job.id). \(reason)")
+            throw S3Error(.invalidBucketState, "The fork has failed, and is removed: see the job \(job.id). \(reason)")
         }
         return .empty(.ok, headers: ["Location": "/\(request.bucket)"])
     }
@@ -191,7 +191,8 @@ final class SnapshotOperations: StoreClient {
                         throw ClusterError(.quotaExceeded, "the fork does not fit into a quota")
                     }
                 } else {
-                    guard job.state == .done, try await self.store.bucket(name).isFilling else { return job }
+                    guard job.state == .done, job.progress.failed.keys == 0, try await self.store.bucket(name).isFilling
+                    else { return job }
                 }
             }
             await self.time.sleep(for: .milliseconds(5) + self.time.now.elapsed(since: began) / 50)

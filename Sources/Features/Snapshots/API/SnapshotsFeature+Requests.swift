@@ -107,7 +107,7 @@ extension SnapshotsFeature {
         if job.state == .done, job.definition.operation == .rollback {
             try await self.rollbackDidSucceed(name)
         }
-        if job.state == .done, (try? await self.store.bucket(name))?.isFilling == true {
+        if job.state == .done, job.progress.failed.keys == 0, (try? await self.store.bucket(name))?.isFilling == true {
             report.state = "running"
         }
         return report

@@ -11,7 +11,7 @@ extension BucketRegistry {
     ///
     /// Before the job's first write, the function protects the snapshot from deletion and creates the fork's bucket.
     /// The job's record is always created before that bucket. So if a bucket is still in the state `filling` but has no
-    /// active job, its job has ended, and the bucket can safely be opened to clients.
+    /// active job, its job has ended.
     func buckets(
         of job: JobRecord,
         _ snapshot: JobSnapshot
@@ -51,25 +51,9 @@ extension BucketRegistry {
             }
         }
         let target = try await self.metadata.storedBucket(fork)
-        guard target.id == job.targetBucket, target.state == .filling else {
+        guard target.id == job.targetBucket, target.state == .filling, !target.isDiscarded else {
             return .failure(.targetExists)
         }
         return .success((source, target))
-    }
-
-    /// Cleans up after a job that has filled a new bucket (a fork) from a snapshot, and opens that bucket to clients.
-    ///
-    /// The snapshot is deleted if it was taken only for this job. If the job has failed because of a quota, it has
-    /// copied no object, and the new bucket is deleted.
-    func finish(_ job: JobRecord) async throws(ClusterError) {
-        guard let snapshot = job.definition.snapshot, let fork = job.definition.target?.bucket else { return }
-        let source = job.definition.source.bucket
-        if snapshot.isTemporary, let own = try await self.existingBucket(source)?.snapshot(closing: snapshot.generation)
-        {
-            try await self.change(.delete(own), of: source, id: job.sourceBucket)
-        }
-        try await self.advance(fork, id: job.targetBucket, by: .open)
-        guard job.failure == .quotaExceeded, try await self.existingBucket(fork)?.id == job.targetBucket else { return }
-        try await self.deleteBucket(job.target)
     }
 }

@@ -1,3 +1,4 @@
+import Content
 import Coordinator
 import Jobs
 import MetadataClient
@@ -21,8 +22,20 @@ package struct ForkJob: SnapshotJob {
     var consumesKeys: Bool { false }
     var reportsSkippedKeys: Bool { false }
 
+    /// Deletes a snapshot that was taken only for this job, and opens the fork if it is complete or else discards it.
     static func finish(_ job: JobRecord, operations: ClientOperations) async throws(ClusterError) {
-        try await operations.buckets.finish(job)
+        let buckets = operations.buckets
+        let snapshot = job.restoredSnapshot
+        let source = job.definition.source.bucket
+        if snapshot.isTemporary,
+            let own = try await buckets.existingBucket(source)?.snapshot(closing: snapshot.generation)
+        {
+            try await buckets.change(.delete(own), of: source, id: job.sourceBucket)
+        }
+        let isComplete = job.state == .done && job.progress.failed.keys == 0
+        if isComplete, try await buckets.advance(job.target.name, id: job.targetBucket, by: .open) != nil { return }
+        // A fork that is open already stays as it is.
+        try await operations.discardFork(job.target.name, id: job.targetBucket)
     }
 
     static func list(

@@ -17,6 +17,8 @@ extension SnapshotRegistry {
     /// A rollback first freezes writes and then creates its job. If the job is still missing after this time, the node
     /// that began the rollback is assumed to have crashed.
     private static let joblessSeconds: UInt64 = 30
+    /// The snapshots `undo-…` of one bucket; the other places of helpers are for rounds and forks.
+    private static let undosMax = Limit.snapshots / 2
 
     /// A page of the keys that a rollback would change now.
     ///
@@ -68,7 +70,7 @@ extension SnapshotRegistry {
         let id = JobID(value: self.metadata.environment.random.next())
         let freeze = WriteFreeze(of: keys, isSingleKey: isSingleKey, for: id, at: self.metadata.ballots.now())
         do throws(ClusterError) {
-            let undo = keepsUndo ? try await self.createUndo(beginning: freeze, in: bucket.id) : nil
+            let undo = keepsUndo ? try await self.createUndo(beginning: freeze, in: bucket, for: snapshot) : nil
             let through = if let undo { undo.generation } else { try await self.begin(freeze, in: bucket.id) }
             await self.metadata.environment.failpoint(.snapshot)
             // Check that the promotion is still pending only now that the bucket is frozen. Another command may have
@@ -118,14 +120,28 @@ extension SnapshotRegistry {
         try await self.buckets.thaw(name, after: freeze.job)
     }
 
-    private func createUndo(beginning freeze: WriteFreeze, in id: BucketID) async throws(ClusterError) -> Snapshot {
+    /// Creates a snapshot `undo-…`, in place of the oldest one if there are too many; `needed` stays in any case.
+    package func createUndo(
+        of name: BucketName,
+        _ bucket: BucketRecord,
+        keeping needed: Snapshot? = nil,
+        freeze: WriteFreeze? = nil
+    ) async throws(ClusterError) -> Snapshot {
+        let reference = BucketReference(name, id: bucket.id)
+        let undos = bucket.snapshots.filter { $0.isSealed && $0.name?.text.hasPrefix(SnapshotName.undoPrefix) == true }
+        for old in undos.dropLast(Self.undosMax - 1) where old.generation != needed?.generation {
+            try await self.deleteUnlessRead(old, of: reference)
+        }
+        return try await self.create(SnapshotName.undoPrefix, of: reference, isProtected: true, freeze: freeze)
+    }
+
+    private func createUndo(
+        beginning freeze: WriteFreeze,
+        in bucket: BucketRecord,
+        for snapshot: Snapshot
+    ) async throws(ClusterError) -> Snapshot {
         do throws(ClusterError) {
-            return try await self.create(
-                "undo-",
-                of: BucketReference(freeze.keys.bucket, id: id),
-                isProtected: true,
-                freeze: freeze
-            )
+            return try await self.createUndo(of: freeze.keys.bucket, bucket, keeping: snapshot, freeze: freeze)
         } catch {
             guard [.snapshotUnavailable, .snapshotConflict].contains(error.code) else { throw error }
             throw ClusterError(

@@ -98,7 +98,7 @@ package final class SnapshotRegistry: Sendable {
         try bucket.checkHasAllKeys()
         if request.freeze != nil || request.isRound || request.isOfSite { try bucket.checkHasNoRollback() }
         try bucket.checkAdmitsRole(of: request)
-        try bucket.checkHasRoom(for: request)
+        try bucket.checkHasRoom(for: request, under: self.metadata.clusterFormat)
         if !request.isProtected { try self.metadata.checkRoom(in: .system) }
         guard let name = request.name else { return }
         if let other = bucket.snapshots.first(where: { $0.name == name }) {
@@ -157,6 +157,13 @@ package final class SnapshotRegistry: Sendable {
         throw ClusterError(.busy, "jobs keep starting on the snapshot")
     }
 
+    /// Deletes a snapshot that has expired, unless a job or the web site still reads it, or it is gone already.
+    func deleteUnlessRead(_ snapshot: Snapshot, of bucket: some BucketSelector) async throws(ClusterError) {
+        do throws(ClusterError) { try await self.delete(snapshot.version, of: bucket, asAdministrator: true) } catch {
+            guard error.code == .snapshotConflict || error.code == .snapshotNotFound else { throw error }
+        }
+    }
+
     // MARK: - Forks
 
     /// Creates a bucket, and starts the job that fills the bucket from a snapshot.
@@ -193,7 +200,10 @@ package final class SnapshotRegistry: Sendable {
                     && named?.generation == job.definition.snapshot.flatMap { $0.isTemporary ? nil : $0.generation }
                     && (job.state.isActive || sender != .administrator && now < job.updated.seconds + Self.retrySeconds)
             }
-            guard let first else { throw ClusterError(.bucketAlreadyOwned, bucket: target) }
+            // Clients take `bucketAlreadyOwned` for a success, so a failed fork is refused until it is gone.
+            guard let first else {
+                throw ClusterError(existing.state == .filling ? .forkInProgress : .bucketAlreadyOwned, bucket: target)
+            }
             return first
         }
         try self.metadata.checkRoom(in: .system)
@@ -207,7 +217,7 @@ package final class SnapshotRegistry: Sendable {
             let snapshot =
                 if let named { named } else {
                     try await self.create(
-                        "fork-",
+                        SnapshotName.forkPrefix,
                         of: BucketReference(name, id: source.id),
                         isProtected: sender == .administrator
                     )
@@ -303,13 +313,16 @@ package final class SnapshotRegistry: Sendable {
 
 extension BucketRecord {
     /// Throws if the bucket has too many snapshots of the requested kind.
-    ///
-    /// Recovery points, other protected snapshots and ordinary snapshots each have their own limit.
-    package func checkHasRoom(for request: SnapshotRequest) throws(ClusterError) {
-        let count = self.snapshots.count {
-            $0.isProtected == request.isProtected && ($0.point == nil) == (request.point == nil)
-        }
-        guard count < Limit.snapshots else {
+    fileprivate func checkHasRoom(for request: SnapshotRequest, under format: ClusterFormat) throws(ClusterError) {
+        let kind = Snapshot.Kind(
+            name: request.name,
+            isProtected: request.isProtected,
+            isRound: request.isRound,
+            isPoint: request.point != nil
+        )
+        guard self.snapshots.count(where: { $0.kind == kind }) < Limit.snapshots,
+            self.snapshots.count < format.bucketSnapshots
+        else {
             throw ClusterError(
                 .snapshotConflict,
                 "the bucket has \(Limit.snapshots) snapshots of this kind: delete one first"

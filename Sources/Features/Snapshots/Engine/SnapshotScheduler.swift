@@ -121,14 +121,10 @@ struct SnapshotScheduler: Worker {
         if stored.state == .filling {
             let jobs = try await self.registry.jobs.jobs()
             guard jobs.restoring(stored.id) == nil else { return }
-            if let ended = jobs.first(where: {
-                $0.targetBucket == stored.id && $0.definition.operation == .fork
-            }) {
-                try await self.registry.buckets.finish(ended)
-            } else {
-                try await self.registry.buckets.advance(name, id: stored.id, by: .open)
-            }
-            return
+            let ended = jobs.first { $0.targetBucket == stored.id && $0.definition.operation == .fork }
+            // Only the record of its job shows that a fork is complete.
+            guard let ended else { return try await self.registry.jobs.operations.discardFork(name, id: stored.id) }
+            return try await ForkJob.finish(ended, operations: self.registry.jobs.operations)
         }
         if stored.freeze != nil { try await self.registry.thawIfOver(name) }
         let bucket = try await self.metadata.writableBucket(name)
@@ -151,12 +147,7 @@ struct SnapshotScheduler: Worker {
             snapshots.append(try await self.registry.create(request).snapshot)
         }
         for snapshot in schedule.expired(among: snapshots) {
-            do throws(ClusterError) {
-                try await self.registry.delete(snapshot.version, of: name, asAdministrator: true)
-            } catch {
-                // Skip a snapshot that a job or the web site still reads, or that another node has already deleted.
-                guard error.code == .snapshotConflict || error.code == .snapshotNotFound else { throw error }
-            }
+            try await self.registry.deleteUnlessRead(snapshot, of: name)
         }
     }
 }

@@ -16,6 +16,14 @@ struct Concatenation: Sendable {
         let bytes: UInt64
         /// With quotes.
         let etag: String
+
+        /// The ranges of its parts; an empty source has one, so that its ETag is checked, too.
+        var ranges: [Range<UInt64>] {
+            let cuts = (self.head.fields.first(JoinHeader.partCuts.rawValue) ?? "").split(separator: ",")
+            let strides = stride(from: 0, to: max(1, self.bytes), by: Int(Limit.partBytesMax))
+            let starts = Set(strides).union(cuts.compactMap { UInt64($0) }.filter { $0 < self.bytes }).sorted()
+            return zip(starts, starts.dropFirst() + [self.bytes]).map { $0..<$1 }
+        }
     }
 
     private let client: TransferClient
@@ -28,7 +36,9 @@ struct Concatenation: Sendable {
         self.client = client
         self.target = target
         self.sources = try await addresses.concurrentMap { address in
-            let head = try await Self.send(S3Request("HEAD", address.bucket, address.key), about: address, by: client)
+            var request = S3Request("HEAD", address.bucket, address.key)
+            request.headers = [JoinHeader.partCuts.field]
+            let head = try await Self.send(request, about: address, by: client)
             guard let bytes = head.contentBytes, let etag = head.etag else { throw S3Options.otherServer }
             return Source(address: address, head: head, bytes: bytes, etag: "\"\(etag)\"")
         }
@@ -42,12 +52,7 @@ struct Concatenation: Sendable {
     /// Without `replacing`, a target that is no source must not exist: it may be the last source of a user who has
     /// forgotten the target.
     func run(replacing: Bool) async throws {
-        // An empty source is one empty part, so that its ETag is checked, too.
-        let parts = self.sources.flatMap { source in
-            stride(from: 0, to: max(1, source.bytes), by: Int(Limit.partBytesMax)).map {
-                (source: source, range: $0..<min(source.bytes, $0 + Limit.partBytesMax))
-            }
-        }
+        let parts = self.sources.flatMap { source in source.ranges.map { (source: source, range: $0) } }
         guard parts.count <= Limit.parts else {
             throw Failure("the sources need \(parts.count) parts of at most 5 GiB (at most \(Limit.parts))", .usage)
         }
@@ -69,14 +74,11 @@ struct Concatenation: Sendable {
                 }
                 var request = upload.completionRequest(of: etags.enumerated().map { .init($0 + 1, etag: $1) })
                 request.headers = [
-                    HeaderField(SmallPartsHeader.name, "true"), HeaderField("x-amz-mp-object-size", "\(self.bytes)"),
+                    JoinHeader.smallParts.field, HeaderField("x-amz-mp-object-size", "\(self.bytes)"),
                 ]
                 if let old {
-                    request.headers.append(HeaderField("if-match", old.etag))
-                    // An ETag does not cover tags, so they are compared as late as possible.
-                    guard try await self.tagsOfTarget() == tags else {
-                        throw Self.failure(Self.changed, of: self.target)
-                    }
+                    // An ETag does not cover tags.
+                    request.headers += [HeaderField("if-match", old.etag), JoinHeader.sameTags.field]
                 } else if !replacing {
                     request.headers.append(HeaderField("if-none-match", "*"))
                 }
@@ -108,7 +110,10 @@ struct Concatenation: Sendable {
     private func headers(keeping old: Source?) throws -> [HeaderField] {
         let head = (old ?? self.sources[0]).head
         var headers: [HeaderField] = []
-        MetadataHeaders.write(try MetadataHeaders.read(head.fields)) { headers.append(HeaderField($0, $1)) }
+        let metadata = try MetadataHeaders.read(head.fields)
+        MetadataHeaders.write(self.sources.count > 1 ? metadata.withoutDigests : metadata) {
+            headers.append(HeaderField($0, $1))
+        }
         let names =
             ["x-amz-storage-class"] + (old == nil ? [] : [EncryptionHeaders.algorithm, EncryptionHeaders.keyID])
         return headers + head.fields.filter { names.contains($0.name) }

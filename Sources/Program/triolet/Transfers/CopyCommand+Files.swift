@@ -21,7 +21,8 @@ extension CopyCommand {
             target: self.options.job.recursive ? target.prefix : target.key + name,
             isRecursive: self.options.job.recursive,
             existing: self.options.existing,
-            storageClass: self.options.storageClass
+            storageClass: self.options.storageClass,
+            links: self.links
         )
         try await self.run(upload, operation: "upload")
     }

@@ -7,9 +7,45 @@ import Platform
 ///
 /// Keys are chosen by other users, and a folder may change while a transfer runs. So all names below the folder that
 /// the user has named are resolved one at a time, relative to an open descriptor. No name is `..`, and no symbolic link
-/// is followed: no path leaves the folder.
+/// is followed: no path leaves the folder. Only an upload resolves links, by ``target(ofLink:)``.
 struct LocalFolder: Sendable {
+    /// Equal for one folder under any names.
+    struct Identity: Equatable, Sendable {
+        let device: dev_t
+        let inode: ino_t
+    }
+
     let file: PlainFile
+
+    var identity: Identity {
+        get throws(SystemError) {
+            guard let status = try self.status(of: ".") else { throw SystemError(ENOENT) }
+            return Identity(device: status.st_dev, inode: status.st_ino)
+        }
+    }
+
+    /// The names on the way from the root to what a path names, without symbolic links.
+    ///
+    /// - Throws: if a link leads into a trial cluster.
+    static func resolve(_ path: String) throws -> [String] {
+        guard let resolved = unsafe realpath(path, nil) else { throw SystemError() }
+        defer { unsafe free(resolved) }
+        let names = Self.components(of: unsafe String(cString: resolved)).filter { !$0.isEmpty }
+        guard names.count(where: Self.isReserved) <= Self.components(of: path).count(where: Self.isReserved) else {
+            throw Failure("it leads to a trial cluster or a partial download")
+        }
+        return names
+    }
+
+    /// The entry at which a symbolic link ends, unless that is a folder around the link, or in a trial cluster.
+    static func target(ofLink path: String) throws -> (folder: LocalFolder, name: String) {
+        let names = try Self.resolve(path)
+        let around = try Self.resolve(Self.components(of: path).dropLast().joined(separator: "/") + "/")
+        guard let name = names.last, !around.starts(with: names) else { throw Self.circle }
+        return (try LocalFolder("/" + names.dropLast().joined(separator: "/")), name)
+    }
+
+    static let circle = Failure("symbolic links lead in a circle here")
 
     /// Opens a path that the user has named, which may lead through symbolic links.
     init(_ path: String, creating creates: Bool = false) throws(SystemError) {
@@ -99,5 +135,6 @@ struct LocalFolder: Sendable {
 
 extension stat {
     var isFolder: Bool { self.st_mode & S_IFMT == S_IFDIR }
+    var isLink: Bool { self.st_mode & S_IFMT == S_IFLNK }
     var isRegularFile: Bool { self.st_mode & S_IFMT == S_IFREG }
 }

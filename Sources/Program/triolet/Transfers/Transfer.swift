@@ -27,7 +27,7 @@ struct TransferItem: Sendable {
         case copied(bytes: UInt64, isVerified: Bool = true)
         /// `--existing` has kept the target.
         case kept
-        /// The item is not meant to be copied, for the given reason.
+        /// The user has asked not to copy such items.
         case leftOut(String)
     }
 
@@ -39,11 +39,12 @@ struct TransferItem: Sendable {
 }
 
 extension Transfer {
-    /// Counts the items and their bytes.
+    /// Counts the items and their bytes; a dry run also reports those that would not be copied.
     func count(into progress: TransferProgress) async throws {
         try await self.forEachItem { item in
             try Task.checkCancellation()
-            if let bytes = item.bytes { progress.expect(bytes: bytes) }
+            if let bytes = item.bytes { return progress.expect(bytes: bytes) }
+            if progress.report.isDryRun { try await self.copy(item, recordingIn: progress) }
         }
     }
 

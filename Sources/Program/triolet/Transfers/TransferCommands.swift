@@ -115,7 +115,8 @@ struct TransferOptions: ParsableArguments {
 
     @OptionGroup var job: JobOptions
 
-    func run(_ operation: String, preserves: Bool = false) async throws {
+    /// `flag` is a further element of the job, which is set to true.
+    func run(_ operation: String, setting flag: String? = nil) async throws {
         let source = try S3Address(self.source)
         let target = try S3Address(self.target)
         let existing =
@@ -131,7 +132,7 @@ struct TransferOptions: ParsableArguments {
             ("Existing", existing),
         ]
         if let storageClass { elements.append(("StorageClass", storageClass)) }
-        if preserves { elements.append(("Preserve", "true")) }
+        if let flag { elements.append((flag, "true")) }
         try await self.job.run(operation, on: source, to: target, elements: elements)
     }
 }
@@ -160,10 +161,12 @@ struct CopyCommand: AsyncParsableCommand {
 
     @Flag(help: "Keep Last-Modified, as mv does. A downloaded file gets it as its time.") var preserve = false
 
+    @Option(help: "What an upload does with the symbolic links in its folder.") var links = Upload.Links.follow
+
     func run() async throws {
         guard S3Address.isAddress(self.options.source) else { return try await self.upload() }
         guard S3Address.isAddress(self.options.target) else { return try await self.download() }
-        try await self.options.run("Copy", preserves: self.preserve)
+        try await self.options.run("Copy", setting: self.preserve ? "Preserve" : nil)
     }
 }
 
@@ -177,7 +180,10 @@ struct MoveCommand: AsyncParsableCommand {
 
     @OptionGroup var options: TransferOptions
 
-    func run() async throws { try await self.options.run("Move") }
+    @Flag(help: "Also move keys that look like a table with absolute paths, which then cannot be read.")
+    var breakTables = false
+
+    func run() async throws { try await self.options.run("Move", setting: self.breakTables ? "BreakTables" : nil) }
 }
 
 struct RemoveCommand: AsyncParsableCommand {

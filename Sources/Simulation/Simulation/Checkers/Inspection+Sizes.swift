@@ -61,7 +61,7 @@ extension Inspection {
     private func sizes(of record: ObjectRecord) async -> Usage {
         var usage = Usage.zero
         let kept = record.revisions.ownedVersions
-        for version in record.versions + kept + (await self.archive(of: record)).versions {
+        for version in record.versions + record.revisions.chargedVersions + (await self.archive(of: record)).versions {
             if version.isMarker {
                 usage.markers += 1
             } else if version.id == record.current?.id {

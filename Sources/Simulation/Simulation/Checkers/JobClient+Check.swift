@@ -39,8 +39,6 @@ extension JobClient {
         let atTarget = definition.target == nil ? nil : target.last ?? nil
         switch key.interference {
         case .overwritesSource, .tagsSource:
-            // A deletion knows later writes by their time only.
-            if definition.operation == .delete, !self.scenario.hasExactClocks { return nil }
             let valid = key.isAcknowledged ? [key.written] : [key.written, original]
             if definition.operation == .delete, !key.isAcknowledged { return nil }
             return valid.contains(atSource) || definition.operation == .move && valid.contains(atTarget)
@@ -67,13 +65,8 @@ extension JobClient {
             return job.failure == .storageFull ? nil : "the job is \(job.state)"
         }
         if let problem {
-            let isByClock =
-                problem == .targetChanged && key.oldTarget != nil
-                || problem == .sourceChanged && definition.operation == .delete
             let isExplained =
-                isByClock
-                ? !self.scenario.hasExactClocks
-                : problem == .unavailable || problem == .dataUnavailable && self.scenario.faults.damagesReplicas
+                problem == .unavailable || problem == .dataUnavailable && self.scenario.faults.damagesReplicas
             return isExplained ? nil : "it has failed with \(problem)"
         }
         if definition.operation != .copy, definition.includesVersions ? !source.isEmpty : atSource != nil {

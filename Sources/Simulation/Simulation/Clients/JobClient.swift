@@ -111,6 +111,7 @@ final class JobClient: Sendable {
         var operation = random.pick([JobDefinition.Operation.copy, .move, .move, .delete])
         #if INJECTED_BUGS
         if self.scenario.injectedBug == .moveIgnoresSourceChange { operation = .move }
+        if self.scenario.injectedBug == .jobComparesClocks { operation = .delete }
         #endif
         let source = random.pick(Self.buckets)
         let target = random.pick(Self.buckets)
@@ -247,10 +248,11 @@ extension Scenario {
     #if INJECTED_BUGS
     /// Makes jobs slow, and crashes their nodes, while clients write to their keys.
     mutating func exposeJobBug(_ bug: InjectedBug) -> Bool {
-        guard bug == .moveIgnoresSourceChange || bug == .jobReplacesLaterWrite else { return false }
+        guard [.moveIgnoresSourceChange, .jobReplacesLaterWrite, .jobComparesClocks].contains(bug) else { return false }
         self.hasJobs = true
         self.nodes = 3
         self.faults.kinds = bug == .jobReplacesLaterWrite ? [.lateness, .crashes] : [.lateness]
+        if bug == .jobComparesClocks { self.skewsFromStart = true }
         self.delay(at: .job, 300, 1_000...300_000, crashPermille: bug == .jobReplacesLaterWrite ? 60 : 0)
         return true
     }

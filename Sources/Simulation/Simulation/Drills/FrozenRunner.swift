@@ -232,7 +232,7 @@ struct FrozenRunner: Sendable {
 
     /// Waits for the clean-up that needs all nodes, and deletes the buckets.
     private func cleanUp() async throws(Violation) {
-        try await self.perform("clean up") { coordinator in
+        try await self.perform("clean up", accepting: .bucketNotFound) { coordinator in
             guard try await self.activeJobs(at: coordinator).isEmpty,
                 try await coordinator.metadata.bucketRecord(self.target.bucket).undecidedBelow == nil
             else { throw ClusterError(.busy) }
@@ -252,15 +252,20 @@ struct FrozenRunner: Sendable {
         }
     }
 
+    /// The error of a bucket that may be gone: a fork is removed if the cancellation has come before its end.
+    private func absence(of keys: KeyPrefix) -> ClusterError.Code? {
+        self.operation == .fork && keys == self.target ? .bucketNotFound : nil
+    }
+
     private func deleteObjects(in keys: KeyPrefix) async throws(Violation) {
         let requests = Self.keys.map { DeleteRequest(name: ObjectName(keys.bucket, $0)) }
-        try await self.perform("empty \(keys.bucket)") {
+        try await self.perform("empty \(keys.bucket)", accepting: self.absence(of: keys)) {
             for result in await $0.delete(requests) { _ = try result.get() }
         }
     }
 
     private func objects(in keys: KeyPrefix) async throws(Violation) -> [ObjectKey] {
-        let page = try await self.perform("list \(keys.bucket)") {
+        let page = try await self.perform("list \(keys.bucket)", accepting: self.absence(of: keys)) {
             try await $0.list(ListRequest(bucket: keys.bucket))
         }
         return (page?.entries ?? []).compactMap {

@@ -159,7 +159,7 @@ final class ImportClient: Sendable {
                 // Once the faults have ended, the operator gives up the versions that writes of clients have kept out.
                 var run = run
                 let problems = runs.max { $0.created < $1.created }?.progress.report.map(\.problem) ?? []
-                run.acceptsLoss = !mayCancel && problems.contains(.versionsLeftBehind) && problems.allSatisfy(\.isSkip)
+                run.acceptsLoss = !mayCancel && !problems.isEmpty && problems.allSatisfy(\.isSkip)
                 _ = try await self.cluster.features(of: coordinator).imports.start(run, into: Self.bucket)
                 return
             }

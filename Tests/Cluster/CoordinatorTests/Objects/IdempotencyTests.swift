@@ -52,6 +52,33 @@ struct IdempotencyTests {
         return try await coordinator.put(request, body: TestBody(body))
     }
 
+    @Test("A request with the same token and bytes is no retry if it asks for other attributes")
+    func otherAttributes() throws {
+        let changes: [@Sendable (inout ObjectAttributes) -> Void] = [
+            { _ in }, { $0.metadata.contentType = "text/plain" }, { $0.tags = [Tag(key: "a", value: "b")] },
+            { $0.storageClass = .reducedRedundancy }, { $0.access = ACL(owner: "bob") },
+        ]
+        try Self.run { cluster in
+            try await cluster[0].put(object("source"), content(10))
+            var versions: Set<VersionID> = []
+            var uploads: Set<UploadID> = []
+            for change in changes + changes {
+                var put = PutRequest(name: Self.lock, metadata: ObjectMetadata(), announcedBytes: 10)
+                change(&put.attributes)
+                put.token = Self.token
+                versions.insert(try await cluster[0].put(put, body: TestBody(content(10))).version)
+                var copy = CopyRequest(source: object("source"), target: object("copy"))
+                (copy.metadata, copy.tags, copy.token) = (put.attributes.metadata, put.attributes.tags, Self.token)
+                (copy.storageClass, copy.access) = (put.attributes.storageClass, put.attributes.access)
+                versions.insert(try await cluster[1].copy(copy).summary.version)
+                var create = CreateUploadRequest(name: object("upload"), metadata: ObjectMetadata())
+                (create.attributes, create.token) = (put.attributes, Self.token)
+                uploads.insert(try await cluster[2].createUpload(create).id)
+            }
+            #expect(versions.count == 2 * changes.count && uploads.count == changes.count)
+        }
+    }
+
     @Test("A retried put gets its first answer, leaves a newer object, and releases its content", arguments: [0, 6])
     func put(forwardAfter: Int) throws {
         try Self.run(forwardAfter: forwardAfter) { cluster in

@@ -107,6 +107,27 @@ struct JobTests {
         }
     }
 
+    @Test(
+        "No clock decides which writes a deletion spares, also with a node down",
+        arguments: [-60 as Int64, 60],
+        [false, true]
+    )
+    func skewedClock(seconds: Int64, isOneDown: Bool) throws {
+        try Self.run { cluster in
+            cluster.nodes[1].machine.crash()
+            let cluster = try await cluster.restarted(1, skewSeconds: seconds)
+            await cluster.wait()
+            if isOneDown { cluster.isolate(2) }
+            // The first page keeps the job away from the other keys for a while.
+            for number in 0..<30 { try await cluster[1].put(object("a/\(number)"), content(1)) }
+            let id = try await cluster.start(Self.definition(.delete))
+            try await cluster[1].put(object("a/later"), content(2))
+            let job = try await cluster.finish(id)
+            #expect(try await cluster.keys("") == ["a/later"])
+            #expect(job.progress.report.map(\.problem) == [.sourceChanged])
+        }
+    }
+
     @Test("Another node continues a move, and keeps what clients have done to its copies")
     func takeover() throws {
         try Self.run { cluster in
@@ -196,6 +217,7 @@ struct JobTests {
     @Test("No job starts while a member may run release 0.2.0")
     func olderRelease() throws {
         try TestCluster.run { cluster in
+            cluster.isolate(2)
             let sender = try #require(JobSender(accessKey: "root", user: ""))
             #expect(
                 try await cluster.features(0).jobs.start(Self.definition(.copy), in: photos, for: sender)

@@ -11,6 +11,7 @@ import SimulatedRuntime
 import Snapshots
 import StorageNode
 import StoreModel
+import TestSupport
 import Testing
 
 @testable import ClusterSupport
@@ -265,6 +266,69 @@ struct RestoreTests {
             failpoints.open(.job)
             await cluster.wait()
             #expect(try await cluster.sizes(of: Self.fork) == [:])
+        }
+    }
+
+    @Test("A cancelled fork never opens, and leaves neither a bucket nor content (RESTORE-8)")
+    func cancelledFork() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            for number in 0..<25 { try await cluster[0].put(object("\(number)"), content(30_000)) }
+            let failpoints = DelayedFailpoints(of: 0, in: cluster)
+            failpoints.arm(.job, after: 13)
+            let job = try await Self.startFork(cluster)
+            await failpoints.reached(.job)
+            _ = try await cluster.features(1).jobs.cancel(job.id)
+            failpoints.open(.job)
+            for _ in 0..<100 {
+                let refusal = await code { _ = try await cluster.sizes(of: Self.fork) }
+                #expect(refusal == .forkInProgress || refusal == .bucketNotFound)
+                await cluster.wait(.milliseconds(20))
+            }
+            try await cluster.end(of: job, as: .cancelled)
+            #expect(await code { _ = try await cluster.sizes(of: Self.fork) } == .bucketNotFound)
+            for number in 0..<25 { try await cluster[0].delete(object("\(number)")) }
+            await cluster.prune()
+            #expect(cluster.chunks == 0)
+            try await cluster.end(of: Self.startFork(cluster))
+        }
+    }
+
+    @Test("Rollbacks and forks have room beside 100 protected snapshots, and keep the last 50 for undoing", .slow)
+    func helperSnapshots() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            let request = SnapshotRequest(of: photos, name: nil, isProtected: true)
+            var last = try await cluster.snapshot()
+            for _ in 0..<Limit.snapshots { last = try await cluster.features(0).snapshots.create(request).snapshot }
+            var undos: [Snapshot] = []
+            for number in 0..<52 {
+                try await cluster.put(["a": number])
+                let (job, undo) = try await cluster.rollBack(to: last)
+                undos.append(try #require(undo))
+                try await cluster.end(of: job)
+            }
+            let kept = try await cluster[0].bucket(photos).snapshots.filter { $0.kind == .helper }
+            #expect(kept.map(\.generation) == undos.suffix(50).map(\.generation))
+            try await cluster.end(of: cluster.rollBack(to: kept[0]).job)
+            try await cluster.end(of: Self.startFork(cluster))
+            #expect(try await cluster.sizes(of: Self.fork) == ["a": 2])
+        }
+    }
+
+    @Test("What only the snapshot of a rollback keeps counts in no quota")
+    func freeOfCharge() throws {
+        try TestCluster.runWithSnapshots { cluster in
+            try await cluster.put(["kept": 1_000])
+            let snapshot = try await cluster.snapshot()
+            try await cluster.put(["added": 30_000])
+            try await cluster.end(of: cluster.rollBack(to: snapshot).job)
+            try await cluster.put(["kept": 10])
+            await cluster.wait()
+            #expect(try await cluster[0].usage(of: photos).oldBytes == 1_000)
+            try await cluster.delete(snapshot)
+            await cluster.prune()
+            #expect(try await cluster[0].usage(of: photos).oldBytes == 0)
+            let undo = try #require(try await cluster[0].bucket(photos).snapshots.first)
+            #expect(try await cluster.sizes(in: undo) == ["added": 30_000, "kept": 1_000])
         }
     }
 

@@ -29,7 +29,12 @@ struct ImportCommand: AsyncParsableCommand {
         @Flag(help: "Finish an import from MinIO without --keys: no key is also a folder's name.") var trustLists =
             false
 
-        @Flag(help: "Finish although keys fail; they stay missing or old.") var acceptLoss = false
+        @Flag(help: "Finish despite the failures of the last run; those keys stay missing or old.") var acceptLoss =
+            false
+
+        @Flag(help: "Finish although the source's lifecycle rules have changed.") var acceptOldLifecycle = false
+
+        @Flag(help: "Finish although the remote's key may not read locks.") var acceptHiddenLocks = false
 
         @Flag(
             name: .customLong("accept-opaque-etags"),
@@ -49,6 +54,8 @@ struct ImportCommand: AsyncParsableCommand {
             var request = try self.runner.request(.finish, isForAll: self.all)
             request.delete = self.delete
             request.acceptLoss = self.acceptLoss
+            request.acceptOldLifecycle = self.acceptOldLifecycle
+            request.acceptHiddenLocks = self.acceptHiddenLocks
             request.acceptOpaqueEtags = self.acceptOpaqueETags
             request.keysComplete = self.trustLists || self.runner.keys != nil
             let buckets = try await self.runner.port.buckets(movingAs: self.bucket, isRemote: self.all)

@@ -177,7 +177,9 @@ extension AdminOption {
         let cause =
             run.failure
             ?? (run.state == "cancelled" ? "The run was cancelled." : "\(differing) keys are not as at the source.")
-        let cure = run.mode == "finish" && differing > 0 ? " Mend them, or pass --accept-loss." : ""
+        let cure =
+            run.mode == "finish" && differing > 0
+            ? " Mend them, or repeat the finish with --accept-loss, which covers the failures of this run only." : ""
         throw Failure("\(move.bucket): \(cause)\(cure)", kind)
     }
 }

@@ -45,10 +45,13 @@ struct ReplicationCommand: AsyncParsableCommand {
                     try self.port.print(list.replications)
                 }
                 if !self.port.json { for target in list.targets { Terminal.print(target.line) } }
-                return try ExitCode.degraded(if: list.replications.contains(where: \.hasFailed))
+                return try ExitCode.degraded(
+                    if: list.replications.contains(where: \.hasFailed) || list.targets.contains(where: \.hasFailed)
+                )
             }
             if !self.wait, let target = try await self.onlyTarget(bucket) {
-                return try self.port.print(target, [target.line])
+                try self.port.print(target, [target.line])
+                return try ExitCode.degraded(if: target.hasFailed)
             }
             let report =
                 self.wait
@@ -256,6 +259,10 @@ extension AdminOption {
     }
 }
 
+extension TargetReport {
+    fileprivate var hasFailed: Bool { self.points?.state == .following && self.points?.points.hasStopped() == true }
+}
+
 extension ReplicationReport {
     /// Formats a time as its age, such as "3 s ago"; `time` is in seconds since 1970.
     static func age(_ time: UInt64?) -> String {
@@ -266,10 +273,11 @@ extension ReplicationReport {
 
     fileprivate var pointAge: String {
         guard let points = self.points else { return "off" }
+        guard points.stopped != true else { return "stopped" }
         return points.ageSeconds.map { DurationText.rough(seconds: $0) + " ago" } ?? "not yet"
     }
 
-    fileprivate var hasFailed: Bool { self.failed + self.held > 0 || self.error != nil }
+    fileprivate var hasFailed: Bool { self.failed + self.held > 0 || self.error != nil || self.points?.stopped == true }
 
     /// Whether the report is final, so that `--wait` has nothing more to wait for.
     fileprivate var isFinal: Bool {
@@ -286,6 +294,7 @@ extension ReplicationReport {
             ]
         }
         return [
+            self.points?.stopped == true ? self.points?.summary : nil,
             self.points?.obstacle.flatMap {
                 $0 == self.error ? nil : "no new recovery point: " + $0
             },

@@ -36,7 +36,7 @@ extension SnapshotRegistry {
         guard let epoch = bucket.settings.pointTarget?.epoch, bucket.settings.acceptedSource != nil else {
             throw ClusterError(.snapshotConflict, "\(name) has had no source with points")
         }
-        let present = try await self.create("undo-", of: reference, isProtected: true)
+        let present = try await self.createUndo(of: name, bucket)
         let edit = try await self.buckets.edit(reference) { record in
             guard record.settings.pointTarget?.epoch == epoch else { return false }
             record.settings.pointTarget?.mayRebind = true

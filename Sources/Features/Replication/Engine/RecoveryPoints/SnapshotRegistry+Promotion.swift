@@ -76,9 +76,7 @@ extension SnapshotRegistry {
             )
         }
         guard keepsUndo else { return }
-        let undo = SnapshotRequest(of: name, isProtected: true)
         do throws(ClusterError) {
-            try bucket.checkHasRoom(for: undo)
             try await self.buckets.checkAllNodesAnswer(for: bucket, name: name)
         } catch {
             throw ClusterError(

@@ -121,7 +121,7 @@ struct SnapshotCommand: AsyncParsableCommand {
     struct Cancel: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "cancel",
-            abstract: "Stop the rollback or the fork that writes to a bucket; what is done stays.",
+            abstract: "Stop the rollback of a bucket, whose work stays, or its fork, which is removed.",
             example: "snapshot cancel photos"
         )
 
@@ -213,7 +213,9 @@ extension AdminOption {
         guard job.state == "done", job.failedKeys == 0, job.skippedKeys == 0 else {
             let cause =
                 job.failure ?? (job.failedKeys > 0 ? "\(job.failedKeys) keys have failed" : "the job was cancelled")
-            let state = job.operation == "fork" ? "is an incomplete fork" : "is partly rolled back: repeat the command"
+            let state =
+                job.operation == "fork"
+                ? "is an incomplete fork, and is removed" : "is partly rolled back: repeat the command"
             throw Failure("\(cause) (\(bucket) \(state))")
         }
     }
