@@ -55,7 +55,7 @@ async function lossOf(node) {
     const loss = content?.lost_chunks === 0
         ? "The other nodes have all content."
         : content?.lost_chunks
-        ? `It may have the only copy of ${bytes(content.lost_bytes)}. The change then waits, until "triolet layout give-up".`
+        ? `It may have the only copy of ${bytes(content.lost_bytes)}, for which the change then waits.`
         : "Whether it has the only copy of some content is unknown, checking.";
     return `${node.name} leaves the cluster, and its disk is no longer used. ${loss}`;
 }
