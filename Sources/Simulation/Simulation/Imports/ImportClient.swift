@@ -156,10 +156,12 @@ final class ImportClient: Sendable {
         await self.execute("import: \(mode)") { [run] coordinator in
             let runs = try await self.cluster.features(of: coordinator).jobs.jobs().filter { $0.run != nil }
             guard let active = runs.last(where: \.state.isActive) else {
-                // Once the faults have ended, the operator gives up the versions that writes of clients have kept out.
+                // The operator accepts that named keys are absent. Once the faults have ended, it also gives up the
+                // versions that writes of clients have kept out.
                 var run = run
-                let problems = runs.max { $0.created < $1.created }?.progress.report.map(\.problem) ?? []
-                run.acceptsLoss = !mayCancel && !problems.isEmpty && problems.allSatisfy(\.isSkip)
+                let problems = runs.last?.failure == .keysFailed ? runs.last?.progress.report.map(\.problem) ?? [] : []
+                run.acceptsLoss =
+                    !problems.isEmpty && problems.allSatisfy { $0.isSkip && ($0 != .versionsLeftBehind || !mayCancel) }
                 _ = try await self.cluster.features(of: coordinator).imports.start(run, into: Self.bucket)
                 return
             }
