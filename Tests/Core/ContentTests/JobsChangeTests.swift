@@ -64,6 +64,17 @@ struct JobsChangeTests {
         #expect(try list.jobs.count == Limit.activeJobs)
     }
 
+    @Test("A job with a generation ignores the clocks, also after it was stored")
+    func generation() throws {
+        var job = try Self.job(5)
+        let (earlier, later) = (HybridTime(microseconds: 4), HybridTime(microseconds: 6))
+        #expect(job.precedesChange(since: 0, at: later) && !job.precedesChange(since: 7, at: earlier))
+        job.generation = 7
+        let stored = try JobRecord(decoding: job.encoded)
+        #expect(stored == job)
+        #expect(stored.precedesChange(since: 7, at: earlier) && !stored.precedesChange(since: 6, at: later))
+    }
+
     @Test("A claim needs the revision that it has seen, and ends the updates of the old runner")
     func claims() throws {
         var list = List()

@@ -52,6 +52,8 @@ struct ImportRecordTests {
         run.waitingSince = HybridTime(microseconds: 1)
         run.counts[.absent] = 2
         #expect(try ImportRun(decoding: run.encoded) == run)
+        run.failuresHash = .max
+        #expect(try ImportRun(decoding: run.encoded) == run)
         #expect(run.encoded.count < JobSender.textBytesMax)
     }
 }

@@ -46,6 +46,27 @@ struct SnapshotRecordTests {
         #expect(schedule?.encoded == [1, 0, 0, 0x0E, 0x10, 0, 24, 7, 4])
     }
 
+    @Test("Only a bucket that records generations has version 6")
+    func recordsGenerations() throws {
+        var bucket = BucketRecord(state: .active, id: BucketID(1), generation: 6, created: HybridTime(microseconds: 1))
+        bucket.snapshots = [Self.snapshot(5, at: 1, name: nil)]
+        let plain = bucket.encoded
+        bucket.recordsGenerations = true
+        #expect(plain.first == 5 && bucket.encoded == [6] + plain.dropFirst())
+        #expect(try BucketRecord(decoding: bucket.encoded) == bucket)
+    }
+
+    @Test("The flags of a revision follow its generations", arguments: UInt8(0)...3)
+    func revisionFlags(flags: UInt8) throws {
+        let id = VersionID(high: 1, low: 2)
+        var version = Version(marker: id, isNull: true, modified: HybridTime(microseconds: 3), access: ACL())
+        version.isMarker = false
+        var revision = Revision(version, in: 1..<2, isOwner: flags & 1 != 0)
+        revision.isCharged = flags & 2 == 0
+        #expect(revision.encoded[16] == flags)
+        #expect(try Revision(decoding: revision.encoded) == revision)
+    }
+
     @Test("A schedule keeps the newest snapshot of each last hour, day and week, and all others'")
     func retention() throws {
         let schedule = try #require(SnapshotSchedule(seconds: 3_600, hourly: 3, daily: 3, weekly: 3))

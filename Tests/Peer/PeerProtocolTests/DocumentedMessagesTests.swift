@@ -99,6 +99,8 @@ struct DocumentedMessagesTests {
         )
         (change.receiver, change.number) = (5, 7)
         try self.expect(.change(change), "change head")
+        (change.closed, change.charged, change.recordsGeneration) = (2, 0, true)
+        #expect(try ChangeRequest(decoding: change.encoded) == change)
         try self.expect(.inFlight(.manifest(Self.manifest)), "inFlight head")
         let photos = RegisterKey.bucket(try #require(BucketName("photos")))
         let row = RowBallot(row: photos.row, accepted: Self.ballot)

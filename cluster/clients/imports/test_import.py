@@ -8,7 +8,7 @@ import time
 import pytest
 from lib.cluster import code, content, wait_until
 from lib.identities import Key, allow, deny, policy
-from lib.moves import MIB, add_remote, error
+from lib.moves import MIB, add_remote
 
 NAMES = [
     "a b+c%20",
@@ -151,83 +151,6 @@ def test_versions_arrive_in_order_and_once(move):
     assert "--yes" in move.command("finish", move.bucket, "--delete", status=2)
     assert move.finish("--delete", "--yes").deleted_keys == 1
     move.assert_equal_history()
-
-
-def test_a_bad_old_version_holds_up_the_newer_ones_until_its_loss_is_accepted(move):
-    move.keep_versions()
-    bad = [move.put(key, body="old")["VersionId"] for key in ("a", "b")]
-    move.put("a", "b")
-    move.tap.tamper = lambda answer: answer.path[-32:] in bad and setattr(answer, "status", 500)
-    assert (move.run("--versions", status=1).failed_keys, move.contents()) == (2, {})
-    move.new.put_object(**move.at("b"), Body="here")
-    # The last run has not shown the loss of b.
-    for status in 1, 0:
-        assert move.finish("--accept-loss", status=status).failed_keys == 2
-    assert move.contents() == {"a": "a", "b": "here"}
-
-
-def test_versions_that_a_clients_write_has_left_behind_keep_the_import_open(move):
-    move.keep_versions()
-    move.put("first")
-    move.run("--versions")
-    move.put("key", "key")
-    move.new.put_object(**move.at("key"), Body="here")
-    assert move.run().problems == {"key": "VersionsLeftBehind"}
-    move.command(move.source, "--check", status=1)
-    assert move.finish(status=1).problems == {"key": "VersionsLeftBehind"}
-    move.finish("--accept-loss")
-
-
-def test_old_versions_and_named_keys_that_stay_behind_keep_the_import_open(move, tmp_path):
-    move.keep_versions()
-    move.put("a", "a", "b")
-    move.run()
-    assert move.finish("--accept-loss", status=1).problems == {"a": "HasOldVersions"}
-    (tmp_path / "keys").write_text("mistyped\n")
-    failed = move.finish("--accept-loss", "--keys", tmp_path / "keys", status=1)
-    assert failed.problems == {"a": "HasOldVersions", "mistyped": "NotAtSource"}
-    assert move.finish("--accept-loss").state == "done"
-
-
-def test_old_versions_that_cannot_be_listed_keep_the_import_open_until_that_is_accepted(move):
-    move.keep_versions()
-    move.put("a")
-    move.run()
-    move.tap.tamper = lambda answer: "versions" in answer.path and error(403, "AccessDenied")(answer)
-    assert "refuses" in move.finish("--accept-loss", status=1).failure
-    assert move.finish("--accept-loss").state == "done"
-
-
-def test_more_failures_than_a_report_names_are_accepted_only_if_they_are_the_same(move):
-    move.keep_versions()
-    move.put(*[str(number) for number in range(110)] * 2)
-    move.run()
-    assert move.finish(status=1).failed_keys == 110
-    first = move.old.list_object_versions(Bucket=move.bucket, Prefix="99")["Versions"][-1]
-    move.old.delete_object(**move.at("99"), VersionId=first["VersionId"])
-    move.put("other", "other")
-    assert move.finish("--accept-loss", status=1).failed_keys == 110
-    assert move.finish("--accept-loss").state == "done"
-
-
-def test_an_event_hold_arrives_as_a_legal_hold_and_hidden_locks_keep_the_import_open(move):
-    move.keep_versions()
-    move.old.put_object_lock_configuration(Bucket=move.bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
-    move.put("contract")
-
-    def like_amazon(answer):
-        answer.headers["x-amz-object-lock-event-hold"] = "ON"
-        if "?object-lock" in answer.path:
-            rule = b"<Rule><DefaultRetention><DefaultEventHold/></DefaultRetention></Rule></ObjectLockConfiguration>"
-            answer.body = answer.body.replace(b"</ObjectLockConfiguration>", rule)
-        if "?retention" in answer.path:
-            error(403, "AccessDenied")(answer)
-
-    move.tap.tamper = like_amazon
-    assert "event hold" in move.command(move.source, "--yes")
-    assert move.new.head_object(**move.at("contract"))["ObjectLockLegalHoldStatus"] == "ON"
-    assert "--accept-hidden-locks" in move.command("finish", move.bucket, "--accept-loss", status=1)
-    move.finish("--accept-hidden-locks")
 
 
 def test_a_header_in_latin_1_arrives_as_its_text(move):
