@@ -107,7 +107,8 @@ final class NodeMonitor: Sendable {
             }
             guard causes.isEmpty else { return causes.joined(separator: "; ") }
             return obstacle.missingChunks > 0
-                ? "space or a source for \(obstacle.missingChunks) chunks" : "a majority of each replica set"
+                ? "space or a source for \(obstacle.missingChunks) chunks (see triolet repair lost)"
+                : "a majority of each replica set"
         }
         return task
     }
