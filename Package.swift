@@ -278,8 +278,8 @@ let package = Package(
         .target(
             name: "AdminAPI",
             dependencies: [
-                "HTTPServer", "ObjectStore", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1, .logging,
-                .coreMetrics, .lifecycle,
+                "Cryptography", "HTTPServer", "ObjectStore", "Runtime", "S3Protocol", "StoreModel", .nioCore, .nioHTTP1,
+                .logging, .coreMetrics, .lifecycle,
             ],
             path: "Sources/API/AdminAPI"
         ),
@@ -373,8 +373,8 @@ let package = Package(
         .target(
             name: "Snapshots",
             dependencies: [
-                "Content", "Coordinator", "Jobs", "Maintenance", "MetadataClient", "ObjectStore", "PeerProtocol",
-                "Placement", "Runtime", "StoreModel", .logging, .metrics,
+                "Content", "Coordinator", "Encryption", "Jobs", "Maintenance", "MetadataClient", "ObjectStore",
+                "PeerProtocol", "Placement", "Runtime", "StoreModel", .logging, .metrics,
             ],
             path: "Sources/Features/Snapshots/Engine"
         ),
@@ -498,7 +498,7 @@ let package = Package(
         .target(
             name: "NodeSettings",
             dependencies: [
-                "CYAML", "ChunkClient", "ChunkStore", "CommandSupport", "Console", "Content", "Coordinator",
+                "AdminAPI", "CYAML", "ChunkClient", "ChunkStore", "CommandSupport", "Console", "Content", "Coordinator",
                 "Cryptography", "Encryption", "HTTPServer", "Maintenance", "Membership", "MetadataClient",
                 "MetadataStore", "Platform", "S3Gateway", "StoreModel", "Wire", .logging,
             ],
@@ -516,7 +516,8 @@ let package = Package(
         .target(
             name: "Administration",
             dependencies: [
-                "AdminAPI", "AdminCore", "ChunkStore", "CommandSupport", "Console", "Content", "Coordinator",
+                "AccessPolicy", "AdminAPI", "AdminCore", "ChunkStore", "CommandSupport", "Console", "Content",
+                "Coordinator",
                 "Cryptography", "Encryption", "Events", "EventsAPI", "HTTPServer", "IdentityAPI", "ImportAPI", "Jobs",
                 "JobsAPI", "Maintenance", "Membership", "MetadataClient", "Node", "NodeSettings", "ObjectStore",
                 "PeerProtocol", "Placement", "Platform", "RemotesAPI", "Replication", "ReplicationAPI", "Runtime",

@@ -1,8 +1,8 @@
 # Three nodes, a load balancer and Prometheus, on one machine. Make the secrets once, then start:
 #
-#   for name in PEER_SECRET ROOT_SECRET_KEY ADMIN_TOKEN; do
+#   (umask 077; for name in PEER_SECRET ROOT_SECRET_KEY ADMIN_TOKEN; do
 #       echo "$name=$(openssl rand -hex 20)"
-#   done > .env
+#   done > .env)
 #   podman-compose up -d        # or: docker compose up -d
 #
 # S3: http://127.0.0.1:7330, access key "root", secret key in .env. Prometheus: http://127.0.0.1:9090
@@ -48,7 +48,8 @@ services:
   haproxy:
     image: ${HAPROXY_IMAGE:-docker.io/library/haproxy:lts}
     restart: unless-stopped
-    ports: ["7330:7330"]
+    # For clients of other machines put S3_ADDRESS=0.0.0.0 into .env.
+    ports: ["${S3_ADDRESS:-127.0.0.1}:7330:7330"]
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
 
   prometheus:

@@ -12,7 +12,7 @@ s3:
 
 admin:
   listen: 127.0.0.1:7331
-  # Required for every change, and for clients of other machines such as Prometheus, which also need
+  # Required for administration, and for clients of other machines such as Prometheus, which also need
   # listen: 0.0.0.0:7331. The package creates the file; root's commands on this machine read it.
   token_file: /etc/triolet/admin.token
 

@@ -51,7 +51,8 @@ users: []
 # A Secret with such a file under the key users.yaml; it replaces `users`.
 existingUsersSecret: ""
 
-# Each installation and upgrade creates or replaces these entries (docs/operate/kubernetes.md#identities). It deletes none.
+# Each installation and upgrade creates or replaces these entries (docs/operate/kubernetes.md#identities).
+# One that you remove from here loses its access.
 identities:
   #   - { name: read-data, document: { Version: "2012-10-17", Statement: [...] } }
   policies: []
@@ -65,7 +66,8 @@ identities:
   #   - { name: web, issuer: k8s, audience: triolet, claims: ["sub=system:serviceaccount:shop:web"], policies: [read-data] }
   roles: []
 
-# Receivers of events (docs/reference/events.md). Each installation and upgrade sets the given fields; it deletes no webhook.
+# Receivers of events (docs/reference/events.md). Each installation and upgrade sets the given fields,
+# and deletes a webhook that you have removed from here.
 #   - { name: thumbnails, url: "http://thumbs.shop:8080/", buckets: [photos], token: "...", signing_secret: "whsec_..." }
 webhooks: []
 
@@ -167,8 +169,9 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: { drop: [ALL] }
 
-# "required" never runs two nodes on one machine, and needs as many machines as replicas.
-antiAffinity: preferred
+# "required" never runs two nodes on one machine, and needs as many machines as replicas; "preferred" suits trials.
+# By default a new cluster gets "required", and an upgrade keeps what the cluster has.
+antiAffinity: ""
 # Replaces the affinity that `antiAffinity` creates.
 affinity: {}
 nodeSelector: {}

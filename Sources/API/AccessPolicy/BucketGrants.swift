@@ -14,6 +14,8 @@ package struct BucketGrants: Equatable, Sendable {
         case write
         /// Read and write, set and extend locks, and delete versions that no lock protects.
         case backup
+        /// Read in snapshots what the user may read in the bucket.
+        case snapshots
         /// All actions, like the bucket's owner.
         case owner
     }
@@ -42,9 +44,7 @@ package struct BucketGrants: Equatable, Sendable {
     }
 
     private let resources: JSONValue
-    /// The policy without its statements.
-    private var frame: [String: JSONValue]
-    private var statements: [JSONValue]
+    private var text: PolicyText
 
     /// Reads the grants from a bucket's policy.
     ///
@@ -52,18 +52,8 @@ package struct BucketGrants: Equatable, Sendable {
     package init(policy: [UInt8]?, of bucket: BucketName) throws(Refusal) {
         let own = "arn:aws:s3:::\(bucket)"
         self.resources = .list([.text(own), .text("\(own)/*")])
-        guard let policy else {
-            self.frame = ["Version": .text("2012-10-17")]
-            self.statements = []
-            return
-        }
-        guard case .object(var frame)? = try? JSONReader.value(of: policy) else { throw .unreadable }
-        switch frame.removeValue(forKey: "Statement") {
-        case .list(let statements)?: self.statements = statements
-        case .object(let statement)?: self.statements = [.object(statement)]
-        default: throw .unreadable
-        }
-        self.frame = frame
+        guard let text = PolicyText(policy) else { throw .unreadable }
+        self.text = text
     }
 
     /// Encodes the bucket's whole policy as JSON, including the statements that express the grants; nil if the policy
@@ -72,10 +62,7 @@ package struct BucketGrants: Equatable, Sendable {
     /// - Throws: `tooLong` if the JSON exceeds the size limit of a bucket policy; `unreadable` if PutBucketPolicy would
     ///   reject the policy for another reason.
     package func policy(of bucket: BucketName) throws(Refusal) -> [UInt8]? {
-        guard !self.statements.isEmpty else { return nil }
-        var frame = self.frame
-        frame["Statement"] = .list(self.statements)
-        guard let data = JSONValue.object(frame).encoded else { throw .unreadable }
+        guard let data = self.text.encoded else { return nil }
         guard data.count <= BucketPolicy.bytesMax else { throw .tooLong }
         do throws(S3Error) {
             _ = try BucketPolicy(parsing: data, bucket: bucket.text)
@@ -120,16 +107,16 @@ package struct BucketGrants: Equatable, Sendable {
             let place = self.place(of: template)
             let statement = self.statement(template, users: users.sorted())
             switch (place, users.isEmpty) {
-            case (let place?, true): self.statements.remove(at: place)
-            case (let place?, false): self.statements[place] = statement
+            case (let place?, true): self.text.statements.remove(at: place)
+            case (let place?, false): self.text.statements[place] = statement
             case (nil, true): break
-            case (nil, false): self.statements.append(statement)
+            case (nil, false): self.text.statements.append(statement)
             }
         }
     }
 
     private func place(of template: Template) -> Int? {
-        self.statements.firstIndex { statement in
+        self.text.statements.firstIndex { statement in
             guard case .object(let elements) = statement else { return false }
             return elements["Sid"] == .text(template.sid)
         }
@@ -141,14 +128,15 @@ package struct BucketGrants: Equatable, Sendable {
     /// no longer has the form that a grant generates.
     private func users(of template: Template) -> [String]? {
         guard let place = self.place(of: template) else { return [] }
-        guard case .object(let elements) = self.statements[place], case .object(let principal)? = elements["Principal"],
+        guard case .object(let elements) = self.text.statements[place],
+            case .object(let principal)? = elements["Principal"],
             case .list(let ids)? = principal["CanonicalUser"]
         else { return nil }
         let users = ids.compactMap { id in if case .text(let text) = id { text } else { nil } }
         var former = template
         former.addedActions = []
         let forms = [template, former].map { self.statement($0, users: users) }
-        return forms.contains(self.statements[place]) ? users : nil
+        return forms.contains(self.text.statements[place]) ? users : nil
     }
 
     private func statement(_ template: Template, users: [String]) -> JSONValue {
@@ -170,6 +158,7 @@ extension BucketGrants.Permission {
         case .read: [.read]
         case .write: [.write]
         case .backup: [.backup, .holds]
+        case .snapshots: [.snapshots]
         case .owner: [.owner]
         }
     }
@@ -208,5 +197,20 @@ extension BucketGrants.Template {
         actions: ["PutObjectLegalHold"],
         condition: .object(["StringEquals": .object(["s3:object-lock-legal-hold": .text("ON")])])
     )
+    static let snapshots = Self(sid: "TrioletSnapshots", actions: ["ReadSnapshot"])
     static let owner = Self(sid: "TrioletOwner", actions: ["*"])
+}
+
+extension BucketPolicy.Statement {
+    /// Whether the statement is that of an administrator's grant which includes `read` or `write`.
+    package func isGrant(to permission: BucketGrants.Permission) -> Bool {
+        self.isAllowing && [permission, .backup, .owner].contains { $0.templates[0].sid == self.id }
+    }
+}
+
+extension BucketPolicy {
+    /// Whether an administrator's grant includes `read` or `write` for a user.
+    package func grants(_ permission: BucketGrants.Permission, to user: Principal) -> Bool {
+        self.statements.contains { $0.isGrant(to: permission) && $0.principals.contains(user, isDenying: false) }
+    }
 }

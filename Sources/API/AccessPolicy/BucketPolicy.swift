@@ -38,9 +38,9 @@ package struct BucketPolicy: Hashable, Sendable {
         /// Further actions that the request includes, such as `s3:PutObjectAcl`.
         ///
         /// A Deny of any of them refuses the request.
-        var furtherActions: [String] = []
+        package var furtherActions: [String] = []
         /// The ARN of the bucket or object: `arn:aws:s3:::photos/cat.jpg`.
-        let resource: String
+        private(set) var resource: String
         package var context: PolicyContext
         package var purpose: Purpose?
 
@@ -60,6 +60,14 @@ package struct BucketPolicy: Hashable, Sendable {
 
         /// The action in lower case, without `s3:`.
         var actionName: String { String(self.action.lowercased().dropFirst("s3:".count)) }
+
+        /// The same request for the same key in another bucket.
+        package func moved(to bucket: String) -> Self {
+            var request = self
+            let key = self.resource.utf8.drop { $0 != UInt8(ascii: "/") }
+            request.resource = "arn:aws:s3:::\(bucket)\(String(decoding: key, as: UTF8.self))"
+            return request
+        }
     }
 
     /// The sender of a request, with all identifiers by which a policy can name it.
@@ -241,14 +249,20 @@ package struct BucketPolicy: Hashable, Sendable {
     /// Whether a statement allows something to the public.
     ///
     /// Source: S3 User Guide, "The meaning of public".
-    package var isPublic: Bool {
-        self.statements.contains { statement in
-            statement.isAllowing && statement.principals.isPublic && !statement.conditions.contains(where: \.isNarrow)
-        }
+    package var isPublic: Bool { self.statements.contains(where: \.isPublic) }
+
+    /// The tags of existing objects on which a decision depends, by their keys in lower case.
+    package var decidingTags: Set<String> {
+        Set(self.statements.flatMap(\.conditions).compactMap(\.key.existingTagName))
     }
 }
 
 extension BucketPolicy.Statement {
+    /// Whether the statement allows something to the public.
+    package var isPublic: Bool {
+        self.isAllowing && self.principals.isPublic && !self.conditions.contains(where: \.isNarrow)
+    }
+
     fileprivate var dependsOnTags: Bool {
         self.conditions.contains { $0.key.dependsOnTags }
     }

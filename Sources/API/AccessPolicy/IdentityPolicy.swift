@@ -147,6 +147,25 @@ package struct IdentityRules: Sendable {
         return BucketPolicy.decision(of: self.policies.lazy.flatMap { $0.parsed.statements }, on: request, &budget)
     }
 
+    /// Whether a request is denied because `original` is: the same request to the bucket from which its objects come.
+    ///
+    /// An Allow for all buckets must not get around a Deny by way of a copy. An Allow that covers only the copy is an
+    /// explicit decision, and lifts that.
+    package func inheritsDenial(
+        of original: BucketPolicy.DecisionRequest,
+        for request: BucketPolicy.DecisionRequest,
+        _ budget: inout PolicyBudget
+    ) -> Bool {
+        let statements = (self.policies + self.boundaries).flatMap(\.parsed.statements)
+        let denials = statements.filter { !$0.isAllowing && !$0.resources.isNegated }
+        guard BucketPolicy.decision(of: denials, on: original, &budget) == .denied else { return false }
+        let isLifted = statements.contains {
+            BucketPolicy.decision(of: [$0], on: request, &budget) == .allowed
+                && BucketPolicy.decision(of: [$0], on: original, &budget) != .allowed
+        }
+        return !isLifted || budget.isExceeded
+    }
+
     /// Whether a Deny statement matches the request.
     ///
     /// Callers use this for actions that need no Allow. Only the statements for which `counts` returns true are asked.

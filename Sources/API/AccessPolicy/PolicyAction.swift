@@ -7,6 +7,9 @@ package struct PolicyAction: Hashable, Sendable {
         case bucket, object
     }
 
+    /// Our own action for reading the snapshots of a bucket; `s3:Get*` and `s3:List*` do not include it.
+    package static let readSnapshot = "s3:ReadSnapshot"
+
     /// The action's name in lower case, without `s3:`.
     let name: String
     package let resource: Resource
@@ -45,7 +48,7 @@ package struct PolicyAction: Hashable, Sendable {
         PutBucketPublicAccessBlock PutBucketRequestPayment PutBucketTagging PutBucketVersioning
         PutBucketWebsite PutEncryptionConfiguration PutIntelligentTieringConfiguration
         PutInventoryConfiguration PutLifecycleConfiguration PutMetricsConfiguration
-        PutReplicationConfiguration TagResource UntagResource
+        PutReplicationConfiguration ReadSnapshot TagResource UntagResource
         UpdateBucketMetadataAnnotationTableConfiguration
         UpdateBucketMetadataInventoryTableConfiguration
         UpdateBucketMetadataJournalTableConfiguration

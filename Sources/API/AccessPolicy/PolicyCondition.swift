@@ -19,6 +19,8 @@ struct PolicyCondition: Hashable, Sendable {
     let comparison: PolicyOperator
     let key: PolicyConditionKey
     let values: [Value]
+    /// The values as the policy has them.
+    let spellings: [String]
     private let isOfMinIO: Bool
 
     /// Whether the condition holds for a request.
@@ -191,6 +193,7 @@ extension PolicyCondition {
             parsed.append(try Value(value, of: known, for: comparison.kind, name, in: dialect))
         }
         self.values = parsed
+        self.spellings = values
     }
 
     /// Parses a decimal number; returns nil for any other text.

@@ -91,6 +91,11 @@ package struct PolicyConditionKey: Hashable, Sendable {
         return String(name.dropFirst(Self.claimPrefix.count))
     }
 
+    var existsOnlyInAWS: Bool { Self.onlyInAWS.contains { $0.lowercased() == Self.family(of: self.name) } }
+
+    /// The tag of an existing object that the key names, in lower case; nil for other keys.
+    var existingTagName: String? { self.name.hasPrefix(Self.existingTag) ? self.tagName?.lowercased() : nil }
+
     var isMultivalued: Bool { self.name == Self.requestTagKeys }
 
     /// Whether the key describes an object, whose properties need not be in the headers of a request.
@@ -145,6 +150,19 @@ package struct PolicyConditionKey: Hashable, Sendable {
         return actions
     }()
 
+    /// Policies may name these keys, but no request here has a value for them.
+    private static let onlyInAWS = [
+        "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent", "aws:PrincipalOrgID", "aws:PrincipalTag/",
+        "aws:SourceAccount", "aws:SourceArn", "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce",
+        "aws:VpcSourceIp", "aws:AssumedRoot", "aws:CalledVia", "aws:CalledViaFirst", "aws:CalledViaLast",
+        "aws:Ec2InstanceSourcePrivateIPv4", "aws:Ec2InstanceSourceVpc", "aws:PrincipalOrgPaths",
+        "aws:PrincipalServiceName", "aws:PrincipalServiceNamesList", "aws:ResourceOrgID",
+        "aws:ResourceOrgPaths", "aws:ResourceTag/", "aws:SourceIdentity", "aws:SourceOrgPaths",
+        "aws:SourceOwner", "aws:SourceVpcArn", "aws:VpceAccount", "aws:VpceOrgID", "aws:VpceOrgPaths",
+        "s3:AccessGrantsInstanceArn", "s3:AccessPointNetworkOrigin", "s3:BucketTag/",
+        "s3:DataAccessPointAccount", "s3:DataAccessPointArn",
+    ]
+
     private static let names: [(keys: [String], actions: [String])] = [
         (
             [
@@ -155,20 +173,7 @@ package struct PolicyConditionKey: Hashable, Sendable {
                 "aws:ResourceAccount", "s3:ResourceAccount", "aws:FederatedProvider", "aws:TokenIssueTime",
             ], []
         ),
-        (
-            // These keys exist only in AWS. Policies may name them, but no request here has a value for them.
-            [
-                "aws:MultiFactorAuthAge", "aws:MultiFactorAuthPresent", "aws:PrincipalOrgID", "aws:PrincipalTag/",
-                "aws:SourceAccount", "aws:SourceArn", "aws:SourceOrgID", "aws:SourceVpc", "aws:SourceVpce",
-                "aws:VpcSourceIp", "aws:AssumedRoot", "aws:CalledVia", "aws:CalledViaFirst", "aws:CalledViaLast",
-                "aws:Ec2InstanceSourcePrivateIPv4", "aws:Ec2InstanceSourceVpc", "aws:PrincipalOrgPaths",
-                "aws:PrincipalServiceName", "aws:PrincipalServiceNamesList", "aws:ResourceOrgID",
-                "aws:ResourceOrgPaths", "aws:ResourceTag/", "aws:SourceIdentity", "aws:SourceOrgPaths",
-                "aws:SourceOwner", "aws:SourceVpcArn", "aws:VpceAccount", "aws:VpceOrgID", "aws:VpceOrgPaths",
-                "s3:AccessGrantsInstanceArn", "s3:AccessPointNetworkOrigin", "s3:BucketTag/",
-                "s3:DataAccessPointAccount", "s3:DataAccessPointArn",
-            ], []
-        ),
+        (Self.onlyInAWS, []),
         (["s3:delimiter", "s3:max-keys", "s3:prefix"], ["ListBucket", "ListBucketVersions"]),
         (["s3:LocationConstraint", "s3:x-amz-object-ownership"], ["CreateBucket"]),
         (

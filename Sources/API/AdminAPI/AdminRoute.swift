@@ -9,7 +9,7 @@ package struct AdminRoute: Sendable {
         case open
         /// All but reads from the node's own machine.
         case localReads
-        /// All, if a token is configured.
+        /// All.
         case token
     }
 

@@ -2,6 +2,7 @@ package import HTTPServer
 package import Logging
 import NIOHTTP1
 import Runtime
+import S3Protocol
 import ServiceLifecycle
 
 /// HTTP server of the admin port: health checks, Prometheus metrics, reports and administration.
@@ -10,8 +11,8 @@ package struct AdminServer: Service {
         package var host: String
         /// 0 binds any free port.
         package var port: Int
-        /// Required for every change and for clients of other machines; nil refuses the latter.
-        package var token: AdminToken?
+        /// Required for every change, for what reveals users and buckets, and for clients of other machines.
+        package var token: AdminToken
         /// Valid values of `Host`, besides IP addresses and `localhost`.
         package var hosts: [String]
         /// Maximum number of open connections; a further one replaces the one that has been idle longest.
@@ -19,10 +20,10 @@ package struct AdminServer: Service {
         /// Longest time without a byte on a connection.
         package var idleTimeout: Duration = .seconds(60)
 
-        package init(host: String, port: Int, token: String? = nil, hosts: [String] = []) {
+        package init(host: String, port: Int, token: AdminToken, hosts: [String] = []) {
             self.host = host
             self.port = port
-            self.token = token.map(AdminToken.init)
+            self.token = token
             self.hosts = hosts
         }
     }
@@ -83,12 +84,19 @@ package struct AdminServer: Service {
                 self.connections.recordMetrics()
                 return .text(self.registry.text(), type: PrometheusText.contentType)
             },
+            AdminRoute(.GET, TokenLocation.path, access: .localReads) { request in
+                let challenge = request.target["challenge"] ?? ""
+                guard let location = self.settings.token.location(challenge: challenge, port: self.settings.port) else {
+                    throw AdminError(.unknown, "the admin token is one of the settings")
+                }
+                return try .json(location)
+            },
         ]
         let browsers = BrowserRequests(hosts: Set(self.settings.hosts.map { $0.lowercased() }))
         return AdminRouter(routes: builtIn + self.routes, logger: self.logger, audit: self.audit) { request, access in
             try browsers.check(request)
             try BearerAuthentication(token: self.settings.token, guardsReads: access == .token).check(request)
-            request.audit.event.actor = self.settings.token == nil ? "local client" : "admin token"
+            request.audit.event.actor = "admin token"
         }
     }
 }

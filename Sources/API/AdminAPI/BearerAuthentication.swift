@@ -2,35 +2,25 @@ import NIOHTTP1
 
 /// Bearer token authentication (RFC 6750).
 ///
-/// Clients of this machine need the token for changes only, and none if none is configured. Clients of other machines
-/// need it for every request.
+/// Clients of this machine need no token for the reads of some routes. All other requests need it.
 struct BearerAuthentication: Sendable {
-    /// Nil: clients of other machines are refused.
-    let token: AdminToken?
-    /// Whether a configured token is also required for reads from this machine.
+    let token: AdminToken
+    /// Whether the token is also required for reads from this machine.
     var guardsReads = false
 
     func check(_ request: AdminRequest) throws(AdminError) {
-        let needsToken = self.hasToken && (self.guardsReads || request.method.isChange)
-        guard Self.isAuthorized(request.headers, isLocal: request.isLocal && !needsToken, token: self.token?.text)
-        else {
+        if request.isLocal, !self.guardsReads, !request.method.isChange { return }
+        guard self.accepts(request.headers) else {
             throw AdminError(
                 .unauthorized,
-                self.hasToken
-                    ? "missing or wrong admin token (send the header Authorization: Bearer TOKEN)"
-                    : "no admin token is configured, so only clients of this machine have access"
-                        + " (set admin.token_file for others)"
+                "missing or wrong admin token (send the header Authorization: Bearer TOKEN)"
             )
         }
     }
 
-    private var hasToken: Bool { self.token?.text.isEmpty == false }
-
-    static func isAuthorized(_ headers: HTTPHeaders, isLocal: Bool, token: String?) -> Bool {
-        if isLocal { return true }
+    func accepts(_ headers: HTTPHeaders) -> Bool {
         let given = headers["authorization"]
-        guard let token, !token.isEmpty, given.count == 1 else { return false }
-        return self.equal(given[0], "Bearer " + token)
+        return given.count == 1 && !self.token.text.isEmpty && Self.equal(given[0], "Bearer " + self.token.text)
     }
 
     /// Constant-time comparison: the duration depends on the lengths only.

@@ -122,18 +122,21 @@ package struct GrantPermissions: Hashable, Sendable, Codable {
     package var read: Bool?
     package var write: Bool?
     package var backup: Bool?
+    package var snapshots: Bool?
     package var owner: Bool?
 
-    package init(read: Bool? = nil, write: Bool? = nil, backup: Bool? = nil, owner: Bool? = nil) {
+    package init(read: Bool? = nil, write: Bool? = nil, backup: Bool? = nil, snapshots: Bool? = nil, owner: Bool? = nil)
+    {
         self.read = read
         self.write = write
         self.backup = backup
+        self.snapshots = snapshots
         self.owner = owner
     }
 
-    package static let all = GrantPermissions(read: true, write: true, backup: true, owner: true)
+    package static let all = GrantPermissions(read: true, write: true, backup: true, snapshots: true, owner: true)
 
-    package var isEmpty: Bool { ![self.read, self.write, self.backup, self.owner].contains(true) }
+    package var isEmpty: Bool { ![self.read, self.write, self.backup, self.snapshots, self.owner].contains(true) }
 }
 
 /// The granted permissions of a user on a bucket.
@@ -143,6 +146,8 @@ package struct GrantReport: Hashable, Sendable, Codable {
     package var read: Bool
     package var write: Bool
     package var backup: Bool
+    /// Null from a node of an older release.
+    package var snapshots: Bool?
     package var owner: Bool
 
     package init(bucket: String, user: KeyReport.User, read: Bool, write: Bool, backup: Bool = false, owner: Bool) {

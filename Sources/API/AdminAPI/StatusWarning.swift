@@ -10,4 +10,12 @@ package struct StatusWarning: Hashable, Sendable, Codable {
         self.text = text
         self.cure = cure
     }
+
+    /// Advice about some things, of which it names the first ten; nil if there are none.
+    package init?(advice text: String, about names: [String], cure: String) {
+        guard !names.isEmpty else { return nil }
+        let more = names.count > 10 ? " and \(names.count - 10) more" : ""
+        self.init("\(text): \(names.prefix(10).joined(separator: ", "))\(more)", cure: cure)
+        self.isAdvice = true
+    }
 }

@@ -22,6 +22,32 @@ package struct IdentityEditor {
         self.settings = settings
         self.roster = KeyRoster(settings, record)
     }
+
+    /// Adds a key; a record that is older than its user's entry in the users file takes the id of that entry.
+    package mutating func add(_ key: AccessKey) {
+        if self.isInFile(key.user) { self.identities.users[key.user.name]?.user = key.user }
+        self.keys.append(key)
+    }
+
+    /// Gives the user of a key a record, so that the user keeps its id, and with it its buckets, without any key.
+    ///
+    /// A user that was made for that one key, and has its name, ends with it.
+    mutating func keepUser(ofKey id: String) {
+        guard let user = self.keys.first(where: { $0.id == id })?.user, user != .root, user.name != id,
+            !self.isInFile(user), self.identities.users[user.name] == nil,
+            self.keys.count(where: { $0.user == user }) == 1
+        else { return }
+        self.identities.users[user.name] = UserRecord(user)
+    }
+
+    private func isInFile(_ user: KeyUser) -> Bool { self.settings.users.contains { $0.user == KeyReport.User(user) } }
+
+    /// Refuses a policy that is new since `old` and has a restriction that would never bind.
+    func checkRestrictions(since old: AccessKeysRecord, hasTLS: Bool) throws(AdminError) {
+        let known = Set(old.identities.policies.values).union(old.keys.compactMap(\.policy))
+        let all = self.identities.policies.sortedByName.map(\.value) + self.keys.compactMap(\.policy)
+        for policy in all where !known.contains(policy) { try policy.checkRestrictions(hasTLS: hasTLS) }
+    }
 }
 
 extension AdminError {
@@ -53,6 +79,11 @@ extension StoredPolicy {
         do throws(S3Error) { try self.check() } catch {
             throw AdminError(.invalid, "invalid policy: \(error.message)")
         }
+    }
+
+    /// Refuses a restriction that would never bind.
+    package func checkRestrictions(hasTLS: Bool) throws(AdminError) {
+        if let reason = self.voidRestriction(hasTLS: hasTLS) { throw AdminError(.invalid, "invalid policy: \(reason)") }
     }
 }
 

@@ -61,8 +61,8 @@ package struct KeyRoster {
 
     /// Returns the id under which records store the user with this name or canonical id.
     ///
-    /// A canonical id of the default form is accepted even if no user has it, because the last key of that user may
-    /// have been deleted.
+    /// A canonical id of the default form is accepted even if no user has it, because that user may have been
+    /// deleted.
     package func recordID(ofUser name: String) throws(AdminError) -> String {
         if name == "root" || name == self.settings.rootKey { return "" }
         if let user = self.users.first(where: { $0.name == name || $0.id == name }) {
@@ -152,7 +152,7 @@ package struct KeyRoster {
 
     package func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }
 
-    /// Returns the user that has this name, or a new user if the name is unknown.
+    /// Returns the user that has this name, or a new user with a new id if the name is unknown.
     ///
     /// The result is never root. With `isOfMinIO` a new user may have any name that MinIO takes.
     package func user(named name: String, isOfMinIO: Bool = false) throws(AdminError) -> KeyUser {
@@ -172,11 +172,9 @@ package struct KeyRoster {
         if let issuer = self.issuers.first(where: { Self.isName(name, ofIssuer: $0) }) {
             throw AdminError(.conflict, "names that begin with \(issuer): are those of that issuer's web identities")
         }
-        let made = KeyUser.identity(of: name)
-        if let other = self.users.first(where: { $0.id == made.id || $0.account == made.account }) {
-            throw AdminError(.conflict, "the user \(other.name) has the same id or account: choose another name")
-        }
-        return KeyUser(id: made.id, name: name, account: made.account)
+        // The id is random, so that the buckets, grants and quota of a deleted user do not pass to the next of its name.
+        let id = Digest.sha256(of: Array(SecretFile.random(43).text.utf8))
+        return KeyUser(id: Hexadecimal.text(id), name: name, account: KeyUser.account(ofID: id))
     }
 
     /// Whether a web identity of an issuer could have this name.

@@ -43,7 +43,7 @@ extension NodeAccess {
             let found = try await self.roster().key(key)
             owner = found.isOfRoot ? "" : found.user.id
         }
-        var settings = BucketSettings(access: ACL(owner: owner))
+        var settings = BucketSettings(privateTo: owner)
         if request.objectLock == true { settings.enableObjectLock() }
         if request.encrypt == true {
             try await self.store.checkEncryption(.managed)
@@ -69,13 +69,15 @@ extension NodeAccess {
     ) async throws -> GrantReport {
         let permissions = permissions.list
         guard !permissions.isEmpty else {
-            throw AdminError(.invalid, "no permission given (valid: read, write, backup, owner)")
+            throw AdminError(.invalid, "no permission given (valid: read, write, backup, snapshots, owner)")
         }
         let name = try Self.bucketName(bucket, kind: .unknown)
         let key = try await self.roster().key(key)
         guard !key.isOfRoot else {
             throw AdminError(.invalid, "\(key.id) is a key of root, who has all permissions")
         }
+        // An older node would deny everything under a policy with an action that it does not know.
+        if isGrant, permissions.contains(.snapshots) { try await self.store.operations.buckets.checkFormat(.fourth) }
         for _ in 0..<Self.attemptsMax {
             let policy = try await self.store.bucket(name).settings[.policy]
             let changed: BucketSetting
@@ -138,6 +140,7 @@ extension GrantReport {
             backup: permissions.contains(.backup),
             owner: permissions.contains(.owner)
         )
+        self.snapshots = permissions.contains(.snapshots)
     }
 }
 
@@ -147,6 +150,7 @@ extension GrantPermissions {
         if self.read == true { list.append(.read) }
         if self.write == true { list.append(.write) }
         if self.backup == true { list.append(.backup) }
+        if self.snapshots == true { list.append(.snapshots) }
         if self.owner == true { list.append(.owner) }
         return list
     }

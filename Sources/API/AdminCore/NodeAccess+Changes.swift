@@ -12,9 +12,12 @@ extension NodeAccess {
     ///
     /// Every node that can be reached applies the change at once.
     ///
+    /// With `isRestore` a policy may have a restriction that never binds, as it had when it was exported.
+    ///
     /// - Returns: the record before the change.
     @discardableResult
-    package func change(_ edit: @escaping @Sendable (inout IdentityEditor) throws -> Void) async throws
+    package func change(isRestore: Bool = false, _ edit: @escaping @Sendable (inout IdentityEditor) throws -> Void)
+        async throws
         -> AccessKeysRecord
     {
         let old: AccessKeysRecord
@@ -26,6 +29,7 @@ extension NodeAccess {
                 let before = record
                 var editor = IdentityEditor(record, settings: self.settings)
                 try edit(&editor)
+                if !isRestore { try editor.checkRestrictions(since: before, hasTLS: self.hasTLS) }
                 record.keys = editor.keys
                 record.identities = editor.identities
                 record.imports = editor.imports

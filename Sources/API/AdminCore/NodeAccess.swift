@@ -15,6 +15,8 @@ package struct NodeAccess: Sendable {
 
     package let store: Coordinator
     package let settings: KeyRoster.Settings
+    /// See ``S3Settings/hasTLS``.
+    package let hasTLS: Bool
     package let keyDirectory: KeyDirectory
     package let auditLog: AuditLog
     /// Describes the difference between two records, without secrets, for the audit log.
@@ -29,12 +31,14 @@ package struct NodeAccess: Sendable {
         store: Coordinator,
         keyDirectory: KeyDirectory,
         fileUsers: [KeyRoster.FileUser],
+        hasTLS: Bool,
         auditLog: AuditLog,
         describeChanges: @escaping ChangeDescriber,
         announceChange: @escaping @Sendable () async -> Void
     ) {
         self.store = store
         self.settings = KeyRoster.Settings(rootKey: keyDirectory.root.id, users: fileUsers)
+        self.hasTLS = hasTLS
         self.keyDirectory = keyDirectory
         self.auditLog = auditLog
         self.describeChanges = describeChanges
@@ -59,13 +63,17 @@ package struct NodeAccess: Sendable {
     /// Creates an access key.
     ///
     /// With `isOfMinIO` the key's policy gets MinIO's meaning, and the key must belong to root or to an existing user.
-    package func createKey(_ request: KeyRequest, isOfMinIO: Bool = false) async throws -> NewKey {
+    /// `expected` is the user of the request with the id that the caller has already used.
+    package func createKey(_ request: KeyRequest, for expected: KeyUser? = nil, isOfMinIO: Bool = false) async throws
+        -> NewKey
+    {
         let roster = try await self.roster()
         var key = try roster.newKey(
             request,
             generated: (AccessKey.randomID(), SecretFile.random(40)),
             isOfMinIO: isOfMinIO
         )
+        key.user = expected ?? key.user
         key.expiry = request.expires
         key.policy = try request.policy.map { try StoredPolicy(checking: $0, isOfMinIO: isOfMinIO) }
         let now = self.store.metadata.environment.time.wallMicroseconds / 1_000_000
@@ -81,7 +89,12 @@ package struct NodeAccess: Sendable {
             guard !needsUser || editor.roster.hasUser(named: user) else {
                 throw AdminError.absent(user, of: .users)
             }
-            editor.keys.append(stored)
+            var key = stored
+            // Another request may have created the user meanwhile, with another id.
+            if key.user != .root, expected == nil, request.user != nil, editor.roster.hasUser(named: user) {
+                key.user = try editor.roster.user(named: user)
+            }
+            editor.add(key)
         }
         let made = try await self.roster().keys.first { $0.id == key.id } ?? KeyReport(key)
         return NewKey(key: made, secretKey: key.secret.revealed)
@@ -99,7 +112,11 @@ package struct NodeAccess: Sendable {
         case .root:
             throw AdminError(.conflict, "\(key.id) is the root key: change root.access_key")
         }
-        try await self.change { $0.keys.removeAll { $0.id == key.id } }
+        let keepsUsers = self.store.metadata.clusterFormat >= .second
+        try await self.change { editor in
+            if keepsUsers { editor.keepUser(ofKey: key.id) }
+            editor.keys.removeAll { $0.id == key.id }
+        }
         return key
     }
 

@@ -1,3 +1,4 @@
+import AdminAPI
 package import ArgumentParser
 import FoundationEssentials
 package import NIOCore
@@ -10,7 +11,7 @@ package struct AdminClient {
     package typealias Response = (status: Int, text: String)
 
     package static let tokenFileHelp: ArgumentHelp =
-        "File whose first line is the admin token. Default: the token in this node's settings."
+        "File whose first line is the admin token. Default: that of the node, if it runs on this machine."
 
     /// The longest response that is accepted, in bytes.
     ///
@@ -18,33 +19,46 @@ package struct AdminClient {
     private static let responseBytesMax = 256 << 20
 
     private let url: AdminURL
-    let token: String?
-    /// The reason why the admin token in the settings of this machine's node cannot be read; nil if there is no such
-    /// problem.
-    private var tokenError: String?
+    /// The token of `--token-file`.
+    private var givenToken: String?
     /// The longest time that the client waits for the next byte of a response.
     ///
     /// The time is generous, because for most requests the node first waits for other nodes.
     var idleTimeout = TimeAmount.seconds(30)
 
-    /// Creates a client for an admin port, and loads the admin token.
+    /// Creates a client for an admin port.
     ///
     /// - Parameters:
     ///   - admin: the admin address, as host:port or as a URL.
     ///   - tokenFile: a file whose first line is the token. If it is nil and `admin` is an address of this machine, the
-    ///     token is taken from the settings of this machine's node.
+    ///     client looks for the token of that node.
     /// - Throws: ``Failure`` for an invalid address or an unreadable file.
     package init(_ admin: String, tokenFile: String?) throws(Failure) {
         self.url = try AdminURL(admin)
-        if let tokenFile {
-            guard let text = try? String(contentsOfFile: tokenFile, encoding: .utf8) else {
-                throw Failure("cannot read the token file \(tokenFile)", .usage)
-            }
-            self.token = String(text.prefix { $0 != "\n" })
-        } else {
-            let node = CommandContext.localNodes?.adminToken(for: self.url.address)
-            self.token = node?.text
-            self.tokenError = node?.error
+        guard let tokenFile else { return }
+        guard let text = try? String(contentsOfFile: tokenFile, encoding: .utf8) else {
+            throw Failure("cannot read the token file \(tokenFile)", .usage)
+        }
+        self.givenToken = String(text.prefix { $0 != "\n" })
+    }
+
+    /// The given token, a node's generated one, or that of this machine's settings; or why it cannot be read.
+    private func token() async throws(Failure) -> (text: String?, error: String?) {
+        if let givenToken { return (givenToken, nil) }
+        let address = self.url.address
+        let configured = CommandContext.localNodes?.adminToken(for: address) ?? (text: nil, error: nil)
+        guard address.isLoopback else { return configured }
+        let challenge = SecretFile.random(22).text
+        let answer = try await self.fetch(.GET, "\(TokenLocation.path)?challenge=\(challenge)", headers: [:], body: "")
+        guard let location = try? AdminJSON.decode(TokenLocation.self, from: Data(answer.text.utf8)) else {
+            return configured
+        }
+        do throws(SecretFile.Refused) {
+            let token = AdminToken(try SecretFile.read(location.directory + "/" + AdminToken.fileName).text)
+            return token.proof(challenge: challenge, port: address.port) == location.proof
+                ? (token.text, nil) : configured
+        } catch {
+            return (configured.text, Terminal.printable("or run this as the node's user: \(error)"))
         }
     }
 
@@ -58,7 +72,8 @@ package struct AdminClient {
         valid: Set<Int>
     ) async throws(Failure) -> Response {
         var headers = HTTPHeaders()
-        if let token { headers.add(name: "Authorization", value: "Bearer " + token) }
+        let token = try await self.token()
+        if let token = token.text { headers.add(name: "Authorization", value: "Bearer " + token) }
         // The admin port requires this content type for every change, even if the request has no body
         // (docs/reference/admin-api.md).
         if method != .GET { headers.add(name: "Content-Type", value: "application/json") }
@@ -67,7 +82,7 @@ package struct AdminClient {
             await RefusedRequest.pause()
             response = try await self.fetch(method, target, headers: headers, body: body)
         }
-        guard valid.contains(response.status) else { throw self.failure(response) }
+        guard valid.contains(response.status) else { throw self.failure(response, tokenError: token.error) }
         return response
     }
 
@@ -90,7 +105,7 @@ package struct AdminClient {
         }
     }
 
-    private func failure(_ response: Response) -> Failure {
+    private func failure(_ response: Response, tokenError: String?) -> Failure {
         struct Body: Decodable {
             struct Reason: Decodable { let message: String }
             let error: Reason

@@ -9,7 +9,7 @@ package protocol LocalNodes: Sendable {
     /// A nil directory stands for the default directory.
     func adminAddress(directory: String?) -> String
 
-    /// Returns the admin token from the settings of this machine's node, or the reason why the token cannot be read.
+    /// Returns the admin token of this machine's node, or the reason why the token cannot be read.
     ///
     /// Both values are nil if the address is that of another machine, which must not get the token.
     func adminToken(for address: SocketName) -> (text: String?, error: String?)

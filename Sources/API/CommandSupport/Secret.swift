@@ -1,4 +1,3 @@
-import FoundationEssentials
 import Glibc
 import Platform
 import StoreModel
@@ -54,14 +53,27 @@ package enum SecretFile {
         }
     }
 
-    /// Creates or replaces a file that only its owner can read.
-    package static func create(_ path: String, _ text: String) throws {
-        let created = FileManager.default.createFile(
-            atPath: path,
-            contents: Data((text + "\n").utf8),
-            attributes: [.posixPermissions: 0o600]
-        )
-        guard created else { throw Refused(description: "cannot create \(path) (is its folder writable, with space?)") }
+    /// Creates or replaces a file that only its owner can read, from its first byte on.
+    package static func create(_ path: String, _ text: String) throws(Refused) {
+        let partial = "\(path).\(Self.random(8).text)"
+        do throws(SystemError) {
+            let file = try PlainFile(partial, O_WRONLY | O_CREAT | O_EXCL, mode: 0o600)
+            try file.write(text + "\n")
+            guard fsync(file.descriptor) == 0, unsafe rename(partial, path) == 0 else { throw SystemError() }
+        } catch {
+            unsafe unlink(partial)
+            throw Refused(description: "cannot create \(path): \(error)")
+        }
+    }
+
+    /// Reads a generated secret, or generates and stores one if the file is missing or not fit to keep a secret.
+    ///
+    /// On a full disk the secret lasts only as long as the process.
+    package static func readOrGenerate(_ path: String) -> Secret {
+        if let stored = try? Self.read(path) { return stored }
+        let secret = Self.random(43)
+        try? Self.create(path, secret.text)
+        return secret
     }
 
     /// Generates a secret of `count` letters and digits with the system's random number generator.

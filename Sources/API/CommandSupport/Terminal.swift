@@ -4,6 +4,9 @@ import Platform
 
 /// Unbuffered output of commands; errors of closed streams are ignored.
 package enum Terminal {
+    /// Whether standard output is a terminal; a file or a pipe may become a log, and must get no secret unasked.
+    package static var isInteractive: Bool { isatty(STDOUT_FILENO) == 1 }
+
     /// Writes a line to standard error.
     package static func printError(_ line: String) {
         try? PlainFile.write(line + "\n", to: STDERR_FILENO)

@@ -200,13 +200,12 @@ final class Sessions: Sendable {
             }
             return
         }
-        guard let adminToken = self.settings.adminToken else {
-            throw AdminError(.forbidden, "this node has no admin token (set admin.token_file)")
-        }
         guard session.token.claimsAdmin else {
             throw AdminError(.forbidden, "this needs the admin token: sign in again with it")
         }
-        guard session.token.isSigned(byAdmin: adminToken, in: self.keys.clusterSecrets()) else {
+        guard let token = self.settings.adminToken,
+            session.token.isSigned(byAdmin: token, in: self.keys.clusterSecrets())
+        else {
             throw AdminError(.forbidden, "wrong admin token")
         }
     }

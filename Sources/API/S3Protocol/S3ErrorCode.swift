@@ -23,6 +23,7 @@ extension S3Error {
         case internalError = "InternalError"
         case invalidAccessKeyId = "InvalidAccessKeyId"
         case invalidArgument = "InvalidArgument"
+        case invalidBucketAclWithBlockPublicAccess = "InvalidBucketAclWithBlockPublicAccessError"
         case invalidBucketAclWithObjectOwnership = "InvalidBucketAclWithObjectOwnership"
         case invalidBucketName = "InvalidBucketName"
         case invalidBucketOwner = "InvalidBucketOwnerAWSAccountID"
@@ -153,6 +154,8 @@ extension S3Error {
             case .invalidAccessKeyId:
                 "The AWS Access Key Id you provided does not exist in our records."
             case .invalidArgument: "Invalid Argument"
+            case .invalidBucketAclWithBlockPublicAccess:
+                "Bucket cannot have public ACLs set with BlockPublicAccess enabled"
             case .invalidBucketAclWithObjectOwnership:
                 "Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting"
             case .invalidBucketName: "The specified bucket is not valid."

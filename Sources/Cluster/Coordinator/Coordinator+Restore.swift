@@ -22,11 +22,12 @@ package enum RestoredContent: Sendable {
 ///
 /// Quotas do not apply.
 extension Coordinator {
-    /// Creates a bucket with the id, time, owner and versioning of `record`, but without documents.
+    /// Creates a bucket with the id, time, owner and versioning of `record`, and its documents about ACLs.
     ///
     /// - Throws: `bucketAlreadyOwned` if a bucket with another id has the name.
     package func restoreBucket(_ name: BucketName, record: BucketRecord) async throws(ClusterError) {
-        let settings = BucketSettings(versioning: record.settings.versioning, access: record.settings.access)
+        var settings = BucketSettings(versioning: record.settings.versioning, access: record.settings.access)
+        for kind in BucketSettings.privateDocuments.map(\.kind) { settings[kind] = record.settings[kind] }
         let new = BucketRecord(
             state: .active,
             id: record.id,

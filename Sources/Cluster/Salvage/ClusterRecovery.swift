@@ -70,7 +70,7 @@ package final class ClusterRecovery: SalvageTarget {
             try await self.retrying { try await coordinator.restoreBucket(name, record: record) }
         }
         try await self.restoreDocuments(
-            BucketDocument.Kind.restored.filter { !Self.lastDocuments.contains($0) },
+            [.publication] + BucketDocument.Kind.restored.filter { !Self.lastDocuments.contains($0) },
             salvage: salvage
         )
         try await self.retrying { try await self.restore(salvage.accessKeys) }
@@ -142,6 +142,8 @@ package final class ClusterRecovery: SalvageTarget {
         for (name, record) in salvage.buckets {
             var settings = record.settings
             settings.pauseReplication(at: self.coordinator.metadata.ballots.now())
+            // Without it the site would serve the present objects, which are drafts.
+            settings.publication = .lost
             for kind in kinds where record.settings[kind] != nil {
                 // The move has ended with its cluster, so the bucket may be incomplete.
                 if kind == .lifecycle, record.settings.isImporting { continue }
@@ -176,7 +178,7 @@ package final class ClusterRecovery: SalvageTarget {
                 id: key.bucket,
                 generation: 1,
                 created: self.coordinator.metadata.ballots.now(),
-                settings: BucketSettings(versioning: .enabled)
+                settings: BucketSettings(privateTo: "", versioning: .enabled)
             )
             try await self.retrying {
                 try await self.coordinator.restoreBucket(key.name.bucket.name, record: record)

@@ -7,7 +7,7 @@ extension PeerTLS {
     /// TLS 1.3 with a self-signed certificate that is made for this value alone.
     ///
     /// - Throws: if no key or certificate can be made.
-    package init(isRequired: Bool) throws {
+    package init(isRequired: @autoclosure @escaping @Sendable () -> Bool) throws {
         let made = try SelfSignedCertificate(name: "Triolet node")
         let certificate = try NIOSSLCertificate(bytes: Array(made.certificate.utf8), format: .pem)
         var configuration = TLSConfiguration.makeServerConfiguration(

@@ -5,7 +5,7 @@ package import StoreModel
 ///     what u8 (1 objects, 2 buckets, 3 garbage, 4 tombstones, 5 damaged, 6 unconfirmed,
 ///     7 contents, 8 chunk manifests, 10 parts, 11 part rows, 12 manifests, 13 versions, 14 for lifecycle,
 ///     15 snapshot, 16 changed, 17 revised, 19 uploads, 20 import states, 21 overriding upstream, 22 outboxes,
-///     23 dead letters, 24 unreplicated, 25 replicating)
+///     23 dead letters, 24 unreplicated, 25 replicating, 26 public objects)
 ///     | parameters of the subject | after? | limit u32
 ///
 /// Byte strings have a u32 length; optional ones a u8 for presence first.
@@ -42,6 +42,8 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
         case replicating(failed: Bool)
         /// Keys of a bucket that have an import state, also those without versions: ``ListedImportState``.
         case importStates(BucketID)
+        /// Keys of a bucket, without content; those count as live whose record has a version with a public ACL.
+        case publicObjects(BucketID)
         /// Keys for which the source of a live import does not answer, selected as objects are.
         ///
         /// Deleted ones count as live: see `ObjectRecord.listedDuringImport`.
@@ -167,6 +169,7 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             self.subject = .unreplicated(try BucketID(from: &reader), failed: try reader.readBool())
         case 25: self.subject = .replicating(failed: try reader.readBool())
         case 20: self.subject = .importStates(try BucketID(from: &reader))
+        case 26: self.subject = .publicObjects(try BucketID(from: &reader))
         case 11: self.subject = .partRows
         case 10: self.subject = .parts(try BucketID(from: &reader), try UploadID(from: &reader))
         case 2: self.subject = .buckets
@@ -227,6 +230,9 @@ package struct ScanRequest: Hashable, Sendable, BinaryRecord {
             writer.write(failed)
         case .importStates(let bucket):
             writer.write(UInt8(20))
+            bucket.encode(into: &writer)
+        case .publicObjects(let bucket):
+            writer.write(UInt8(26))
             bucket.encode(into: &writer)
         case .partRows: writer.write(UInt8(11))
         case .parts(let bucket, let upload):

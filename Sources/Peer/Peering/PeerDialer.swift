@@ -96,7 +96,7 @@ final class PeerDialer: Sendable {
                             expected: expected,
                             accept: accept
                         ).cascade(to: dialed)
-                    } catch HandshakeError.tlsRefused where self.settings.tls?.isRequired == false {
+                    } catch HandshakeError.tlsRefused where self.settings.tls?.isRequired() == false {
                         self.dial(address, on: loop, keys: keys, isFallback: true, expected: expected, accept: accept)
                             .cascade(to: dialed)
                     } catch {

@@ -30,11 +30,43 @@ extension Administrator {
         )
     }
 
-    /// Validates keys and buckets before it changes anything.
+    /// Applies the entries that the document names; in a cluster without settings all by default.
     func importSettings(_ document: SettingsDocument) async throws {
-        guard [1, 2].contains(document.format) else {
-            throw AdminError(.invalid, "unknown format \(document.format) of settings (valid: 1, 2)")
+        try document.checkFormat()
+        // The command sends a long selection in parts, for each of which a plan would read all buckets.
+        guard document.entries != ["*"] else { return try await self.restore(document) }
+        let plan = try SettingsPlan(importing: document, into: try await self.exportSettings())
+        guard !plan.needsEntries else {
+            let some = plan.changes.prefix(10).map(\.entry).joined(separator: ", ")
+            throw AdminError(
+                .conflict,
+                "the cluster has settings, and \(plan.changes.count) entries differ, such as \(some):"
+                    + " name those to apply in the field entries"
+            )
         }
+        try await self.restore(plan.selection)
+    }
+
+    /// Applies the identities and webhooks that a tool provides, and withdraws those that it no longer does.
+    func manageSettings(_ document: SettingsDocument, as manager: String) async throws {
+        try document.checkFormat()
+        try AdminError.require(KeyRoster.isNewName(manager), "name (valid: 1 to 64 letters, digits and +=,.@_-)")
+        guard document.keys.isEmpty, document.buckets.isEmpty, document.quotas.isEmpty, document.remotes == nil,
+            document.domains == nil
+        else { throw AdminError(.invalid, "a managed file has only identities and webhooks") }
+        let entries = ManagedEntries(document.entryNames, of: manager)
+        for webhook in document.webhooks ?? [] { _ = try await self.features.events.set(webhook) }
+        // Webhooks go first, since the change of the identities forgets which entries have vanished.
+        let present = try await self.store.servers().webhooks
+        for name in entries.vanished("webhook", from: try await self.store.accessKeys().imports)
+        where present[name] != nil {
+            try await self.features.events.deleteWebhook(name)
+        }
+        try await self.features.identity.set(document.identities ?? IdentityDocument(), managedBy: entries)
+    }
+
+    /// Validates keys and buckets before it changes anything.
+    private func restore(_ document: SettingsDocument) async throws {
         let keys = try document.keys.map(AccessKey.init)
         let remotes = try (document.remotes ?? []).map { ($0.name, try RemoteRecord(checking: $0)) }
         let buckets = try document.buckets.map { bucket throws(AdminError) in
@@ -46,7 +78,8 @@ extension Administrator {
             }
             settings[.upstream] = nil
             settings[.pointTarget] = nil
-            settings[.publication] = nil
+            // The snapshot of a publication is not restored, and the site must not serve drafts instead.
+            if settings[.publication] != nil { settings.publication = .lost }
             settings.pauseReplication(at: self.store.metadata.ballots.now())
             return (try NodeAccess.bucketName(bucket.name, kind: .invalid), settings)
         }
@@ -56,7 +89,8 @@ extension Administrator {
         if !keys.isEmpty || document.identities != nil {
             try await self.features.identity.set(
                 document.identities ?? IdentityDocument(),
-                adding: try await self.missing(of: keys)
+                adding: try await self.missing(of: keys),
+                isRestore: true
             )
         }
         for (name, settings) in buckets {
@@ -119,6 +153,11 @@ extension Administrator {
         // No document undoes a promotion, or shortens the life of recovery points.
         if present.pointTarget != nil { settings[.acceptedSource] = present[.acceptedSource] }
         var changes: [BucketSetting] = present.access == settings.access ? [] : [.access(settings.access)]
+        if let lost = settings[.publication], present[.publication] == nil,
+            [.website, .policy].contains(where: { settings[$0] != present[$0] })
+        {
+            changes.insert(.replacement(.publication, of: nil, by: lost), at: 0)
+        }
         // A bucket never returns to the time before versioning.
         if settings.versioning != present.versioning, settings.versioning != .never {
             changes.append(.versioning(settings.versioning))
@@ -133,6 +172,12 @@ extension Administrator {
 }
 
 extension SettingsDocument {
+    fileprivate func checkFormat() throws(AdminError) {
+        guard [1, 2].contains(self.format) else {
+            throw AdminError(.invalid, "unknown format \(self.format) of settings (valid: 1, 2)")
+        }
+    }
+
     package init(
         _ record: AccessKeysRecord,
         servers: ServersRecord,

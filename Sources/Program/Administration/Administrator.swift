@@ -127,6 +127,7 @@ package struct Administrator: Sendable {
         return [
             ClusterGauges(relay: self.cluster.relay, access: self.access, registry: self.registry),
             self.cluster.relay.monitor.traffic,
+            self.cluster.relay.monitor.publicObjects.worker,
             ReachabilityCheck(relay: self.cluster.relay),
             self.local.coordinator.maintenance.records,
             admission,

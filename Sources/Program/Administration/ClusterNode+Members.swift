@@ -49,11 +49,12 @@ extension ClusterNode {
     }
 
     /// Creates the administration of keys and buckets on this node.
-    package func access(keys: KeyDirectory, users: UsersFile, audit: AuditLog) -> NodeAccess {
+    package func access(keys: KeyDirectory, configuration: NodeConfiguration, audit: AuditLog) -> NodeAccess {
         NodeAccess(
             store: self.coordinator,
             keyDirectory: keys,
-            fileUsers: users.roster,
+            fileUsers: configuration.users.roster,
+            hasTLS: configuration.tls != nil,
             auditLog: audit,
             describeChanges: { old, new in new.changes(since: old) },
             announceChange: { await self.announceAccessChange() }

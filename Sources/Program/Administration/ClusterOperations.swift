@@ -23,7 +23,7 @@ struct ClusterOperations: Sendable {
 
     private var admin: NodeAdmin { self.relay.monitor.admin }
 
-    private var members: [LayoutNode] { self.admin.clusterNode.members }
+    var members: [LayoutNode] { self.admin.clusterNode.members }
 
     func status() async -> StatusReport {
         async let statuses = self.admin.clusterNode.memberStatuses()
@@ -43,7 +43,10 @@ struct ClusterOperations: Sendable {
         let hasQuorum = FaultTolerance(of: layout, up: redundancy.up).nodes >= 0
         let sizes = hasQuorum ? try? await self.access.sizes() : nil
         var report = StatusReport(redundancy, replies, sizes, now: Date().timeIntervalSince1970)
-        if hasQuorum { report.add(await self.relay.monitor.features.bucketWarnings()) }
+        if hasQuorum {
+            async let advice = self.accessAdvice()
+            report.add(await self.relay.monitor.features.bucketWarnings() + advice)
+        }
         let keyring = self.admin.coordinator.metadata.keyring
         if let keys = keyring.lastRecord {
             report.addKeys(keys, own: keyring.keys.versions, layout)

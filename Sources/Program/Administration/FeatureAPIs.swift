@@ -8,6 +8,7 @@ import ImportAPI
 import JobsAPI
 import Node
 import NodeSettings
+import ObjectStore
 import RemotesAPI
 import Replication
 package import ReplicationAPI
@@ -91,6 +92,11 @@ package struct FeatureAPIs: Sendable {
     /// The warnings that need a read of the cluster's buckets, and so a quorum.
     func bucketWarnings() async -> [StatusWarning] {
         ImportReport.warnings(about: try? await self.imports.openImports())
+    }
+
+    /// The advice that follows from the settings of buckets.
+    static func advice(on buckets: [BucketSummary]) -> [StatusWarning] {
+        [EventsFeature.advice(on: buckets), WebsitesFeature.advice(on: buckets)].compactMap(\.self)
     }
 
     /// Renews the gauges that need a read of the cluster's buckets.

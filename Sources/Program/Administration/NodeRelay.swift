@@ -23,6 +23,8 @@ struct NodeRelay: Sendable {
         /// The ids of the members that respond to the receiver.
         case reachable
         case stopIntent
+        /// Which of these buckets have objects with a public ACL at the receiver.
+        case publicObjects(buckets: [UInt64])
         case repairs(start: RepairWork?)
         case lost(after: String?)
         /// The disks of the receiver, after the change if there is one.
@@ -137,6 +139,10 @@ struct NodeRelay: Sendable {
                 let up = await admin.answering(admin.node.layouts.layout?.members ?? [])
                 return Self.encode(Reply(value: up.map { "\($0)" }))
             case .stopIntent?: return Self.encode(Reply(value: await StopClaim.Report(of: admin)))
+            case .publicObjects(let buckets)?:
+                return Self.encode(
+                    Reply(value: await self.monitor.publicObjects.report(on: buckets.map { BucketID($0) }))
+                )
             case .repairs(let work)?:
                 if let work { await admin.start(work) }
                 return Self.encode(Reply(value: await admin.repairs()))

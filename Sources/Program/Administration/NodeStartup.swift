@@ -86,7 +86,10 @@ package final class NodeStartup: Sendable {
         func step() async throws -> NextStep {
             for bucket in self.startup.configuration.buckets {
                 do throws(ClusterError) {
-                    try await self.startup.node.coordinator.createBucket(bucket)
+                    try await self.startup.node.coordinator.createBucket(
+                        bucket,
+                        settings: BucketSettings(privateTo: "")
+                    )
                     self.startup.logger.info("bucket created", metadata: ["bucket": "\(bucket)"])
                 } catch {
                     if error.code == .bucketAlreadyOwned { continue }

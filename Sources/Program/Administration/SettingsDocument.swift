@@ -48,6 +48,8 @@ package struct SettingsDocument: Sendable, Codable, AuditedBody, CustomStringCon
     package var domains: [DomainDocument]?
     /// Users by canonical id.
     package var quotas: [QuotaReport] = []
+    /// In an import: the entries to apply, such as `bucket/photos`, `key/*` or `*`; a cluster with settings needs them.
+    package var entries: [String]?
 
     package init() {}
 

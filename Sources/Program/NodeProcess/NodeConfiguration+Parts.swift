@@ -54,8 +54,11 @@ extension NodeConfiguration {
         let listen = PeerAddress(host: self.peer.listen.host, port: self.peer.listen.port)
         var settings = PeeringSettings(secret: secret, own: node.id, listen: listen)
         settings.detector = node
-        let encryption = self.peerEncryption
-        if encryption != .off { settings.tls = try PeerTLS(isRequired: encryption == .required) }
+        let encryption = self.peerEncryption(under: node.clusterFormat)
+        let final = self.peerEncryption(under: .second)
+        if encryption != .off {
+            settings.tls = try PeerTLS(isRequired: (node.clusterFormat >= .second ? final : encryption) == .required)
+        }
         if let bytes = self.memory?.peerBytes {
             settings.requestBytes = bytes
             settings.replyBytes = bytes
@@ -63,26 +66,26 @@ extension NodeConfiguration {
         return settings
     }
 
-    var adminServer: AdminServer.Settings {
+    func adminServer(token: AdminToken) -> AdminServer.Settings {
         let own = [ProcessInfo.processInfo.hostName, self.admin.listen.host, self.peer.advertise.host]
         return AdminServer.Settings(
             host: self.admin.listen.host,
             port: self.admin.listen.port,
-            token: self.admin.token?.text,
+            token: token,
             hosts: self.admin.hosts.isEmpty ? own : self.admin.hosts
         )
     }
 
     /// Metadata of the log line "node started".
-    func summary(of node: NodeID) -> Logger.Metadata {
+    func summary(of node: StorageNode) -> Logger.Metadata {
         [
             "version": "\(ProductVersion.text)",
-            "node.id": "\(node)",
+            "node.id": "\(node.id)",
             "s3.listen": "\(self.s3.listen)",
             "admin.listen": "\(self.admin.listen)",
             "peer.listen": "\(self.peer.listen)",
             "peer.seeds": "\(self.peer.seeds.joined(separator: ","))",
-            "peer.tls": "\(self.peerEncryption.rawValue)",
+            "peer.tls": "\(self.peerEncryption(under: node.clusterFormat).rawValue)",
             "node.data": "\(self.node.data)",
             "s3.requests": "\(self.s3.requestsMax)",
         ]
@@ -137,6 +140,8 @@ extension NodeConfiguration {
         settings.acceptsCustomerKeysWithoutTLS = self.s3.acceptsCustomerKeysWithoutTLS
         settings.recognizesRetries = self.s3.recognizesRetries
         settings.acceptsSignatureV2 = self.s3.acceptsSignatureV2
+        settings.ignoresACLs = self.s3.ignoresACLs
+        settings.hasTLS = tls != nil
         settings.corsOrigins = self.s3.corsOrigins
         settings.limits.connectionsMax = self.s3.connectionsMax
         settings.limits.connectionsPerClient = self.s3.connectionsPerClient
@@ -166,6 +171,7 @@ extension NodeConfiguration {
         gateway: S3Server,
         tokens: SecurityTokenService,
         administrator: Administrator,
+        adminToken: AdminToken,
         tls: TLSHandlerFactory?,
         time: any TimeSource
     ) -> PortService? {
@@ -175,7 +181,7 @@ extension NodeConfiguration {
         settings.port = console.listen.port
         settings.tls = tls
         settings.proxies = self.s3.proxies
-        settings.adminToken = (console.token ?? self.admin.token).map { SecretKey($0.text) }
+        settings.adminToken = SecretKey(console.token?.text ?? adminToken.text)
         settings.sessionLifetime = console.sessionLifetime
         settings.s3URL = console.s3URL
         settings.s3Port = self.s3.listen.port

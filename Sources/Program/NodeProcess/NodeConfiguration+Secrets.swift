@@ -38,13 +38,18 @@ extension NodeConfiguration {
         in directory: DataDirectory
     ) -> @Sendable () -> [SecretKey] {
         if let cluster { return { cluster.valid.map { SecretKey($0.text) } } }
-        let path = directory.path + "/session_secret"
-        let stored = try? SecretFile.read(path)
-        let own = stored ?? SecretFile.random(43)
-        // On a full disk the sessions end with the process.
-        if stored == nil { try? SecretFile.create(path, own.text) }
+        let own = SecretFile.readOrGenerate(directory.path + "/session_secret")
         let secrets = [SecretKey(own.text + root.secretKey.text)]
         return { secrets }
+    }
+
+    /// The admin token of the settings, or else the one in the data directory.
+    func adminToken(in directory: DataDirectory) -> AdminToken {
+        guard let given = self.admin.token else {
+            let path = directory.path + "/" + AdminToken.fileName
+            return AdminToken(SecretFile.readOrGenerate(path).text, file: path)
+        }
+        return AdminToken(given.text, file: self.admin.tokenFile)
     }
 
     func rootSecret(

@@ -78,7 +78,7 @@ package enum NodeProcess {
         }
         services.maximumGracefulShutdownDuration =
             configuration.s3.drainDelay + configuration.s3.stopTimeout + self.closingTimeout
-        logger.info("node started", metadata: configuration.summary(of: storage.node.id))
+        logger.info("node started", metadata: configuration.summary(of: storage.node))
         let outcome = await Result { try await ServiceGroup(configuration: services).run() }
 
         // The last heartbeat, so that the others remember the writes of the last second, too.
@@ -218,7 +218,7 @@ package enum NodeProcess {
             store: coordinator,
             environment: environment
         )
-        let access = cluster.node.access(keys: tokens.keys, users: configuration.users, audit: tokens.audit)
+        let access = cluster.node.access(keys: tokens.keys, configuration: configuration, audit: tokens.audit)
         let features = FeatureAPIs(startup, access: access, tokens: tokens, connector: cluster.otherStores)
         // The administrator needs the gateway, whose health checks need the administrator.
         let administration = AsyncPromise<Administrator>()
@@ -247,11 +247,13 @@ package enum NodeProcess {
             certificateExpiry: { certificate?.expires }
         )
         administration.fulfil(administrator)
-        let admin = administrator.server(configuration.adminServer)
+        let adminToken = configuration.adminToken(in: directory)
+        let admin = administrator.server(configuration.adminServer(token: adminToken))
         let console = configuration.consoleService(
             gateway: gateway,
             tokens: tokens,
             administrator: administrator,
+            adminToken: adminToken,
             tls: certificate?.handlers,
             time: environment.time
         )

@@ -6,7 +6,8 @@ import StoreModel
 
 /// Arguments and environment variables of `minio server`, as settings of a node.
 ///
-/// Options that would change what happens to data are errors, others without an equivalent are ignored with a warning.
+/// Options that would change what happens to data, or restrict access, are errors. Others without an equivalent are
+/// ignored with a warning.
 /// Source: `minio server --help` and the MinIO documentation, "Environment variables", 2025.
 package struct MinIOOptions: Hashable, Sendable {
     /// An option with another name here.
@@ -68,6 +69,7 @@ package struct MinIOOptions: Hashable, Sendable {
         Setting.variable(of: "s3.cors_origins"): "*",
         Setting.variable(of: "s3.signature_v2"): "true",
         Setting.variable(of: "s3.minio_admin"): "true",
+        Setting.variable(of: "s3.ignore_acls"): "true",
     ]
 
     private static let flagsWithoutValue: Set = [
@@ -124,6 +126,8 @@ package struct MinIOOptions: Hashable, Sendable {
             case "certs-dir" where Self.hasCertificate(value) || Self.isUnreadable(value):
                 self.set("tls.cert", "--certs-dir", value + "/public.crt")
                 self.set("tls.key", "--certs-dir", value + "/private.key")
+            case "config": self.errors.append("--config is not supported: pass the options of that file as arguments")
+            case "interface": self.errors.append("--interface is not supported: name its address in --address")
             default: self.ignored.append("--" + name)
             }
         }
@@ -205,6 +209,22 @@ package struct MinIOOptions: Hashable, Sendable {
         "MINIO_KMS_", "MINIO_STORAGE_CLASS_", "MINIO_ERASURE_", "MINIO_SITE_REPLICATION", "MINIO_REPLICATION_",
     ]
 
+    /// What to do instead of a variable that restricts access; nil if it does not with this value.
+    private static func replacement(ofRestriction name: String, _ value: String) -> String? {
+        let isOff = ["off", "false", "0", "disabled"].contains(value.lowercased())
+        switch name {
+        case "MINIO_API_ROOT_ACCESS":
+            return isOff
+                ? "remove MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, too, for a root key that no client has" : nil
+        case "MINIO_WORM": return isOff ? nil : "use object lock"
+        case "MINIO_POLICY_PLUGIN_URL", "MINIO_POLICY_OPA_URL", "MINIO_IAM_OPA_URL":
+            return "write its rules as policies"
+        case "MINIO_STS_DURATION": return "limit sessions by a role, or by a Deny with sts:DurationSeconds"
+        case "MINIO_BROWSER_SESSION_DURATION": return "set TRIOLET_CONSOLE_SESSION_LIFETIME"
+        default: return nil
+        }
+    }
+
     /// The lines `NAME=value` and `export NAME="value"` of a file; as in MinIO it may be missing.
     private static func variables(inFile path: String, errors: inout [String]) -> [String: String] {
         let text: String
@@ -244,6 +264,8 @@ package struct MinIOOptions: Hashable, Sendable {
             self.aliases.append(Alias(name: name, setting: setting))
         } else if let match = name.wholeMatch(of: /MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN)(?:_(.+))?/) {
             self.webhookVariables[String(match.2 ?? "_"), default: [:]][String(match.1)] = value
+        } else if let replacement = Self.replacement(ofRestriction: name, value) {
+            self.errors.append("\(name) is not supported, and would restrict access: \(replacement)")
         } else if Self.dataVariables.contains(where: name.hasPrefix),
             !["off", "false", "ec:0"].contains(value.lowercased())
         {

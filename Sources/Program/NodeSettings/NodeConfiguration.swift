@@ -45,6 +45,7 @@ package struct NodeConfiguration: Sendable {
         package var recognizesRetries: Bool
         package var acceptsSignatureV2: Bool
         package var answersMinIOAdmin: Bool
+        package var ignoresACLs: Bool
         package var corsOrigins: [String]
         package var drainDelay: Duration
         package var stopTimeout: Duration
@@ -59,7 +60,10 @@ package struct NodeConfiguration: Sendable {
 
     package struct Admin: Hashable, Sendable {
         package var listen: SocketName
+        /// Nil: read from the data directory, generated at the first start.
         package var token: Secret?
+        /// The file that has ``token``.
+        package var tokenFile: String?
         /// Valid names in `Host`; empty: the node's own names.
         package var hosts: [String]
     }
@@ -72,7 +76,7 @@ package struct NodeConfiguration: Sendable {
         package var seeds: [String]
         /// nil: generated, for a cluster of one node.
         package var secret: Secret?
-        /// nil: see ``NodeConfiguration/peerEncryption``.
+        /// nil: see ``NodeConfiguration/peerEncryption(under:)``.
         var tls: PeerEncryption?
     }
 
@@ -123,7 +127,7 @@ package struct NodeConfiguration: Sendable {
     /// Nil without a limit of memory.
     package var memory: MemoryBudget?
     package var log: Log
-    /// Whether a generated root key is printed to standard output.
+    /// Whether a generated root key is printed to standard output, if that is a terminal.
     package var printsNewRootKey = false
     /// Lines for the log about how the node was started.
     package var startupLog: [LogEntry] = []
@@ -257,6 +261,7 @@ package struct NodeConfiguration: Sendable {
             recognizesRetries: retries == "true",
             acceptsSignatureV2: signatureV2 == "true",
             answersMinIOAdmin: minIOAdmin == "true",
+            ignoresACLs: reader.choice("s3.ignore_acls") == "true",
             corsOrigins: reader.list("s3.cors_origins"),
             drainDelay: drainDelay,
             stopTimeout: stopTimeout
@@ -301,11 +306,11 @@ package struct NodeConfiguration: Sendable {
         for host in hosts where host.contains(where: { ":/".contains($0) }) {
             reader.addError("invalid admin.hosts: \"\(host)\" (expected names without a port)")
         }
-        return reader.address("admin.listen").map { Admin(listen: $0, token: token, hosts: hosts) }
+        let file = reader.secretFile("admin.token", file: "admin.token_file")
+        return reader.address("admin.listen").map { Admin(listen: $0, token: token, tokenFile: file, hosts: hosts) }
     }
 
     private static func peer(_ reader: inout SettingReader) -> Peer? {
-        let listen = reader.address("peer.listen")
         let given = reader.address("peer.advertise")
         let secret = reader.secret("peer.secret", file: "peer.secret_file")
         if let secret, secret.text.utf8.count < 16 {
@@ -319,8 +324,10 @@ package struct NodeConfiguration: Sendable {
                 reader.addError("invalid peer.seeds: \"\(seed)\" (expected host:port)")
             }
         }
-        guard let listen else { return nil }
         let isAlone = seeds.isEmpty
+        let expectsPeers = !isAlone || secret != nil && given != nil
+        let standard = SocketName(host: expectsPeers ? "0.0.0.0" : "127.0.0.1", port: 7_332)
+        guard let listen = reader.isGiven("peer.listen") ? reader.address("peer.listen") : standard else { return nil }
         if given == nil, listen.isWildcard, !isAlone {
             reader.addError("peer.advertise is missing: other nodes cannot connect to \(listen)")
         }

@@ -1,7 +1,8 @@
+import AdminAPI
 package import CommandSupport
 import FoundationEssentials
 
-/// The admin token in the settings of the node on this machine.
+/// The admin token of the node on this machine: that of its settings, or the one in its data directory.
 ///
 /// Commands on that machine use it, so that operators need not pass it.
 package struct NodeToken {
@@ -23,9 +24,16 @@ package struct NodeToken {
     /// Finds nothing for the address of another machine, which must not get the token.
     package init(for address: SocketName, environment: [String: String], file: String = Self.standardFile) {
         var reader = SettingReader.ofThisMachine(environment, file: file)
-        guard address.isLoopback || address == reader.address("admin.listen") else { return }
+        let isOfNode = address == reader.address("admin.listen")
+        guard address.isLoopback || isOfNode else { return }
         self.text = reader.secret("admin.token", file: "admin.token_file")?.text
-        if self.text == nil { self.error = reader.errors.last }
+        guard self.text == nil else { return }
+        self.error = reader.errors.last
+        // On the loopback interface the node itself says where its token is.
+        guard self.error == nil, !address.isLoopback else { return }
+        do throws(SecretFile.Refused) {
+            self.text = try SecretFile.read(reader.text("node.data") + "/" + AdminToken.fileName).text
+        } catch { self.error = "\(error)" }
     }
 }
 

@@ -12,14 +12,17 @@ package enum RootKeyFile {
     /// Reads the key; generates it at the first start.
     ///
     /// The file has two lines, access key and secret key, and only its owner can read it.
-    /// With `print`, a new key is printed to standard output, for containers.
+    /// With `print`, a new key is printed to a terminal. Other output may become a log, and gets no secret.
     package static func readOrCreate(in directory: String, print: Bool = false) throws -> NodeConfiguration.RootKey {
         let path = directory + "/" + self.name
         if FileManager.default.fileExists(atPath: path) { return try self.read(path) }
         try SecretFile.create(path, AccessKey.randomID() + "\n" + SecretFile.random(40).text)
-        Logger(label: "triolet.node").info("root key generated", metadata: ["file": "\(path)"])
+        Logger(label: "triolet.node").info(
+            "root key generated",
+            metadata: ["file": "\(path)", "hint": "print it with: triolet env"]
+        )
         let key = try self.read(path)
-        if print {
+        if print, Terminal.isInteractive {
             Terminal.print(
                 """
                 New root key, printed once (again with: triolet env):

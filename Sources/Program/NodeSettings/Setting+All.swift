@@ -165,6 +165,13 @@ extension Setting {
                 + "With triolet server the default is true."
         ),
         Setting(
+            "s3.ignore_acls",
+            .choice(["false", "true"]),
+            "false",
+            "Whether the ACL of a write is ignored, as by MinIO, unless the bucket's ownership enables ACLs. "
+                + "With triolet server the default is true."
+        ),
+        Setting(
             "s3.cors_origins",
             .list,
             "[none]",
@@ -187,8 +194,8 @@ extension Setting {
         Setting(
             "admin.token",
             .secret,
-            "[none]",
-            "Bearer token, required for every change and for clients of other machines."
+            "[generated once, in the file admin_token of node.data]",
+            "Bearer token, required for every change, for keys and buckets, and for clients of other machines."
         ),
         Setting("admin.token_file", .path, "[none]", "File whose first line is the admin token."),
         Setting(
@@ -200,7 +207,7 @@ extension Setting {
         Setting(
             "peer.listen",
             .address,
-            "0.0.0.0:7332",
+            "[0.0.0.0:7332 with a cluster secret and peer.seeds or peer.advertise; else 127.0.0.1:7332]",
             "Address for other nodes. Connections are authenticated with the cluster secret."
         ),
         Setting(
@@ -212,7 +219,7 @@ extension Setting {
         Setting(
             "peer.tls",
             .choice(PeerEncryption.allCases.map(\.rawValue)),
-            "[off if all peers are on loopback; else required, and preferred after an upgrade]",
+            "[off if all peers are on loopback; else required, but preferred until an upgrade from 0.2.0 is complete]",
             "Encryption between nodes; it needs no certificates. With preferred a node also "
                 + "talks to nodes without it."
         ),

@@ -50,7 +50,8 @@ struct RowScan: Sendable {
             .versions(let bucket, let prefix, _), .forLifecycle(let bucket, let prefix),
             .snapshot(let bucket, _, let prefix, _), .changed(let bucket, _, let prefix):
             return try await self.names(in: RowRange.objects(of: bucket), prefix)
-        case .importStates(let bucket): return try await self.names(in: RowRange.objects(of: bucket), [])
+        case .importStates(let bucket), .publicObjects(let bucket):
+            return try await self.names(in: RowRange.objects(of: bucket), [])
         case .uploads(let bucket, let prefix, _):
             return try await self.names(in: RowRange.uploads(of: bucket), prefix)
         case .parts(let bucket, let upload):
@@ -240,6 +241,7 @@ struct RowScan: Sendable {
                 return record.replication.map { .live($0.encoded) } ?? .deleted
             case .versions: return VersionList(record).map { .live($0.encoded) } ?? .deleted
             case .importStates: return ListedImportState(of: record).map { .live($0.encoded) } ?? .deleted
+            case .publicObjects: return record.versions.contains(where: \.access.isPublic) ? .live([]) : .deleted
             case .overridingUpstream: return record.listedDuringImport.map { .live($0) } ?? .deleted
             case .forLifecycle:
                 return record.versions.isEmpty ? .deleted : .live(record.lifecycleFields.encoded)

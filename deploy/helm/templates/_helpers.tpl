@@ -33,6 +33,19 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.tls.existingSecret | empty | ternary "http" "https" }}
 {{- end }}
 
+{{/* The value, or else "required" for a new cluster. Volumes that exist may share a machine, and would strand their pods. */}}
+{{- define "triolet.antiAffinity" -}}
+{{- $name := include "triolet.name" . -}}
+{{- if .Values.antiAffinity -}}
+{{- .Values.antiAffinity -}}
+{{- else if .Release.IsUpgrade -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- dig "spec" "template" "spec" "affinity" "podAntiAffinity" "requiredDuringSchedulingIgnoredDuringExecution" list $set | empty | ternary "preferred" "required" -}}
+{{- else -}}
+{{- lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) | empty | ternary "required" "preferred" -}}
+{{- end -}}
+{{- end }}
+
 {{/* What the pods of nodes, hooks and tests have in common. */}}
 {{- define "triolet.pod" -}}
 enableServiceLinks: false

@@ -1,5 +1,4 @@
 {{- $identities := deepCopy (.Values.identities | default dict) }}
-{{- if or (compact (values $identities)) .Values.webhooks }}
 {{- $name := include "triolet.name" . }}
 {{- range $identities.policies }}
 {{- if not (kindIs "string" .document) }}{{ $_ := set . "document" (toJson .document) }}{{ end }}
@@ -19,8 +18,9 @@ metadata:
 data:
   identities.json: {{ dict "format" 2 "keys" list "buckets" list "quotas" list "identities" $identities "webhooks" .Values.webhooks | toJson | b64enc }}
 ---
-{{- $import := printf "triolet settings import /secrets/identities.json --token-file /secrets/admin-token --admin %s-admin:7331" $name }}
-# The exit code 3 means that the cluster does not answer yet.
-{{ include "triolet.hook" (dict "root" . "name" "identities" "hook" "post-install,post-upgrade,post-rollback" "secret" (print $name "-identities")
-    "command" (list "sh" "-c" (printf "for _ in $(seq 300); do %s && exit; [ $? = 3 ] || exit 1; sleep 2; done; exit 1" $import))) }}
-{{- end }}
+{{- $import := printf "triolet settings import /secrets/identities.json --managed-as helm --token-file /secrets/admin-token --admin %s-admin:7331" $name }}
+{{- $hooks := or (compact (values $identities)) .Values.webhooks | empty | ternary "post-upgrade,post-rollback" "post-install,post-upgrade,post-rollback" }}
+# It also runs without entries, to withdraw the last ones. The exit code 3 means that the cluster does not answer yet,
+# and 4 that a pod of an older release has answered.
+{{ include "triolet.hook" (dict "root" . "name" "identities" "hook" $hooks "secret" (print $name "-identities")
+    "command" (list "sh" "-c" (printf "for _ in $(seq 300); do %s && exit; case $? in 3 | 4) ;; *) exit 1 ;; esac; sleep 2; done; exit 1" $import))) }}

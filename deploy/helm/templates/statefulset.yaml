@@ -42,7 +42,7 @@ spec:
         {{- toYaml .Values.affinity | nindent 8 }}
         {{- else }}
         podAntiAffinity:
-          {{- if eq .Values.antiAffinity "required" }}
+          {{- if eq (include "triolet.antiAffinity" .) "required" }}
           requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $machine }}]
           {{- end }}
           preferredDuringSchedulingIgnoredDuringExecution:

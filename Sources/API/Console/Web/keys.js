@@ -21,7 +21,7 @@ import {
 } from "./dom.js";
 import { time } from "./format.js";
 
-const PERMISSIONS = ["read", "write", "backup", "owner"];
+const PERMISSIONS = ["read", "write", "backup", "snapshots", "owner"];
 const address = (key) => `/v1/keys/${encodeURIComponent(key.id)}`;
 
 /** Creates a key, and shows its secret. With `user` the dialog offers that user its first key. */
@@ -105,10 +105,10 @@ async function grants(key) {
     ];
     await dialog(["Grants of ", name(key.user.name)], [
         muted(
-            "Read lists and downloads; write uploads and deletes; backup includes both, sets locks and deletes unlocked versions; owner includes all, whatever their boxes say, and also changes the settings. A change applies at once.",
+            "Read lists and downloads; write uploads and deletes; backup includes both, sets locks and deletes unlocked versions; snapshots extends reading to those; owner includes all, whatever their boxes say, and also changes the settings. A change applies at once.",
         ),
         buckets.length
-            ? table(["Bucket|name", "Read|fit", "Write|fit", "Backup|fit", "Owner|fit"], buckets.map(line))
+            ? table(["Bucket|name", "Read|fit", "Write|fit", "Backup|fit", "Snapshots|fit", "Owner|fit"], buckets.map(line))
             : muted("There is no bucket yet."),
         outcome,
     ]);

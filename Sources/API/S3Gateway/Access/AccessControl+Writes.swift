@@ -25,7 +25,7 @@ extension AccessControl {
         {
             let encryption =
                 PolicyEncryption(askedBy: request.headers)
-                ?? PolicyEncryption(defaultOf: access.bucket, encryptsAll: self.encryptsAll)
+                ?? PolicyEncryption(defaultOf: access.bucket, encryptsAll: self.settings.encryptsAll)
             guard encryption != nil || operation != .copyObject else { return }
             context.set(encryption ?? .unencrypted)
         }

@@ -19,6 +19,17 @@ package struct Authorization: Sendable {
         var request: BucketPolicy.DecisionRequest
     }
 
+    /// The authorization for the one version of a key that is no draft, since a web site has published it.
+    final class Published: Sendable {
+        let version: VersionID
+        let authorization: Authorization
+
+        init(_ version: VersionID, authorization: Authorization) {
+            self.version = version
+            self.authorization = authorization
+        }
+    }
+
     /// Allows everything, whatever the object is.
     static let unrestricted = Authorization(
         sender: "",
@@ -45,12 +56,19 @@ package struct Authorization: Sendable {
     ///
     /// False unless the action is one on an existing object.
     var mayList: Bool
-    /// Whether the bucket ignores public grants (`IgnorePublicAcls`).
-    let ignoresPublicGrants: Bool
+    /// Whether the bucket ignores public grants (`IgnorePublicAcls`), or the object may be a draft.
+    var ignoresPublicGrants: Bool
     /// The owner of all objects in the bucket, whose ACLs do not count (`BucketOwnerEnforced`).
     var enforcedOwner: String?
     /// Whether only the owner in an object's ACL counts: a snapshot must not keep it public.
     var ignoresGrants = false
+    /// Whether the sender has no right from having written an object: see ``BucketAccess/letsOwnObjects(_:context:)``.
+    var ignoresOwnership = false
+    /// Whether the sender may read or set the ACL of an object that has no grants, by an administrator's grant.
+    ///
+    /// That reveals and changes nothing, and s3cmd does it with each copy.
+    var confirmsPrivacy = false
+    var published: Published?
     var deferred: DeferredDecision?
     /// Whether the sender is denied both an absent key and a private object of the bucket's owner.
     ///
@@ -68,6 +86,9 @@ package struct Authorization: Sendable {
     package func check(_ permission: Permission, on object: @autoclosure () -> ObjectSummary) throws(S3Error) {
         if self.verdict == .allowed, self.deferred == nil { return }
         let object = object()
+        if let published = self.published, published.version == object.version {
+            return try published.authorization.check(permission, on: object)
+        }
         try self.check(permission, on: object, tags: object.tags)
         // A snapshot must not keep a right that a change of tags has ended in the bucket.
         if let tags = self.deferred?.access.snapshot?.presentTags, tags != object.tags {
@@ -86,7 +107,9 @@ package struct Authorization: Sendable {
             case .silent: break
             }
         }
-        guard verdict == .allowed || self.isGranted(permission, by: self.list(of: object)) else {
+        let list = self.list(of: object)
+        guard verdict == .allowed || self.isGranted(permission, by: list) || self.confirmsPrivacy && list.grants.isEmpty
+        else {
             throw S3Error(.accessDenied)
         }
     }
@@ -106,7 +129,7 @@ package struct Authorization: Sendable {
     func isGranted(_ permission: Permission, by access: ACL) -> Bool {
         access.grants(
             permission,
-            to: self.sender,
+            to: self.ignoresOwnership && access.owner == self.sender ? Principal.anonymousID : self.sender,
             hasSignature: self.hasSignature,
             ignoringPublic: self.ignoresPublicGrants
         )
@@ -142,17 +165,10 @@ extension ACL {
         }
     }
 
-    /// Whether the ACL has a grant to all users, or to all authenticated users.
-    var isPublic: Bool { self.grants.contains(where: \.isPublic) }
-
     /// Whether a bucket's public access block refuses every write of this ACL, also by root.
     package func isBlocked(by settings: BucketSettings) -> Bool {
         self.isPublic && PublicAccessBlock(of: settings).blocksPublicAcls
     }
-}
-
-extension Grant {
-    package var isPublic: Bool { self.grantee == .allUsers || self.grantee == .authenticated }
 }
 
 extension ObjectSummary {

@@ -18,6 +18,8 @@ package import StoreModel
 ///        so does the bucket's consent to a replication
 ///     6. otherwise the ACL of the bucket or the object decides, or ownership
 ///
+/// A snapshot also needs the right to read snapshots, and what is public does not count for the drafts of a web site.
+///
 /// Invariant: any identity other than root is refused unless a rule allows the action. Only this type knows who is
 /// exempt; callers ask ``isUnrestricted(_:)`` to skip reads that no decision needs. Source: docs/reference/s3.md,
 /// "Authorization".
@@ -85,7 +87,14 @@ package enum Authorizer {
             return .none
         case .bucket(let access, let key):
             guard let access else { throw S3Error(.accessDenied) }
-            return try Self.decide(action, of: identity, in: access, key: key, context: context())
+            let context = try context()
+            if access.snapshot != nil { try Self.authorizeReadingSnapshots(of: access, by: identity, context: context) }
+            var authorization = try Self.decide(action, of: identity, in: access, key: key, context: context)
+            if case .hidden(published: let version?) = access.drafts, case .object = action.authority {
+                let open = try Self.decide(action, of: identity, in: access.showingDrafts, key: key, context: context)
+                authorization.published = .init(version, authorization: open)
+            }
+            return authorization
         }
     }
 
@@ -113,9 +122,17 @@ package enum Authorizer {
         authorization.ignoresGrants = access.snapshot != nil
         authorization.context = context
         let decision = access.decision(on: request, of: identity)
-        if case .object = action.authority {
+        let isOwner = access.isOwned(by: identity)
+        if case .object(let permission) = action.authority {
+            if decision != .allowed || access.dependsOnTags {
+                authorization.ignoresPublicGrants = authorization.ignoresPublicGrants || access.drafts != .shown
+                authorization.ignoresOwnership = !access.letsOwnObjects(identity, context: context)
+                authorization.confirmsPrivacy =
+                    permission == .readAccess && access.grants(.read, to: identity)
+                    || permission == .writeAccess && access.grants(.write, to: identity)
+            }
             // MinIO tells a user that a key is absent if the user may read it, and not if it may only list.
-            let mayLearnByList = !access.isOfMinIO || decision == .allowed || access.isOwned(by: identity)
+            let mayLearnByList = !access.isOfMinIO || decision == .allowed || isOwner
             authorization.mayList =
                 mayLearnByList && Self.mayList(key, as: identity, in: access, context: context)
                 || !action.name.hasSuffix("Attributes") && access.allowsAsInMinIO(request)
@@ -128,9 +145,10 @@ package enum Authorizer {
             }
         }
 
-        let isOwner = access.isOwned(by: identity)
         switch decision {
-        case .allowed: authorization.verdict = .allowed
+        case .allowed:
+            guard isOwner || access.allowsTags(of: request, by: identity) else { throw access.denial }
+            authorization.verdict = .allowed
         case .denied where isOwner && Self.ofPolicies.contains(action.name):
             guard access.withBudget({ access.rules.decision(on: request, &$0) }) != .denied else { throw access.denial }
         case .denied: throw access.denial
@@ -186,6 +204,8 @@ extension Authorizer.Action {
         self.init(name: operation.action(hasVersion: hasVersion), authority: operation.authority, further: further)
         if operation.route.method == .DELETE, operation.route.resource == .bucket { self.purpose = .deletionOfSetting }
     }
+
+    static let readSnapshot = Self(name: PolicyAction.readSnapshot, authority: .bucketOwner)
 
     /// Reading the tags of an object in order to copy them with it.
     package static func copyOfTags(hasVersion: Bool) -> Self {

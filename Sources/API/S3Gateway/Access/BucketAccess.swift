@@ -1,4 +1,4 @@
-package import AccessPolicy
+import AccessPolicy
 package import ObjectStore
 import S3Protocol
 import StoreModel
@@ -9,7 +9,16 @@ import Synchronization
 /// ``Authorizer`` decides by them. The value also has the sender's own policies, and the request's budget of policy
 /// steps.
 package final class BucketAccess: Sendable {
+    /// Whether the public may read objects that the bucket's web site has not published.
+    enum Drafts: Hashable, Sendable {
+        /// The bucket has no publication, or the request is that of the site itself, which reads the snapshot.
+        case shown
+        /// Only this version of the request's key is public; nil if none is, or the snapshot was not read.
+        case hidden(published: VersionID?)
+    }
+
     let bucket: BucketSummary
+    let drafts: Drafts
     let block: PublicAccessBlock
     /// Whether a decision of the policy may depend on the tags of an object.
     let dependsOnTags: Bool
@@ -39,6 +48,7 @@ package final class BucketAccess: Sendable {
         self.isReplicating =
             bucket.settings.acceptedSource.map { $0.user == sender?.recordID && mayReplicate() } ?? false
         self.bucket = bucket
+        self.drafts = bucket.settings[.publication] == nil ? .shown : .hidden(published: nil)
         self.snapshot = nil
         let rules = sender?.rules ?? IdentityRules()
         self.rules = rules
@@ -54,8 +64,9 @@ package final class BucketAccess: Sendable {
             ? nil : await credentials.users().account(of: bucket.settings.access.owner)
     }
 
-    private init(_ other: BucketAccess, snapshot: SnapshotFacts?) {
+    private init(_ other: BucketAccess, snapshot: SnapshotFacts?, drafts: Drafts? = nil) {
         self.snapshot = snapshot
+        self.drafts = drafts ?? other.drafts
         self.isReplicating = other.isReplicating && snapshot == nil
         self.bucket = other.bucket
         self.policy = other.policy
@@ -79,6 +90,14 @@ package final class BucketAccess: Sendable {
         BucketAccess(self, snapshot: facts)
     }
 
+    /// This access control for a key of which the web site has published a version.
+    func publishing(_ version: VersionID?) -> BucketAccess {
+        BucketAccess(self, snapshot: self.snapshot, drafts: .hidden(published: version))
+    }
+
+    /// This access control for what the web site has published.
+    package var showingDrafts: BucketAccess { BucketAccess(self, snapshot: self.snapshot, drafts: .shown) }
+
     package var hasPolicy: Bool { self.policy != nil || self.rules.hasPolicy }
 
     /// Whether a policy has a condition on such a key.
@@ -100,22 +119,6 @@ package final class BucketAccess: Sendable {
     package var owner: String { self.bucket.settings.access.owner }
 
     func isOwned(by user: S3User?) -> Bool { user?.recordID == self.owner }
-
-    /// Whether a policy of the sender lets it write objects into a bucket that it does not own.
-    ///
-    /// Such objects belong to the bucket's owner, as within one account of AWS. Otherwise a user who may only write
-    /// could read them, also after its policy is detached.
-    package func isWrittenByPolicy(of user: S3User?, context: PolicyContext) -> Bool {
-        if self.isReplicating { return !self.isOwned(by: user) }
-        guard !self.rules.policies.isEmpty, !self.isOwned(by: user) else { return false }
-        let request = self.request(.init(.putObject), of: user, key: nil, context: context)
-        var budget = PolicyBudget()
-        return self.rules.policies.contains { policy in
-            policy.parsed.statements.contains {
-                $0.isAllowing && $0.mayMatchAnObject(request, &budget)
-            }
-        }
-    }
 
     /// Whether statements for MinIO allow a request: those of the sender, or without a sender those of the bucket.
     func allowsAsInMinIO(_ request: BucketPolicy.DecisionRequest) -> Bool {
@@ -164,13 +167,35 @@ package final class BucketAccess: Sendable {
         guard own != .denied else { return .denied }
         let ofBucket = self.bucketDecision(on: request, of: user)
         guard ofBucket == .silent else { return ofBucket }
+        if self.rules.hasPolicy, let name = self.originalName(for: request),
+            self.withBudget({ self.rules.inheritsDenial(of: request.moved(to: name), for: request, &$0) })
+        {
+            return .denied
+        }
         return self.isReplicating && AcceptedSource.actions.contains(request.action) ? .allowed : own
+    }
+
+    /// The name under which the sender's policies may deny the objects of this bucket.
+    ///
+    /// That is the source of a fork for reads, and the name in MinIO for a user who has come from there.
+    private func originalName(for request: BucketPolicy.DecisionRequest) -> String? {
+        if let source = self.bucket.forkSource {
+            return ["s3:GetObject", "s3:ListBucket"].contains(where: request.action.hasPrefix)
+                ? source.bucket.text : nil
+        }
+        guard self.rules.isOfMinIO, let name = self.bucket.settings.upstream?.bucket else { return nil }
+        return name == self.bucket.name.text ? nil : name
     }
 
     /// The decision of the bucket's policy, limited by its public access block.
     func bucketDecision(on request: BucketPolicy.DecisionRequest, of user: S3User?) -> BucketPolicy.Decision {
         guard let policy = self.policy else { return .silent }
-        let decision = self.withBudget { policy.decision(on: request, &$0) }
+        let decision = self.withBudget { budget in
+            guard self.drafts != .shown, request.action.hasPrefix("s3:GetObject") else {
+                return policy.decision(on: request, &budget)
+            }
+            return BucketPolicy.decision(of: policy.statements.filter { !$0.isPublic }, on: request, &budget)
+        }
         guard decision == .allowed, self.isRestricted else { return decision }
         // A public policy applies only to users of the owner's account (`RestrictPublicBuckets`).
         let isOfOwnersAccount = user != nil && user?.account == self.account

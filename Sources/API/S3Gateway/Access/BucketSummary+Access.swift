@@ -13,6 +13,11 @@ extension BucketSummary {
             || policy?.isPublic == true && !block.restrictsPublicBuckets
     }
 
+    /// Whether a public ACL of an object would take effect.
+    package var heedsPublicACLs: Bool {
+        ObjectOwnership(of: self.settings) != .enforced && !PublicAccessBlock(of: self.settings).ignoresPublicAcls
+    }
+
     /// Whether the user is root or the bucket's owner.
     package func isOwned(by user: S3User?) -> Bool {
         Authorizer.allows(user, .listBuckets, onPropertyOf: self.settings.access.owner)

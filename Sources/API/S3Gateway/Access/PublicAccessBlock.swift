@@ -12,10 +12,16 @@ struct PublicAccessBlock: Hashable, Sendable {
 
     init() {}
 
-    /// The settings of a bucket; nothing is blocked by default.
+    /// The block of a new bucket, which most buckets have, so that most requests parse none.
+    private static let ofNewBucket = try? PublicAccessBlock(parsing: BucketSettings.blockOfACLs)
+
+    /// The settings of a bucket; without the document nothing is blocked.
     init(of settings: BucketSettings) {
         // Validated when it was stored: parsing does not fail.
-        self = settings[.publicAccessBlock].flatMap { try? PublicAccessBlock(parsing: $0) } ?? .init()
+        self =
+            settings[.publicAccessBlock].flatMap {
+                $0 == BucketSettings.blockOfACLs ? Self.ofNewBucket : try? PublicAccessBlock(parsing: $0)
+            } ?? .init()
     }
 
     init(parsing document: [UInt8]) throws(S3Error) {
@@ -52,11 +58,11 @@ struct PublicAccessBlock: Hashable, Sendable {
 ///
 /// Source: S3 User Guide, "Controlling ownership of objects and disabling ACLs".
 package enum ObjectOwnership: String, Hashable, Sendable {
-    /// The bucket's owner; ACLs are disabled.
+    /// The bucket's owner; ACLs are disabled. New buckets have this.
     case enforced = "BucketOwnerEnforced"
     /// The bucket's owner, if the writer gives it full control.
     case preferred = "BucketOwnerPreferred"
-    /// The writer; the default.
+    /// The writer; a bucket without the setting has this.
     case writer = "ObjectWriter"
 
     init(parsing document: [UInt8]) throws(S3Error) {

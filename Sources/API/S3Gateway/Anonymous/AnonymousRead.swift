@@ -69,10 +69,13 @@ package struct AnonymousRead: Sendable {
     private func check(_ object: ObjectSummary, by request: GatewayRequest) async throws(S3Error) {
         let authorization = request.authorization
         try authorization.check(.read, on: object)
-        guard self.snapshot != nil, authorization.dependsOnObject,
-            let present = try await self.control.existingObject(authorization.scoped(request.object), version: nil)
-        else { return }
-        try authorization.check(.read, on: present)
+        guard self.snapshot != nil, authorization.dependsOnObject else { return }
+        if let present = try await self.control.existingObject(authorization.scoped(request.object), version: nil) {
+            try authorization.check(.read, on: present)
+        } else if authorization.deferred != nil {
+            // The snapshot has lost the grants that the deleted object lacked, but its last tags are not known.
+            throw S3Error(.accessDenied)
+        }
     }
 
     /// Returns the response with the content of an object that has passed ``open()`` or ``check(_:)``.
@@ -113,7 +116,14 @@ package struct AnonymousRead: Sendable {
             if self.snapshot == nil {
                 try await self.control.checkStillReads(summary, at: renewed.object, by: renewed.authorization)
             } else {
-                try await self.check(summary, by: renewed)
+                // The gateway has authorized the request again as one of the S3 port.
+                let open = try Authorizer.authorize(
+                    nil,
+                    .init(.getObject),
+                    on: .bucket(access.showingDrafts, key: renewed.resource.key),
+                    context: renewed.authorization.context
+                )
+                try await self.check(summary, by: renewed.with(open, access: access))
             }
         }
         guard case .whole(let response)? = result else { return nil }

@@ -74,7 +74,7 @@ final class AppendAuthorization: Sendable {
         // The grants publish the new bytes, too, so the sender needs the right to give them.
         guard !list.grants.isEmpty else { return }
         guard !request.withholdsGrant("s3:PutObjectAcl", in: .init(.putObject)) else { throw S3Error(.accessDenied) }
-        try AccessControl.checkGrants(of: request, context: context)
+        try AccessControl.checkGrants(in: list, of: request, context: context)
     }
 
     /// Refuses headers that ask for something else than the object keeps; clients may repeat what it has.

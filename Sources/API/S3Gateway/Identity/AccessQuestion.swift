@@ -20,7 +20,9 @@ package struct AccessQuestion: Sendable {
             $0.route.resource != .service && $0.authority != .allUsers || $0.traits.contains(.managesSnapshots)
         }.flatMap { [Authorizer.Action($0), Authorizer.Action($0, hasVersion: true)] }
         let bypass = Authorizer.Action(name: "s3:BypassGovernanceRetention", authority: .bucketOwner)
-        return Dictionary((ofOperations + [bypass]).map { ($0.name.lowercased(), $0) }) { first, _ in first }
+        return Dictionary((ofOperations + [bypass, .readSnapshot]).map { ($0.name.lowercased(), $0) }) { first, _ in
+            first
+        }
     }
 
     private let action: Authorizer.Action

@@ -14,7 +14,7 @@ extension Authorizer {
     static func authorizeCreation(
         of bucket: BucketName,
         by identity: S3User?,
-        with settings: BucketSettings = BucketSettings(),
+        with settings: BucketSettings = BucketSettings(privateTo: ""),
         context: PolicyContext
     ) throws(S3Error) -> Bool {
         guard let identity else { throw S3Error(.accessDenied) }
@@ -23,7 +23,7 @@ extension Authorizer {
             "s3:CreateBucket": true,
             "s3:PutBucketAcl": !settings.access.grants.isEmpty,
             "s3:PutBucketObjectLockConfiguration": settings.hasObjectLock,
-            "s3:PutBucketOwnershipControls": settings[.ownershipControls] != nil,
+            "s3:PutBucketOwnershipControls": ObjectOwnership(of: settings) != .enforced,
             "s3:PutBucketTagging": settings[.tagging] != nil,
         ]
         let decisions = actions.filter(\.value).map(\.key).map { action in
@@ -74,7 +74,24 @@ extension Authorizer {
         guard isAllowed else { throw access.denial }
     }
 
-    /// Authorizes a fork, in which no policy that names its source protects an object any more.
+    /// Throws unless the sender owns the bucket, or a policy allows it to read the bucket's snapshots.
+    ///
+    /// A snapshot keeps what was deleted, so the right to read the bucket does not suffice.
+    static func authorizeReadingSnapshots(
+        of access: BucketAccess,
+        by identity: S3User?,
+        context: PolicyContext
+    ) throws(S3Error) {
+        let decision = access.decision(
+            on: access.request(.readSnapshot, of: identity, key: nil, context: context),
+            of: identity
+        )
+        guard decision == .allowed || decision == .silent && access.isOwned(by: identity) else {
+            throw S3Error(.accessDenied, "Reading a snapshot needs \(PolicyAction.readSnapshot).")
+        }
+    }
+
+    /// Authorizes a fork, whose owner can change its policy, and so read all of its objects.
     ///
     /// So every boundary has to allow reading all objects, and no Deny may concern any of them. The bucket's own policy
     /// does not bind an owner without a boundary, who could replace it. A sender who is denied that change may not fork
@@ -98,7 +115,7 @@ extension Authorizer {
                 context: context
             )
             guard !rules.hasDenial(of: change) else {
-                throw S3Error(.accessDenied, "A fork has no policy, so it is denied together with \(name).")
+                throw S3Error(.accessDenied, "A fork has a policy of its own, so it is denied together with \(name).")
             }
         }
         let bindingPolicy = isOwner && rules.boundaries.isEmpty ? nil : access.policy

@@ -22,6 +22,8 @@ package final class IdentityIndex: Sendable {
     let credentials: [String: Credential]
     /// By name: each user but root, with the policies of itself and of its groups.
     let members: [String: (user: S3User, isDisabled: Bool)]
+    /// See ``Credentials/decidingTags()``.
+    let decidingTags: Set<String>
     private let policies: [String: IdentityPolicy]
 
     /// The built-in policies as users from MinIO have them.
@@ -73,9 +75,11 @@ package final class IdentityIndex: Sendable {
         self.users = users
         self.policies = policies
         self.credentials = credentials
+        let all = policies.values + credentials.values.flatMap(\.owner.rules.boundaries)
+        self.decidingTags = Set(all.flatMap(\.parsed.decidingTags))
+        // A record may be older than the user of its name in the users file, and then has another id.
         self.members = Dictionary(members.values.map { ($0.user.displayName, ($0.user, $0.status.isDisabled)) }) {
-            first,
-            _ in first
+            fixed.directory.byID[$0.0.id] == nil ? $1 : $0
         }
     }
 

@@ -57,13 +57,17 @@ extension GatewayRequest {
 }
 
 extension PolicyContext {
-    /// Sets the condition keys of the lock that a request sets; a begun day counts as a whole one.
+    /// Sets the condition keys of the lock that a request sets.
+    ///
+    /// A client computes its date before the request arrives, and by its own clock. So a time within 15 minutes of
+    /// whole days counts as those, and any other as its exact fraction, which neither a minimum nor a maximum rounds.
     mutating func set(_ lock: ObjectLock, at now: CalendarTime) {
         self["s3:object-lock-legal-hold"] = lock.legalHold.map { [LockHeaders.status($0)] }
         guard let retention = lock.retention else { return }
-        let days = (Int64(retention.until) - now.seconds + 86_399) / 86_400
+        let days = Double(Int64(retention.until) - now.seconds) / 86_400
+        let isWhole = abs(days - days.rounded()) * 86_400 <= 15 * 60
         self["s3:object-lock-mode"] = [retention.mode.name]
         self["s3:object-lock-retain-until-date"] = [retention.date]
-        self["s3:object-lock-remaining-retention-days"] = [String(days)]
+        self["s3:object-lock-remaining-retention-days"] = [isWhole ? String(Int64(days.rounded())) : String(days)]
     }
 }

@@ -47,6 +47,7 @@ extension MultipartOperations {
             // With `max-parts=0` the response still says whether there are parts.
             limit: max(limit, 1)
         )
+        try await self.checkInitiator(of: list.upload, request, for: .listParts)
         let page = try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.listParts(list)
         }

@@ -59,10 +59,26 @@ final class MultipartOperations: StoreClient {
             throw .notImplemented("The header \(name)")
         }
         let upload = try request.upload()
+        try await self.checkInitiator(of: upload, request, for: .abortMultipartUpload)
         try await self.withS3Errors(request.uploadSubject) { () throws(ClusterError) in
             try await self.store.abortUpload(upload)
         }
         return .empty(.noContent)
+    }
+
+    /// Throws if only the bucket's ACL allows a request, and the upload is that of another user.
+    ///
+    /// Source: S3 User Guide, "Multipart upload API and permissions".
+    func checkInitiator(of upload: UploadName, _ request: GatewayRequest, for operation: S3Operation)
+        async throws(S3Error)
+    {
+        guard request.access?.isWritableByACL(for: request.sender.user) == true else { return }
+        let action = Authorizer.Action(name: operation.action(hasVersion: false), authority: .bucketOwner)
+        let context = request.authorization.context
+        guard (try? request.authorize(action, key: request.resource.key, context: context)) == nil,
+            try await self.upload(upload, request).owner != request.sender.recordID
+        else { return }
+        throw S3Error(.accessDenied)
     }
 
     func listUploads(_ request: GatewayRequest) async throws(S3Error) -> GatewayResponse {

@@ -29,17 +29,12 @@ extension AccessControl {
         // A policy has judged the headers, so the list of a body must not take effect instead.
         guard headers == nil || body.isEmpty else { throw S3Error(.unexpectedContent) }
         let settings = try await self.bucket(request).settings
-        let ownership = ObjectOwnership(of: settings)
-        if ownership == .enforced {
-            guard !body.isEmpty || headers != nil else { throw Self.missingList }
-            throw S3Error(.accessControlListNotSupported)
-        }
+        let isEnforced = ObjectOwnership(of: settings) == .enforced
         var owner = settings.access.owner
-        var opened: VersionID?
+        var opened: ObjectSummary?
         if request.resource.key != nil {
-            let summary = try await self.openedObject(request, permission: .writeAccess).summary
-            owner = summary.access.owner
-            opened = summary.version
+            opened = try await self.openedObject(request, permission: .writeAccess).summary
+            if !isEnforced { owner = opened?.access.owner ?? owner }
         }
         let list: ACL
         if body.isEmpty {
@@ -47,6 +42,13 @@ extension AccessControl {
             list = try await self.list(headers, owner: owner, bucketOwner: settings.access.owner)
         } else {
             list = try await self.list(parsing: body, owner: owner)
+        }
+        let isPrivate = list == ACL(owner: owner)
+        guard isPrivate || !isEnforced else { throw Self.disabled }
+        if let opened, !isPrivate {
+            var authorization = request.authorization
+            authorization.confirmsPrivacy = false
+            try authorization.check(.writeAccess, on: opened)
         }
         guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
         let version = try request.version()
@@ -59,7 +61,7 @@ extension AccessControl {
         }
         try await self.withS3Errors(request.subject) { [opened] () throws(ClusterError) in
             guard request.resource.key == nil else {
-                _ = try await self.store.edit(request.object, version, .access(list), ifStill: opened)
+                _ = try await self.store.edit(request.object, version, .access(list), ifStill: opened?.version)
                 return
             }
             try await self.store.set(.access(list), of: request.authorizedBucket)

@@ -7,6 +7,8 @@ import StoreModel
 
 /// Operations on a bucket: its creation and deletion, its settings, and lists of its objects.
 package final class BucketOperations: StoreClient {
+    fileprivate static let ownershipHeader = "x-amz-object-ownership"
+
     package let store: any ObjectStore
     let settings: S3Settings
     let credentials: any Credentials
@@ -75,6 +77,7 @@ package final class BucketOperations: StoreClient {
             context: context
         )
         do throws(S3Error) {
+            try await self.checkGrants(of: settings, request)
             try await self.withS3Errors(request.subject) { [settings] () throws(ClusterError) in
                 let bucket = BucketReference(request.bucket, id: nil, permissions: request.permissions)
                 try await self.store.createBucket(bucket, settings: settings)
@@ -94,29 +97,37 @@ package final class BucketOperations: StoreClient {
         return .empty(.ok, headers: ["Location": "/\(request.bucket)", "x-amz-bucket-arn": request.bucket.arn])
     }
 
+    /// Refuses grants that a new bucket would not allow; an existing bucket is reported as that.
+    private func checkGrants(of settings: BucketSettings, _ request: GatewayRequest) async throws(S3Error) {
+        let isEnforced = ObjectOwnership(of: settings) == .enforced
+        guard !settings.access.grants.isEmpty, isEnforced || settings.access.isBlocked(by: settings) else { return }
+        if (try? await self.store.bucket(request.bucket)) != nil {
+            throw S3Error(ClusterError(.bucketAlreadyOwned, bucket: request.bucket), about: request.subject)
+        }
+        throw S3Error(isEnforced ? .invalidBucketAclWithObjectOwnership : .invalidBucketAclWithBlockPublicAccess)
+    }
+
     /// The settings of a new bucket from the headers.
     private func newBucketSettings(_ request: GatewayRequest, isPrivateToRoot: Bool) async throws(S3Error)
         -> BucketSettings
     {
         let owner = isPrivateToRoot ? "" : request.sender.recordID
-        let headers = isPrivateToRoot ? nil : try AccessHeaders.read(request.headers)
-        var settings = BucketSettings(
-            access: try await self.accessControl.list(headers, owner: owner, bucketOwner: nil)
-        )
+        var settings = BucketSettings(privateTo: owner)
+        if let text = request.headers.first(Self.ownershipHeader) {
+            guard let ownership = ObjectOwnership(rawValue: text) else {
+                throw .invalidArgument("Invalid \(Self.ownershipHeader) header", Self.ownershipHeader, text)
+            }
+            settings[.ownershipControls] = Array(ownership.rawValue.utf8)
+        }
+        let isIgnored = isPrivateToRoot || self.accessControl.ignoresACLs(under: settings)
+        let headers = isIgnored ? nil : try AccessHeaders.read(request.headers)
+        settings.access = try await self.accessControl.list(headers, owner: owner, bucketOwner: nil)
         let lockHeader = "x-amz-bucket-object-lock-enabled"
         switch request.headers.first(lockHeader)?.lowercased() {
         case nil, "false": break
         case "true": settings.enableObjectLock()
         case let text?: throw .invalidArgument("The value must be true or false.", lockHeader, text)
         }
-        guard let text = request.headers.first("x-amz-object-ownership") else { return settings }
-        guard let ownership = ObjectOwnership(rawValue: text) else {
-            throw .invalidArgument("Invalid x-amz-object-ownership header", "x-amz-object-ownership", text)
-        }
-        if ownership == .enforced, headers != nil, !settings.access.grants.isEmpty {
-            throw S3Error(.invalidBucketAclWithObjectOwnership)
-        }
-        settings[.ownershipControls] = Array(ownership.rawValue.utf8)
         return settings
     }
 
@@ -215,7 +226,7 @@ extension BucketSettings {
                 self.access.isOwnerLimited == wanted.access.isOwnerLimited
             else { return false }
         }
-        if wanted[.ownershipControls] != nil {
+        if request.headers.first(BucketOperations.ownershipHeader) != nil {
             guard ObjectOwnership(of: self) == ObjectOwnership(of: wanted) else { return false }
         }
         return self.hasObjectLock || !wanted.hasObjectLock

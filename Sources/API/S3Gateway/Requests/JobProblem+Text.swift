@@ -59,6 +59,12 @@ extension JobProblem {
                 "BreaksTable",
                 "Nothing was moved, since a table would break (to move it all the same: triolet mv --break-tables)."
             )
+        case .widensAccess:
+            (
+                "WidensAccess",
+                "It would get other tags on which a policy depends, or lose its SSE-C"
+                    + " (to restore it all the same: --restore-rights)."
+            )
         case .hasOldVersions:
             ("HasOldVersions", "Its old versions stay at the source: save them, and accept the loss (--accept-loss).")
         case .unsupportedKey: ("UnsupportedKey", "The other store cannot have this key.")

@@ -35,7 +35,7 @@ final class SessionCache: Sendable {
 }
 
 extension KeyDirectory {
-    /// The longest time for which a key is accepted after its announced expiry, in seconds.
+    /// The longest time by which the announced expiry of a key precedes its end, in seconds.
     ///
     /// Some clients renew a key only in its last second, by a clock that may be late.
     private static let graceSecondsMax: Int64 = 300
@@ -49,12 +49,12 @@ extension KeyDirectory {
     ) -> TemporaryKey {
         precondition(seconds > 0 && credential.owner.session == nil, "The caller has checked both.")
         let now = self.environment.time.calendarTime
-        let grace = min(Self.graceSecondsMax, seconds / 3)
-        let announced = min(seconds, Limit.sessionSeconds - grace)
+        let seconds = min(seconds, Limit.sessionSeconds)
+        let announced = seconds - min(Self.graceSecondsMax, seconds / 3)
         let claims = SessionClaims(
             number: self.environment.random.next(),
             issued: now,
-            seconds: UInt32(announced + grace),
+            seconds: UInt32(seconds),
             parent: parent,
             policy: policy
         )

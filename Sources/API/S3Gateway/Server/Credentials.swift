@@ -117,6 +117,9 @@ package protocol Credentials: Sendable {
     /// All users, read again unless that happened just before.
     func latestUsers() async throws(ClusterError) -> UserDirectory
 
+    /// The tags of objects on which the policies of users, roles and keys depend, by their keys in lower case.
+    func decidingTags() async throws(ClusterError) -> Set<String>
+
     /// Records that a request was signed with a ``Credential/previousSecret``.
     func recordUseOfPreviousSecret()
 }
@@ -133,6 +136,8 @@ extension Credentials {
     }
 
     package func session(of accessKey: String, token: String) -> Credential? { nil }
+
+    package func decidingTags() -> Set<String> { [] }
 
     package func recordUseOfPreviousSecret() {}
 }

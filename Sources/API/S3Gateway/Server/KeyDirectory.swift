@@ -108,6 +108,8 @@ package final class KeyDirectory: Credentials {
         return try await self.snapshot(begunFrom: now).index.users
     }
 
+    package func decidingTags() async throws(ClusterError) -> Set<String> { try await self.index().decidingTags }
+
     // MARK: Rotation of the root user's secret
 
     /// Replaces the root user's secret; a second one is its previous secret.

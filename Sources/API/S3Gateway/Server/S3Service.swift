@@ -63,7 +63,7 @@ package final class S3Service: HTTPResponder {
             store: store,
             snapshots: self.snapshots,
             credentials: credentials,
-            encryptsAll: settings.encryptsAll
+            settings: settings
         )
         self.accessControl = accessControl
         self.objects = ObjectOperations(store: store, settings: settings, accessControl: accessControl)

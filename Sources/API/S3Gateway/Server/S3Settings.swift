@@ -20,6 +20,10 @@ package struct S3Settings: Sendable {
     package var recognizesRetries = true
     /// Whether AWS Signature Version 2 is accepted beside version 4.
     package var acceptsSignatureV2 = false
+    /// Whether the ACL of a write is ignored, as by MinIO, unless the bucket's owner has enabled ACLs.
+    package var ignoresACLs = false
+    /// Whether clients reach this node itself by TLS.
+    package var hasTLS = false
     /// Origins, with `*` and `?`, that may use the buckets without CORS rules.
     package var corsOrigins: [String] = []
     /// The `Server` header.

@@ -45,11 +45,15 @@ package struct UserDirectory: Sendable {
 }
 
 extension KeyUser {
-    /// Default canonical id and account of a user: a hash of the name, the same on every node.
+    /// Default canonical id and account of a user of the users file: a hash of the name, the same on every node.
     package static func identity(of name: String) -> (id: String, account: String) {
         let digest = Digest.sha256(of: Array("triolet user \(name)".utf8))
-        let number = digest.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } % 1_000_000_000_000
-        let digits = String(number)
-        return (Hexadecimal.text(digest), String(repeating: "0", count: 12 - digits.count) + digits)
+        return (Hexadecimal.text(digest), Self.account(ofID: digest))
+    }
+
+    /// The account that follows from the bytes of a canonical id.
+    package static func account(ofID id: [UInt8]) -> String {
+        let digits = String(id.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } % 1_000_000_000_000)
+        return String(repeating: "0", count: 12 - digits.count) + digits
     }
 }

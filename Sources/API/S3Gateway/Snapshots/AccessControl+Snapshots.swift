@@ -30,4 +30,20 @@ extension AccessControl {
         }
         return bucket.readingSnapshot(facts)
     }
+
+    /// The access control for a present object of a bucket whose web site may have published it.
+    func access(_ bucket: BucketAccess, toPresent name: ObjectName, for user: S3User?) async throws(S3Error)
+        -> BucketAccess
+    {
+        guard bucket.drafts != .shown, !bucket.isOwned(by: user), !bucket.grants(.read, to: user),
+            let publication = bucket.bucket.settings.publication, publication != .lost
+        else { return bucket }
+        let published = ObjectName(name.bucket, name.key, snapshot: publication.generation)
+        do throws(S3Error) {
+            return bucket.publishing(try await self.existingObject(published, version: nil)?.version)
+        } catch {
+            // Another publication has deleted the snapshot meanwhile.
+            throw error.code == .noSuchBucket ? S3Error(.slowDown) : error
+        }
+    }
 }

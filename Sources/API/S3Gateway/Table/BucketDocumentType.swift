@@ -28,6 +28,8 @@ package struct BucketDocumentType: Sendable {
     let missing: S3Error.Code
     /// Validates the body of a put to a bucket, and returns the form to be stored.
     package let parse: @Sendable (_ body: [UInt8], _ headers: [HeaderField], BucketSummary) throws(S3Error) -> [UInt8]
+    /// Refuses the stored form of a new document that this gateway could not enforce.
+    var check: @Sendable ([UInt8], BucketSummary, S3Settings) throws(S3Error) -> Void = { _, _, _ in }
     /// The response to a get, from the stored form; nil if the document is equivalent to none.
     var response: @Sendable ([UInt8]) -> GatewayResponse? = { .xml($0) }
     /// The response to a put, from the stored form.
@@ -46,7 +48,9 @@ package struct BucketDocumentType: Sendable {
             effect: .none
         ) { gateway, request, _ throws(S3Error) in
             let body = try await request.wholeBody(bytesMax: self.bytesMax)
-            let stored = try self.parse(body, request.headers, try await gateway.buckets.bucket(request))
+            let bucket = try await gateway.buckets.bucket(request)
+            let stored = try self.parse(body, request.headers, bucket)
+            if stored != bucket.settings[self.kind] { try self.check(stored, bucket, gateway.settings) }
             guard stored.count <= Limit.bucketDocumentBytes else {
                 throw .tooLong(bytesMax: Limit.bucketDocumentBytes)
             }
@@ -145,6 +149,10 @@ extension BucketDocumentType {
                 throw S3Error(.accessDenied)
             }
             return body
+        },
+        check: { stored, bucket, settings throws(S3Error) in
+            let policy = BucketPolicy(stored: stored, bucket: bucket.name.text)
+            if let reason = policy.voidRestriction(hasTLS: settings.hasTLS) { throw S3Error(.malformedPolicy, reason) }
         },
         response: { stored in
             .whole(

@@ -33,6 +33,13 @@ extension WriteContext {
             revision.isCharged = self.charged > 0 && old.since <= self.charged
             record.revisions.append(revision)
         }
+        if let last = old.current, record.current == nil, record.incoming == nil {
+            // No present object narrows the revisions of a deleted key, so they lose what it has lost (rule SITE-5).
+            for index in record.revisions.indices {
+                let kept = record.revisions[index].version.access.narrowed(to: last.access)
+                record.revisions[index].version.access = kept
+            }
+        }
         let isNeeded = self.closed > 0 || self.recordsGeneration || !record.revisions.isEmpty
         record.since = isNeeded ? max(old.since, self.generation) : 0
 

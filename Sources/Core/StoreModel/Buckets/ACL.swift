@@ -79,6 +79,8 @@ package struct Grant: Hashable, Sendable, BinaryRecord {
         self.grantee.encode(into: &writer)
         self.permission.encode(into: &writer)
     }
+
+    package var isPublic: Bool { self.grantee == .allUsers || self.grantee == .authenticated }
 }
 
 /// Access control list (ACL) of a bucket or an object: its owner and the grants to others.
@@ -115,5 +117,15 @@ package struct ACL: Hashable, Sendable, BinaryRecord {
         writer.writeString(self.owner)
         writer.write(self.isOwnerLimited)
         writer.writeList(self.grants)
+    }
+
+    /// Whether the ACL has a grant to all users, or to all authenticated users.
+    package var isPublic: Bool { self.grants.contains(where: \.isPublic) }
+
+    /// This ACL without the grants that `other` lacks.
+    package func narrowed(to other: ACL?) -> ACL {
+        var list = self
+        list.grants.removeAll { other?.grants.contains($0) != true }
+        return list
     }
 }

@@ -75,7 +75,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     package var secret: SecretText
     /// The stored form of the secret in a cluster with keys.
     package var encryptedSecret: EncryptedSecret?
-    package let user: KeyUser
+    package var user: KeyUser
     /// A description for operators; may be empty.
     package let label: String
     package var created: HybridTime

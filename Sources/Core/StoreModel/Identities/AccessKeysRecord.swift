@@ -12,9 +12,10 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
         didSet { self.keys.sort { ExactText($0.id) < ExactText($1.id) } }
     }
     package var identities = Identities()
-    /// The users and keys that were imported from each remote, by the name of that remote.
+    /// The names that have come from each source.
     ///
-    /// A later import skips these names, so a user that is deleted here does not return.
+    /// Under the name of a remote these are its users and keys. A later import skips them, so a user that is deleted
+    /// here does not return. Under `file:NAME` they are the entries of a managed file of settings.
     package var imports: [String: ImportedNames] = [:]
 
     /// - Precondition: at most ``Limit/accessKeys`` keys with distinct ids.
@@ -81,7 +82,7 @@ package struct AccessKeysRecord: Hashable, Sendable, BinaryRecord {
     }
 }
 
-/// The names of the users and keys that came from one remote.
+/// The names that came from one source.
 package struct ImportedNames: Hashable, Sendable, BinaryRecord {
     package let names: [String]
 

@@ -72,7 +72,7 @@ package struct StoredPolicy: Hashable, Sendable, BinaryRecord {
 
 /// What an administrator has set for a user; a user without a record has these defaults.
 package struct UserRecord: Hashable, Sendable, BinaryRecord {
-    package let user: KeyUser
+    package var user: KeyUser
     package var policies: [String] = []
     package var isDisabled = false
     /// Whether the user may create buckets without an Allow of a policy.

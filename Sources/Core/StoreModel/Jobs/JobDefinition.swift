@@ -71,6 +71,8 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
     package var keepsTimes: Bool
     /// Whether a move fails at once if it has counted a ``PathBoundFormat``; needs ``ClusterFormat/fourth``.
     package var sparesTables = false
+    /// Whether a rollback also restores rights that objects have lost since; needs ``ClusterFormat/fourth``.
+    package var restoresRights = false
     package var existing = Existing.replace
     /// Nil keeps the storage class of each source.
     package var storageClass: StorageClass?
@@ -109,10 +111,11 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.isSingleKey = try reader.readBool()
         self.includesVersions = try reader.readBool()
         let flags: UInt8 = try reader.read()
-        guard flags < 8 else { throw .unknownTag(flags) }
+        guard flags < 16 else { throw .unknownTag(flags) }
         self.isDryRun = flags & 1 != 0
         self.keepsTimes = flags & 2 != 0
         self.sparesTables = flags & 4 != 0
+        self.restoresRights = flags & 8 != 0
         self.existing = try Existing(from: &reader)
         self.storageClass = try reader.readOptional()
         if self.operation.readsSnapshot { self.snapshot = try JobSnapshot(from: &reader) }
@@ -124,7 +127,8 @@ package struct JobDefinition: Hashable, Sendable, BinaryRecord {
         self.target?.encode(into: &writer)
         writer.write(self.isSingleKey)
         writer.write(self.includesVersions)
-        writer.write(UInt8(self.isDryRun ? 1 : 0) | UInt8(self.keepsTimes ? 2 : 0) | UInt8(self.sparesTables ? 4 : 0))
+        let flags = [self.isDryRun, self.keepsTimes, self.sparesTables, self.restoresRights]
+        writer.write(flags.reversed().reduce(UInt8(0)) { $0 << 1 | ($1 ? 1 : 0) })
         self.existing.encode(into: &writer)
         writer.writeOptional(self.storageClass)
         assert(self.operation.readsSnapshot == (self.snapshot != nil), "The operation decides.")

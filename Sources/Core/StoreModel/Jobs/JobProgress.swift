@@ -114,6 +114,8 @@ package enum JobProblem: UInt8, Error, Hashable, Sendable, BinaryRecord, CaseIte
     case targetIncomplete = 48
     /// A move has counted keys of a ``PathBoundFormat``, and has moved nothing.
     case breaksTable = 49
+    /// A rollback has left a key alone, since more users might read its old version; needs ``ClusterFormat/fourth``.
+    case widensAccess = 50
 
     /// Whether the request has asked for this outcome, so that it is no failure.
     package var isSkip: Bool {

@@ -5,7 +5,10 @@
 /// The bucket's record has both this document and the snapshot, so one change of its register decides between a
 /// publication and a deletion of the snapshot. Source: docs/protocol/websites.md.
 package struct Publication: Hashable, Sendable, BinaryRecord {
-    /// The ``Snapshot/generation`` of the served snapshot.
+    /// Stands for a publication whose snapshot a recovery has not restored: the site serves nothing.
+    package static let lost = Publication(generation: 0, time: HybridTime(microseconds: 0))
+
+    /// The ``Snapshot/generation`` of the served snapshot; 0 for ``lost``.
     package let generation: UInt64
     /// When the site began to serve that snapshot.
     package let time: HybridTime

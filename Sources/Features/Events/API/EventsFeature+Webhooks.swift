@@ -108,7 +108,7 @@ extension EventsFeature {
         }
     }
 
-    func deleteWebhook(_ name: String) async throws {
+    package func deleteWebhook(_ name: String) async throws {
         try self.checkIsNotFixed(webhook: name)
         try await self.changeWebhooks {
             guard $0.removeValue(forKey: name) != nil else { throw Self.absent(webhook: name) }

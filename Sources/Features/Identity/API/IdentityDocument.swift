@@ -25,7 +25,7 @@ package struct IdentityDocument: Sendable, Codable, AuditedBody {
     /// If a request omits a field, that field keeps its value.
     package struct User: Sendable, Codable {
         package var name: String
-        /// The canonical id of the user; by default the id and the account are derived from the name.
+        /// The canonical id of the user; by default a new user gets a random one, from which its account follows.
         package var id: String?
         package var account: String?
         package var policies: [String]?

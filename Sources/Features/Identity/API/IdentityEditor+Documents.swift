@@ -1,5 +1,6 @@
 import AdminAPI
 import AdminCore
+import S3Gateway
 import StoreModel
 
 /// Applies the documents and patches that administrators send to the editor's in-memory copy of the identities, without
@@ -37,14 +38,25 @@ extension IdentityEditor {
         var record: UserRecord
         if let present = self.identities.users[user.name], present.user.name.hasSameBytes(as: user.name) {
             record = present
-        } else if !self.roster.hasUser(named: user.name), let id = user.id {
-            guard let given = KeyUser(checking: .init(id: id, name: user.name, account: user.account ?? "")) else {
+        } else if !self.roster.hasUser(named: user.name),
+            let id = user.id ?? self.keys.first(where: { $0.user.name == user.name })?.user.id
+        {
+            let account =
+                user.account ?? self.keys.first { $0.user.id == id }?.user.account
+                ?? Hexadecimal.bytes(id).map(KeyUser.account) ?? ""
+            guard let given = KeyUser(checking: .init(id: id, name: user.name, account: account)) else {
                 throw AdminError(.invalid, "invalid name, id or account of the user \(user.name)")
             }
             try self.checkApart(users: [user.name], issuers: Array(self.identities.issuers.keys))
             record = UserRecord(given)
         } else {
             record = UserRecord(try self.roster.user(named: user.name, isOfMinIO: user.minio == true))
+        }
+        guard
+            user.id ?? record.user.id == record.user.id
+                || self.settings.users.contains(where: { $0.user.name == user.name })
+        else {
+            throw AdminError(.conflict, "\(user.name) is another user, with the id \(record.user.id): delete it first")
         }
         record.policies = Set(user.policies ?? record.policies).sorted()
         record.isDisabled = user.disabled ?? record.isDisabled

@@ -38,8 +38,15 @@ extension IdentityFeature {
     }
 
     /// Creates or replaces all entries of a document and adds `keys`, in one atomic change.
-    package func set(_ document: IdentityDocument, adding keys: [AccessKey] = [], onlyIfNew: Bool = false) async throws
-    {
+    ///
+    /// `isRestore` is as in `NodeAccess.change`. With `manager` the document is all that this manager provides now.
+    package func set(
+        _ document: IdentityDocument,
+        adding keys: [AccessKey] = [],
+        onlyIfNew: Bool = false,
+        isRestore: Bool = false,
+        managedBy manager: ManagedEntries? = nil
+    ) async throws {
         let policies = try await self.store.metadata.environment.threads.run {
             Result {
                 try (document.policies ?? []).map {
@@ -53,7 +60,7 @@ extension IdentityFeature {
         }
         var stored: [AccessKey] = []
         for key in keys { stored.append(try await self.store.protected(key)) }
-        try await self.access.change { [issuers, stored] editor in
+        try await self.access.change(isRestore: isRestore) { [issuers, stored] editor in
             if onlyIfNew { try editor.checkAreNew(document) }
             editor.keys += stored
             for (name, policy) in policies { try editor.set(policy, named: name) }
@@ -61,6 +68,7 @@ extension IdentityFeature {
             for group in document.groups ?? [] { try editor.set(group) }
             for (name, issuer) in issuers { try editor.set(issuer, named: name) }
             for role in document.roles ?? [] { try editor.set(role) }
+            manager?.apply(to: &editor, after: document)
         }
     }
 

@@ -1,7 +1,6 @@
 import AdminAPI
 import AdminCore
 import Coordinator
-import IdentityAPI
 import Import
 import Jobs
 import MetadataClient
@@ -13,10 +12,8 @@ import S3Gateway
 import S3Protocol
 import StoreModel
 
-/// Starts and reports the runs of imports, and imports the users of a MinIO.
+/// Starts and reports the runs of imports.
 extension ImportFeature {
-    // MARK: Runs
-
     func imports() async throws -> ImportList {
         let jobs = try await self.registry.jobs.jobs()
         let buckets = try await self.store.metadata.listing().buckets(keeping: [.upstream])
@@ -86,6 +83,7 @@ extension ImportFeature {
                 warnings = comparison.differences
                 run.seeksOldVersions = !upstream.includesVersions && comparison.mayHaveVersions && run.mode == .finish
             }
+            if run.mode == .finish, request.acceptWiderRights != true { try await self.checkUsers(of: upstream.remote) }
             if upstream.isInternal {
                 try await planner.checkSourceIsHere()
                 warnings.append(ImportPlanner.internalWarning)
@@ -105,67 +103,6 @@ extension ImportFeature {
         let record = try await self.store.metadata.bucketRecord(name)
         guard let upstream = record.settings.upstream else { throw AdminError(.notBegun, of: name) }
         return (name, record.id, upstream)
-    }
-
-    // MARK: Users
-
-    /// Adds the users, keys, groups and policies of a MinIO that this cluster lacks, in one atomic change.
-    func importUsers(of name: String, by request: UserImportRequest) async throws -> UserImportReport {
-        let remote = try await self.remotes.remote(name)
-        let record = try await self.store.accessKeys()
-        let export = try await self.export(of: remote, skipping: Set(record.imports[name]?.names ?? []))
-        let buckets = try await self.store.bucketsWithDocuments()
-        let found = await self.store.metadata.environment.threads.run {
-            UserImport(export, from: (name, remote), into: record, settings: self.access.settings, buckets: buckets)
-        }
-        guard !request.dryRun else { return found.report }
-        var keys: [AccessKey] = []
-        for key in found.keys { keys.append(try await self.store.protected(key)) }
-        try await self.access.change { [keys] editor in
-            let now = editor.identities
-            let before = record.identities
-            guard (now.policies, now.users, now.groups) == (before.policies, before.users, before.groups),
-                editor.keys.map(\.id) == record.keys.map(\.id), now.issuers.keys == before.issuers.keys
-            else { throw AdminError(.conflict, "keys or users have changed meanwhile: repeat the command") }
-            editor.keys += keys
-            let earlier = editor.imports[name]?.names ?? []
-            editor.imports[name] = ImportedNames(Set(earlier + found.report.users + found.report.keys).sorted())
-            editor.identities.policies = found.identities.policies
-            editor.identities.users = found.identities.users
-            editor.identities.groups = found.identities.groups
-        }
-        return found.report
-    }
-
-    /// Downloads the export of a MinIO, and asks for what that of an older one lacks, except about the `known` keys.
-    ///
-    /// Each answer costs both sides a key derivation, so the questions end after two minutes. A later import goes on
-    /// with the remaining keys.
-    private func export(of remote: RemoteRecord, skipping known: Set<String>) async throws -> MinIOExport {
-        let environment = self.store.metadata.environment
-        let client: RemoteClient
-        let archive: [UInt8]
-        do throws(RemoteError) {
-            client = try self.remotes.connector.client(of: remote)
-            archive = try await client.identityExport()
-        } catch {
-            throw RemoteError(error.problem, "users need a MinIO and its root key: \(error)")
-        }
-        var export = try await environment.threads.run { Result { try MinIOExport(archive) } }.get()
-        let deadline = environment.time.now.advanced(by: .seconds(120))
-        for id in export.incompleteAccounts where !known.contains(id) && environment.time.now < deadline {
-            // The accounts of users of LDAP and OpenID are never imported.
-            let parent = export.serviceAccounts[id]?["parent"]?.text ?? ""
-            guard parent == remote.accessKey || export.users[parent] != nil else { continue }
-            let sealed = try await client.serviceAccount(id)
-            let info = await environment.threads.run {
-                sealed.flatMap { MinIOEnvelope.open($0, secret: Array(remote.secret.revealed.utf8)) }.flatMap(
-                    JSONValue.init(object:)
-                )
-            }
-            export.complete(id, with: info)
-        }
-        return export
     }
 }
 

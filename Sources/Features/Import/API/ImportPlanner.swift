@@ -27,8 +27,8 @@ struct ImportPlanner: Sendable {
         "The source does not list its keys in order, so lists cannot be merged: do not import"
         + " live (--live), and switch the clients after the finish."
     private static let lostDenial =
-        "The source's policy has a Deny, and is not valid here. Without it users could read more than there:"
-        + " create the bucket, give it a policy with your own Deny, and import into it."
+        "The source's policy has a Deny, and is not valid here or the bucket has another. Without it users could read"
+        + " more than there: create the bucket, give it a policy with your own Deny, and import into it."
     private static let oldVersionsLoss =
         "OLD VERSIONS: the source has some, and they stay behind, so the finish has to accept the loss"
         + " (--accept-loss). An import that is not live can include them (--versions)."
@@ -78,7 +78,7 @@ struct ImportPlanner: Sendable {
     /// Begins the import; it does nothing if the import has already begun.
     func begin() async throws {
         var plan = self.emptyPlan
-        let settings = try await self.settings(from: RemoteSettings(of: self.source, for: self.name), notingIn: &plan)
+        let settings = try await self.settings(from: self.remoteSettings(), notingIn: &plan)
         guard plan.obstacles.isEmpty else {
             throw AdminError(.conflict, plan.obstacles.joined(separator: " "))
         }
@@ -98,7 +98,7 @@ struct ImportPlanner: Sendable {
             _ = try await self.count(from: Array(position.dropFirst()), in: scope, into: &plan)
             return plan
         }
-        var found = try await RemoteSettings(of: self.source, for: self.name)
+        var found = try await self.remoteSettings()
         let settings = try await self.settings(from: found, notingIn: &plan)
         guard plan.obstacles.isEmpty else { return plan }
         let includesVersions = settings.upstream?.includesVersions == true
@@ -127,7 +127,7 @@ struct ImportPlanner: Sendable {
     /// - Throws: ``AdminError`` if the import must not end yet.
     func compareSettings(before run: RunRequest) async throws -> (differences: [String], mayHaveVersions: Bool) {
         var plan = self.emptyPlan
-        var found = try await RemoteSettings(of: self.source, for: self.name)
+        var found = try await self.remoteSettings()
         let own = try await self.settings(from: found, notingIn: &plan)
         if self.isPublic(own), !self.isPublic(found.settings) {
             plan.losses.append("PUBLIC: the bucket needs no key, unlike its source.")
@@ -136,6 +136,9 @@ struct ImportPlanner: Sendable {
         guard run.mode == .finish else { return result }
         if run.keysComplete != true, try await self.source.isOfMinIO() {
             throw AdminError(.conflict, Self.omissionWarning)
+        }
+        if run.acceptWiderRights != true, let reason = found.widerRights(under: own[.policy]) {
+            throw AdminError(.conflict, "\(reason): correct the policy here, or keep it (--accept-wider-rights)")
         }
         if own[.lifecycle] != nil, own.lifecycleHash == own.upstream?.lifecycleHash,
             own[.lifecycle] != found.settings[.lifecycle], run.acceptOldLifecycle != true
@@ -177,6 +180,10 @@ struct ImportPlanner: Sendable {
 
     // MARK: Settings
 
+    private func remoteSettings() async throws(RemoteError) -> RemoteSettings {
+        try await RemoteSettings(of: self.source, for: self.name, hasTLS: self.feature.access.hasTLS)
+    }
+
     /// The settings that the target bucket has once the import has begun: its own settings, and those of the source
     /// where it has none.
     private func settings(from found: RemoteSettings, notingIn plan: inout ImportPlan) async throws -> BucketSettings {
@@ -199,10 +206,10 @@ struct ImportPlanner: Sendable {
         if self.request.versions == true || self.request.live == true, found.unreadable.contains("versioning") {
             plan.obstacles.append("The remote's key may not read whether the bucket has versions.")
         }
-        var settings = self.present ?? BucketSettings(access: ACL(owner: owner ?? ""))
+        var settings = self.present ?? BucketSettings(privateTo: owner ?? "")
         let hasBegun = settings.upstream != nil
         if let obstacle = try await self.obstacle(to: upstream) { plan.obstacles.append(obstacle) }
-        if found.losesDenial, !hasBegun, settings[.policy].map(RemoteSettings.hasDenial) != true {
+        if !hasBegun, found.hasDenial, (settings[.policy] ?? theirs[.policy]).map(RemoteSettings.hasDenial) != true {
             plan.losses += found.losses
             plan.obstacles.append(Self.lostDenial)
         }
@@ -233,7 +240,9 @@ struct ImportPlanner: Sendable {
         where theirs[kind] ?? settings[kind] != nil
             && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource, .website].contains(kind)
         {
-            if !hasBegun, settings[kind] == nil { settings[kind] = theirs[kind] }
+            let isDefault = settings[kind] == nil || BucketSettings(privateTo: "")[kind] == settings[kind]
+            if isDefault, theirs[kind] == nil { continue }
+            if !hasBegun, isDefault { settings[kind] = theirs[kind] }
             if settings[kind] == theirs[kind] {
                 plan.settings.append("\(kind)")
             } else {
@@ -332,9 +341,7 @@ struct ImportPlanner: Sendable {
             warnings.append("The bucket's policy or grants apply to the users of this cluster.")
         }
         if self.name.text != self.request.source {
-            warnings.append(
-                "Policies of users that name \(self.request.source) do not apply to this bucket, nor do their denials."
-            )
+            warnings.append("Policies of users that name \(self.request.source) allow nothing in this bucket.")
         }
         if let lock = settings.objectLock {
             warnings.append(

@@ -217,6 +217,7 @@ package struct UserImportReport: Sendable, Codable {
     package var policies: [String] = []
     /// One sentence for each identity that is not imported, or is imported disabled.
     package var losses: [String] = []
-    /// Warnings, for example about imported policies that grant access to buckets which already exist here.
+    /// One sentence for each user or key that may do more here than at the source, such as reach other buckets.
+    package var widerRights: [String] = []
     package var warnings: [String] = []
 }

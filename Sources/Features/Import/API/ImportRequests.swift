@@ -76,6 +76,8 @@ package struct RunRequest: Sendable, Codable {
     package var acceptOldLifecycle: Bool?
     /// Whether a finish ends the import although the remote's key may not read the locks of objects.
     package var acceptHiddenLocks: Bool?
+    /// Whether a finish ends the import although the bucket's policy or imported users may allow more than at the source.
+    package var acceptWiderRights: Bool?
     /// In a request to finish an import: whether the import ends even if objects have the problem `OpaqueETag`.
     ///
     /// The ETag of such an object looks like an MD5 but is not the MD5 of its content, so the object may be damaged at
@@ -95,6 +97,12 @@ package struct RunRequest: Sendable, Codable {
 package struct UserImportRequest: Sendable, Codable {
     /// Whether only the plan is returned.
     package var dryRun: Bool
+    /// Whether the secrets may come from another machine without TLS.
+    package var allowHttp: Bool?
+    /// Whether the import goes on although its report has `widerRights`.
+    package var acceptWiderRights: Bool?
+    /// Buckets here that are about to be imported from the remote, so that its users are meant to reach them.
+    package var targets: [String]?
 
     package init(dryRun: Bool) { self.dryRun = dryRun }
 }

@@ -26,7 +26,7 @@ package struct RemoteSettings: Sendable {
     private let source: RemoteBucket
 
     /// Reads the settings of the source, and validates each as if a client had sent it for the bucket `target`.
-    package init(of source: RemoteBucket, for target: BucketName) async throws(RemoteError) {
+    package init(of source: RemoteBucket, for target: BucketName, hasTLS: Bool = false) async throws(RemoteError) {
         self.source = source
         try await self.readVersioning()
         var losesDefault = false
@@ -51,7 +51,17 @@ package struct RemoteSettings: Sendable {
                 switch type.kind {
                 case .policy:
                     try (isOfMinIO ? Self.marked(policyOfMinIO: body) : body).map { policy throws(S3Error) in
-                        try type.parse(try Self.policy(policy, renaming: source.name, to: target), [], bucket)
+                        let stored = try type.parse(
+                            try Self.policy(policy, renaming: source.name, to: target),
+                            [],
+                            bucket
+                        )
+                        if let reason = BucketPolicy(stored: stored, bucket: target.text).voidRestriction(
+                            hasTLS: hasTLS
+                        ) {
+                            throw S3Error(.malformedPolicy, reason)
+                        }
+                        return stored
                     }
                 case .lifecycle: try Self.rules(in: body, dropped: &dropped)
                 default: try XMLNode(parsing: body).isBlank ? nil : type.parse(body, [], bucket)
@@ -67,6 +77,38 @@ package struct RemoteSettings: Sendable {
                 self.note("The setting \(subresource): \(reason).")
             }
         }
+    }
+
+    var hasDenial: Bool { self.losesDenial || self.settings[.policy].map(Self.hasDenial) == true }
+
+    /// Says why a policy here may allow more than the source's does now; nil if it does not.
+    func widerRights(under policy: [UInt8]?) -> String? {
+        let own = PolicyText(policy)
+        let theirs = PolicyText(self.settings[.policy])
+        func meanings(_ statements: [JSONValue]?) -> Set<JSONValue> {
+            Set(
+                (statements ?? []).map { statement in
+                    guard case .object(var elements) = statement.normalized() else { return statement }
+                    elements["Sid"] = nil
+                    return .object(elements)
+                }
+            )
+        }
+        if self.unreadable.contains("policy") || self.losesDenial {
+            guard own?.denials.isEmpty != false else { return nil }
+            return self.losesDenial
+                ? "the source's policy has a Deny that is not valid here"
+                : "the remote's key may not read the source's policy, which may have a Deny"
+        }
+        guard meanings(theirs?.denials).isSubset(of: meanings(own?.denials)) else {
+            return "the source's policy has a Deny that the bucket lacks"
+        }
+        let toAll = own?.statements.filter { statement in
+            statement["Effect"]?.text == "Allow"
+                && statement["Principal"].flatMap { ($0["AWS"] ?? $0).texts }?.contains("*") == true
+        }
+        return meanings(toAll).isSubset(of: meanings(theirs?.statements))
+            ? nil : "the bucket's policy allows all users something that the source's does not"
     }
 
     var mayHaveVersions: Bool { self.settings.versioning != .never || self.unreadable.contains("versioning") }
@@ -150,9 +192,7 @@ package struct RemoteSettings: Sendable {
 
     /// Whether a policy has a statement that is no Allow, or cannot be read at all.
     static func hasDenial(policy body: [UInt8]) -> Bool {
-        guard let found = JSONValue(object: body)?["Statement"] else { return true }
-        let statements = if case .list(let all) = found { all } else { [found] }
-        return statements.contains { $0["Effect"]?.text != "Allow" }
+        PolicyText(body)?.denials.isEmpty != true
     }
 
     /// Gives the statements of a bucket's policy from MinIO the ids under which they keep their meaning.

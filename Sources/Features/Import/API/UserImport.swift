@@ -3,65 +3,10 @@ import AdminAPI
 import AdminCore
 import IdentityAPI
 import ObjectStore
-import OutgoingHTTP
 import Platform
 import S3Gateway
 import S3Protocol
 import StoreModel
-
-/// The files in the archive of `mc admin cluster iam export`; each file is a JSON object whose members are named
-/// entries.
-struct MinIOExport {
-    /// The most entries in one file of the export: twice the number of keys that a cluster can have.
-    private static let entriesMax = 2 * Limit.accessKeys
-
-    /// Stands for the kind of a service account's policy if MinIO has not revealed the account's restrictions.
-    static let unread = "unread"
-
-    let policies: [String: JSONValue]
-    let users: [String: JSONValue]
-    let groups: [String: JSONValue]
-    var serviceAccounts: [String: JSONValue]
-    let userPolicies: [String: JSONValue]
-    let groupPolicies: [String: JSONValue]
-
-    /// Reads the archive.
-    ///
-    /// A missing file is an error, since that file may have restricted a user.
-    init(_ archive: [UInt8]) throws(RemoteError) {
-        func entries(_ name: String) throws(RemoteError) -> [String: JSONValue] {
-            guard let bytes = try? ZipArchive(archive).file(named: "iam-assets/\(name).json"),
-                case .object(let entries)? = JSONValue(object: bytes), entries.count <= Self.entriesMax,
-                JSONValue.object(entries).encoded != nil
-            else { throw RemoteError(.sourceInvalid, "\(name).json of its export is invalid or too long") }
-            return entries
-        }
-        self.policies = try entries("policies")
-        self.users = try entries("users")
-        self.groups = try entries("groups")
-        self.serviceAccounts = try entries("svcaccts")
-        self.userPolicies = try entries("user_mappings")
-        self.groupPolicies = try entries("group_mappings")
-    }
-
-    /// The ids of the service accounts whose restrictions the export lacks, as that of MinIO 2023 and 2024 does.
-    var incompleteAccounts: [String] {
-        self.serviceAccounts.sortedByName.filter {
-            $0.value["expiration"] == nil && $0.value["claims"]?["sa-policy"] == nil
-        }.map(\.key)
-    }
-
-    /// Adds to a service account what MinIO has answered about it; nil stands for an answer that cannot be read.
-    mutating func complete(_ id: String, with info: JSONValue?) {
-        guard case .object(var fields)? = self.serviceAccounts[id] else { return }
-        fields["claims"] = .object(["sa-policy": .text(Self.unread)])
-        if let info, info["parentUser"] == fields["parent"], case .flag(let isImplied)? = info["impliedPolicy"] {
-            fields["claims"] = .object(["sa-policy": .text(isImplied ? "inherited-policy" : "embedded-policy")])
-            fields["expiration"] = info["expiration"] ?? .null
-        }
-        self.serviceAccounts[id] = .object(fields)
-    }
-}
 
 /// Translates the users of a MinIO into keys and identities of this cluster; pure.
 ///
@@ -80,6 +25,7 @@ struct UserImport {
     private let export: MinIOExport
     private let remote: (name: String, record: RemoteRecord)
     private let roster: KeyRoster
+    private let hasTLS: Bool
     private let presentKeys: [AccessKey]
     /// The users and keys of earlier imports from this remote.
     private let importedNames: [String]
@@ -93,9 +39,11 @@ struct UserImport {
         from remote: (name: String, record: RemoteRecord),
         into record: AccessKeysRecord,
         settings: KeyRoster.Settings,
-        buckets: [BucketSummary]
+        otherBuckets: [BucketName],
+        hasTLS: Bool
     ) {
         self.export = export
+        self.hasTLS = hasTLS
         self.remote = remote
         self.roster = KeyRoster(settings, record)
         self.presentKeys = record.keys
@@ -116,19 +64,9 @@ struct UserImport {
                 groups[member, default: []].append(name)
             }
         }
-        // Collects the user ids that buckets still name as owner or grantee, so that no imported user gets one of these
-        // ids. A user's id is derived from the user's name, so an imported user would otherwise inherit the grants of a
-        // deleted user with the same name.
-        var named = Set(buckets.map(\.settings.access.owner))
-        for bucket in buckets {
-            named.formUnion(NodeAccess.grants(of: bucket, self.roster).map(\.user.id))
-            for case .user(let id) in bucket.settings.access.grants.map(\.grantee) {
-                named.insert(id)
-            }
-        }
         for (name, user) in export.users.sortedByName {
             do throws(AdminError) {
-                try self.addUser(name, fields: user, groups: groups[name] ?? [], takenIDs: named)
+                try self.addUser(name, fields: user, groups: groups[name] ?? [])
             } catch {
                 self.lose("The user \(name): \(error.message).")
             }
@@ -142,24 +80,53 @@ struct UserImport {
             }
         }
         self.report.keys = self.keys.map(\.id)
-        self.warn(about: buckets.filter { $0.settings.upstream?.remote != remote.name }.map(\.name))
-        self.warnAboutRevokedKeys()
+        self.findReach(into: otherBuckets)
+        self.findRevocations(groups: groups)
     }
 
-    /// Warns of keys from earlier imports that still work here, although MinIO no longer accepts them.
-    private mutating func warnAboutRevokedKeys() {
+    /// Finds users and keys from earlier imports that MinIO has revoked or restricted since; `groups` are by member.
+    private mutating func findRevocations(groups: [String: [String]]) {
         let imported = Set(self.importedNames)
         for key in self.presentKeys
         where imported.contains(key.id) && key.expiry != Self.longAgo && !key.isDisabled
             && self.identities.users[key.user.name]?.isDisabled != true
         {
-            let fields = self.export.users[key.id] ?? self.export.serviceAccounts[key.id]
-            if fields?["secretKey"]?.text != key.secret.revealed
-                || !["enabled", "on"].contains(fields?["status"]?.text)
-            {
-                self.report.warnings.append(
+            guard let fields = self.export.users[key.id] ?? self.export.serviceAccounts[key.id],
+                fields["secretKey"]?.text == key.secret.revealed, ["enabled", "on"].contains(fields["status"]?.text)
+            else {
+                self.report.widerRights.append(
                     "The key \(key.id) works here, but is deleted, disabled or changed in MinIO."
                 )
+                continue
+            }
+            let expiry = (try? MinIOCall.expiry(fields["expiration"] ?? .null)) ?? .max
+            let policy = fields["sessionPolicy"] ?? .null
+            if expiry < min(key.expiry ?? .max, UInt64(UInt32.max))
+                || policy != .null && (try? self.policy(policy)) != key.policy
+            {
+                self.report.widerRights.append("The key \(key.id) has an earlier expiry or another policy in MinIO.")
+            }
+        }
+        let all = self.identities.allPolicies
+        for (name, user) in self.identities.users.sortedByName
+        where imported.contains(name) && !user.isDisabled && self.export.users[name] != nil {
+            let enabled = (groups[name] ?? []).filter { self.export.groups[$0]?["status"]?.text != "disabled" }
+            let mappings = [self.export.userPolicies[name]] + enabled.map { self.export.groupPolicies[$0] }
+            let theirs = Set(mappings.flatMap { self.policies(in: $0) })
+            let own = Set(
+                user.policies
+                    + self.identities.groups.values.filter { !$0.isDisabled && $0.members.contains(name) }.flatMap(
+                        \.policies
+                    )
+            )
+            // A policy that an administrator has written here is meant to apply.
+            let keepsOne = own.contains { !theirs.contains($0) && self.identities.policies[$0]?.isOfMinIO != false }
+            let lacksDenial = theirs.contains { policy in
+                guard let policy, let text = all[policy]?.text else { return true }
+                return !own.contains(policy) && RemoteSettings.hasDenial(policy: Array(text.utf8))
+            }
+            if keepsOne || lacksDenial {
+                self.report.widerRights.append("The user \(name) has other policies in MinIO.")
             }
         }
     }
@@ -168,17 +135,19 @@ struct UserImport {
         self.report.losses.append(RemoteError.printable(sentence))
     }
 
-    private static func policy(_ document: JSONValue) throws(AdminError) -> StoredPolicy {
-        try StoredPolicy(
+    private func policy(_ document: JSONValue) throws(AdminError) -> StoredPolicy {
+        let policy = try StoredPolicy(
             checking: String(decoding: document.normalized().encoded ?? [], as: UTF8.self),
             isOfMinIO: true
         )
+        try policy.checkRestrictions(hasTLS: self.hasTLS)
+        return policy
     }
 
     /// Imports a policy; if a different policy has that name here, the imported one gets the remote's name as a suffix.
     private mutating func addPolicy(_ name: String, document: JSONValue) {
         let policy: StoredPolicy
-        do throws(AdminError) { policy = try Self.policy(document) } catch {
+        do throws(AdminError) { policy = try self.policy(document) } catch {
             return self.lose("The policy \(name): \(error.message)")
         }
         for candidate in [name, "\(name)@\(self.remote.name)"] where KeyRoster.isFreeFormName(candidate) {
@@ -223,8 +192,7 @@ struct UserImport {
     private mutating func addUser(
         _ name: String,
         fields: JSONValue,
-        groups: [String],
-        takenIDs: Set<String>
+        groups: [String]
     ) throws(AdminError) {
         let secret = fields["secretKey"]?.text ?? ""
         if let key = self.presentKey(name, secret: secret), key.user.name == name {
@@ -236,10 +204,10 @@ struct UserImport {
         }
         try self.checkIsNew(name)
         let user = try self.roster.user(named: name, isOfMinIO: true)
-        guard !self.roster.hasUser(named: name), !takenIDs.contains(user.id),
+        guard !self.roster.hasUser(named: name),
             !self.roster.keys.contains(where: { $0.id == name })
         else {
-            throw AdminError(.conflict, "a user, a key or a bucket here has that name")
+            throw AdminError(.conflict, "a user or a key here has that name")
         }
         var own = self.policies(in: self.export.userPolicies[name])
         for group in groups {
@@ -295,7 +263,7 @@ struct UserImport {
             }
             let policy = fields["sessionPolicy"] ?? .null
             if policy != .null || fields["claims"]?["sa-policy"]?.text != "inherited-policy" {
-                key.policy = try Self.policy(policy)
+                key.policy = try self.policy(policy)
             }
         } catch {
             key.expiry = Self.longAgo
@@ -330,9 +298,9 @@ struct UserImport {
         return AccessKey(id: id, secret: SecretText(secret), user: user, label: AccessKey.isLabel(label) ? label : "")
     }
 
-    /// Warns of imported policies that give the new users and keys access to buckets which did not come from this
+    /// Finds imported policies that give the new users and keys access to buckets which did not come from this
     /// MinIO.
-    private mutating func warn(about buckets: [BucketName]) {
+    private mutating func findReach(into buckets: [BucketName]) {
         func some(_ names: [String]) -> String {
             names.prefix(10).joined(separator: ", ") + (names.count > 10 ? " and \(names.count - 10) more" : "")
         }
@@ -353,15 +321,12 @@ struct UserImport {
         for (subject, policy) in subjects {
             let reached = policy?.reachedBuckets(among: buckets).map(\.text) ?? []
             if !reached.isEmpty {
-                self.report.warnings.append("\(subject) reaches existing buckets: \(some(reached)).")
+                self.report.widerRights.append("\(subject) reaches existing buckets: \(some(reached)).")
             }
         }
         let ofRoot = self.keys.filter { $0.user == .root }.map(\.id)
         if !ofRoot.isEmpty {
             self.report.warnings.append("These become keys of root here: \(some(ofRoot)).")
-        }
-        if let url = ServerURL(self.remote.record.url, allowsPlain: true), !url.isSecure, !url.isLoopback {
-            self.report.warnings.append("The remote has no TLS: all its secrets travel in clear text.")
         }
     }
 }

@@ -47,7 +47,7 @@ package struct ImportRegistry: Sendable {
     /// Creates the target bucket with these settings, or applies them to an existing bucket that the caller has found
     /// empty.
     ///
-    /// - Precondition: the settings name a source, and include the settings that the bucket already has.
+    /// - Precondition: the settings name a source, and include the settings that the bucket is to keep.
     /// - Throws: `bucketAlreadyOwned` if the bucket has another owner or another import.
     package func begin(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
         precondition(settings.upstreamState == .open, "An import begins open.")
@@ -66,7 +66,8 @@ package struct ImportRegistry: Sendable {
         // bucket has that setting, so all other settings must be in place before it.
         for kind in BucketDocument.Kind.restored + [.upstream]
         where settings[kind] != present[kind] || kind == .upstream {
-            try await self.buckets.set(.replacement(kind, of: nil, by: settings[kind]), of: bucket)
+            let old = kind == .upstream ? nil : present[kind]
+            try await self.buckets.set(.replacement(kind, of: old, by: settings[kind]), of: bucket)
         }
         let stored = try await self.metadata.bucketRecord(bucket).settings
         guard stored.upstream == settings.upstream, stored.access.owner == settings.access.owner else { throw taken }

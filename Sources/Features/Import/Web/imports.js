@@ -59,20 +59,20 @@ async function start(bucket, run, confirmed = []) {
 
 async function importUsers() {
     const names = await remoteNames();
-    let remote;
+    let remote, allow_http;
     const isChosen = names.length &&
-        await dialog("Import the users of a MinIO", field("Remote", { name: "remote", options: named(names) }), {
+        await dialog("Import the users of a MinIO", [field("Remote", { name: "remote", options: named(names) }), checkbox("Fetch the secrets also without TLS", { name: "http" })], {
             action: "Show the plan",
-            submit: (values) => remote = values.remote,
+            submit: (values) => [remote, allow_http] = [values.remote, "http" in values],
         });
     if (!isChosen) return;
-    const plan = await call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: true });
+    const plan = await call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: true, allow_http });
     const created = ["Users", "Keys", "Groups", "Policies"].map((
         kind,
     ) => [kind, name(plan[kind.toLowerCase()].join(", ") || "none")]);
-    await dialog(`Plan for the users of ${remote}`, [facts(created), remarks(plan)], {
+    await dialog(`Plan for the users of ${remote}`, [facts(created), remarks({ ...plan, warnings: [...plan.wider_rights, ...plan.warnings] }), plan.wider_rights.length > 0 && checkbox("Accept that users may do more here than there", { name: "wider" })], {
         action: "Import",
-        submit: () => call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: false }),
+        submit: (values) => call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: false, allow_http, accept_wider_rights: "wider" in values }),
     });
 }
 
@@ -174,6 +174,7 @@ function finish(bucket) {
         checkbox("Accept the failures of the last run", { name: "accepts" }),
         checkbox("Keep lifecycle rules that have changed at the source", { name: "lifecycle" }),
         checkbox("Go without locks that the remote's key may not read", { name: "locks" }),
+        checkbox("Accept a policy or users that may allow more than at the source", { name: "wider" }),
     ], {
         action: "Finish",
         isDangerous: true,
@@ -193,6 +194,7 @@ function finish(bucket) {
                 accept_loss: "accepts" in values,
                 accept_old_lifecycle: "lifecycle" in values,
                 accept_hidden_locks: "locks" in values,
+                accept_wider_rights: "wider" in values,
             });
         },
     });

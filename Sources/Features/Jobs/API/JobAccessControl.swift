@@ -48,7 +48,7 @@ package struct JobAccessControl: JobAuthority {
         if Authorizer.isUnrestricted(user) { return .success(AllPermissions()) }
         let context = PolicyContext(of: job.sender, as: user, at: self.time.calendarTime)
         let written = await BucketAccess(target, for: user, credentials: self.credentials)
-        let isForOwner = written.ownership == .enforced || written.isWrittenByPolicy(of: user, context: context)
+        let isForOwner = written.ownership == .enforced || written.writesForOwner(user, context: context)
         let permissions = UserPermissions(
             user: user,
             definition: job.definition,
@@ -75,6 +75,20 @@ package struct JobAccessControl: JobAuthority {
         var list = list
         list.grants.removeAll(where: \.isPublic)
         return list
+    }
+
+    package func criteria(in bucket: BucketSummary) async throws(ClusterError) -> PolicyCriteria {
+        var criteria = PolicyCriteria()
+        criteria.tags = try await self.credentials.decidingTags()
+        guard let stored = bucket.settings[.policy] else { return criteria }
+        let policy = BucketPolicy(stored: stored, bucket: bucket.name.text)
+        criteria.tags.formUnion(policy.decidingTags)
+        criteria.hasEncryption = policy.hasCondition(on: \.isOfEncryption)
+        return criteria
+    }
+
+    package func policy(ofFork name: BucketName, source: BucketSettings) -> [UInt8]? {
+        PolicyText.denials(forFork: name, of: source)
     }
 }
 

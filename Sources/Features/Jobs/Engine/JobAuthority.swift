@@ -19,6 +19,27 @@ package protocol JobAuthority: Sendable {
 
     /// The ACL that a rollback gives to an object whose ACL in the snapshot is `list`.
     func restored(_ list: ACL, under settings: BucketSettings) -> ACL
+
+    /// The attributes of objects by which policies decide in a bucket.
+    func criteria(in bucket: BucketSummary) async throws(ClusterError) -> PolicyCriteria
+
+    /// The policy of a new fork, whose source has these settings.
+    func policy(ofFork name: BucketName, source: BucketSettings) -> [UInt8]?
+}
+
+/// The attributes of objects on which policies have conditions.
+package struct PolicyCriteria: Sendable {
+    /// The keys of tags, in lower case.
+    package var tags: Set<String> = []
+    package var hasEncryption = false
+
+    package init() {}
+}
+
+extension JobAuthority {
+    package func criteria(in bucket: BucketSummary) -> PolicyCriteria { PolicyCriteria() }
+
+    package func policy(ofFork name: BucketName, source: BucketSettings) -> [UInt8]? { nil }
 }
 
 /// Decides what a job may do at each key, as if its sender had sent a single request for that key.

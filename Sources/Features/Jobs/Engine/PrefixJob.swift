@@ -134,7 +134,7 @@ package final class PrefixJob: JobKind {
                 keepsTime: self.definition.keepsTimes && !coversHistory
             )
             let isEarlier = previous.map { version.lastModified < $0.lastModified } ?? false
-            if self.definition.keepsTimes, coversHistory || isEarlier {
+            if self.definition.keepsTimes, coversHistory || isEarlier || target.bucket.settings.hasObjectLock {
                 self.control.hasRenewedTimes = true
             }
             guard !isStored || self.definition.includesVersions else { return }
@@ -205,7 +205,8 @@ package final class PrefixJob: JobKind {
         var copy = JobCopy(of: version, at: source, to: target, mark: mark, if: .unchanged(previous?.comparable))
         copy.request.storageClass = self.definition.storageClass ?? version.storageClass
         copy.request.access = self.control.permissions.access
-        if keepsTime { copy.request.keptTime = version.lastModified }
+        // Under object lock the time of a version is evidence, which no access key may choose.
+        if keepsTime, !target.bucket.settings.hasObjectLock { copy.request.keptTime = version.lastModified }
         // A job without a generation then finds any later write newer than itself, on every node's clock.
         copy.earliest = self.job.created
         copy.attempt = self.attempt(ofCopy: mark)

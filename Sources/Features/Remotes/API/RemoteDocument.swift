@@ -12,6 +12,8 @@ package struct RemoteDocument: Sendable, Codable, AuditedBody, CustomReflectable
     package var region: String?
     /// The CA certificates to trust, as PEM; by default those of the system.
     package var caCertificates: String?
+    /// Whether a new remote may have plain HTTP on another machine; responses lack the field.
+    package var allowHttp: Bool?
 
     package init(name: String, url: String, accessKey: String) {
         self.name = name

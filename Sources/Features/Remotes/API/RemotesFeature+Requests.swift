@@ -20,7 +20,14 @@ extension RemotesFeature {
     func add(_ document: RemoteDocument) async throws -> RemoteDocument {
         var document = document
         var remote = try RemoteRecord(checking: document)
-        try await self.store.servers().remotes[document.name]?.checkAddress(of: remote, named: document.name)
+        if let present = try await self.store.servers().remotes[document.name] {
+            try present.checkAddress(of: remote, named: document.name)
+        } else if remote.isInTheClear, document.allowHttp != true {
+            throw AdminError(
+                .invalid,
+                "without TLS objects travel readable, also encrypted ones: use https://, or accept that (--allow-http)"
+            )
+        }
         if let region = try await self.connector.client(of: remote).check() {
             document.region = document.region ?? region
             remote = try RemoteRecord(checking: document)
@@ -116,6 +123,9 @@ extension RemoteDocument {
 }
 
 extension RemoteRecord {
+    /// Whether requests reach another machine without TLS.
+    package var isInTheClear: Bool { ServerURL(self.url) == nil }
+
     /// Throws if `new`, the record that is to replace this remote's record, has a different URL.
     ///
     /// If the URL could change, an unfinished import from this remote would replace the imported objects by those of

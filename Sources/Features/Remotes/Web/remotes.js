@@ -1,6 +1,6 @@
 // The page Remotes: the other stores from which imports read, and to which replication writes.
 import { call } from "./api.js";
-import { button, card, dialog, field, h, heading, muted, name, named, notice, row, table } from "./dom.js";
+import { button, card, checkbox, dialog, field, h, heading, muted, name, named, notice, row, table } from "./dom.js";
 
 const address = (remote) => `/v1/remotes/${encodeURIComponent(remote)}`;
 
@@ -23,9 +23,10 @@ function edit(old) {
             rows: 3,
             hint: "For a private CA, as PEM. Enter them again with each change.",
         }),
+        !old && checkbox("Allow http:// to another machine, so that objects travel readable", { name: "allow_http" }),
     ], {
         action: "Save",
-        submit: (values) => call("POST", "/v1/remotes", { ...values, region: values.region || null }),
+        submit: (values) => call("POST", "/v1/remotes", { ...values, region: values.region || null, allow_http: "allow_http" in values }),
     });
 }
 

@@ -159,7 +159,6 @@ final class ReplicationAdmin {
         let bucket = try await self.store.bucket(self.name)
         let settings = bucket.settings
         if settings.takesOnlyRemoteCopies { throw ClusterError(replicaOnly: self.name) }
-        let url = try await self.feature.remotes.remote(target.remote).url
         let profile: TargetProfile
         let lack: String?
         do {
@@ -188,7 +187,7 @@ final class ReplicationAdmin {
             )
         }
         if !risks.isEmpty { try await confirm(risks.joined(separator: "; ")) }
-        var warnings = self.warnings(of: request, from: settings, to: profile, at: url, lack: lack)
+        var warnings = self.warnings(of: request, from: settings, to: profile, lack: lack)
         let now = self.store.metadata.ballots.now()
         try await self.change { old in
             if let old, old.target != target {
@@ -287,7 +286,6 @@ final class ReplicationAdmin {
         of request: ReplicationRequest,
         from settings: BucketSettings,
         to profile: TargetProfile,
-        at url: String,
         lack: String?
     ) -> [String] {
         let target = request.target
@@ -313,9 +311,6 @@ final class ReplicationAdmin {
                 "at some stores, MinIO among them, only object lock keeps a stolen key from "
                     + "destroying versions, and \(target) has none"
             )
-        }
-        if !url.hasPrefix("https:"), !self.store.metadata.keyring.keys.isEmpty {
-            warnings.append("\(url) has no TLS, so encrypted objects are unencrypted on their way")
         }
         return warnings
     }

@@ -32,12 +32,12 @@ extension ReplicationFeature {
             throw AdminError(.conflict, "\(name) has had no source with recovery points")
         }
         let user = try Self.sourceUser(request.user, of: name, present: present, roster)
-        var wanted = BucketSettings(versioning: request.versions == true ? .enabled : .never)
+        var wanted = BucketSettings(privateTo: "", versioning: request.versions == true ? .enabled : .never)
         if request.objectLock == true { wanted.enableObjectLock() }
         // A new bucket gets a rule that aborts incomplete uploads, which a broken connection leaves behind.
         let cleanup = LifecycleRule(id: "abort-incomplete-uploads", abortDays: 7)
         wanted[.lifecycle] = LifecycleRules([cleanup]).encoded
-        var source = present ?? AcceptedSource(user: user.id, since: self.store.metadata.ballots.now())
+        var source = AcceptedSource(user: user.id, since: present?.since ?? self.store.metadata.ballots.now())
         let retention = present?.retention ?? existing?.pointTarget?.formerRetention
         source.retention = try request.retention(changing: retention ?? PointRetention())
         wanted[.acceptedSource] = source.encoded
@@ -51,7 +51,7 @@ extension ReplicationFeature {
         if !roster.keys.contains(where: { $0.user.id == user.id }) {
             var made = KeyRequest(user: user.name, name: "replication", accessKey: nil)
             made.policy = AcceptedSource.keyPolicy
-            key = try await self.access.createKey(made)
+            key = try await self.access.createKey(made, for: user)
         }
         let isBare = settings.versioning != .enabled && settings.snapshotSchedule == nil && settings.pointTarget == nil
         return AcceptedTarget(
@@ -82,17 +82,17 @@ extension ReplicationFeature {
         let known = present.map { roster.user($0.user).name }.flatMap { $0.isEmpty ? nil : $0 }
         let name = requested ?? known ?? String("source-of-\(bucket)".prefix(Limit.plainNameBytes))
         let user = try roster.user(named: name)
-        guard present?.user ?? user.id == user.id else {
+        if let known, present?.user != user.id {
             throw AdminError(
                 .conflict,
-                "\(bucket) takes remote copies from \(known ?? "a user without keys") "
+                "\(bucket) takes remote copies from \(known) "
                     + "(end that with: triolet replication revoke \(bucket))"
             )
         }
-        // If the request names no user, the bucket accepts no source yet, and a user with the default name already
+        // If the request names no user, the bucket accepts no existing user, and a user with the default name already
         // exists, refuse to reuse that user. Its access keys may belong to a site whose access was revoked, or may be
         // left over from a deleted bucket, and would get write access to this bucket.
-        guard requested != nil || present != nil || !roster.hasUser(named: name) else {
+        guard requested != nil || known != nil || !roster.hasUser(named: name) else {
             throw AdminError(
                 .conflict,
                 "the user \(name) exists: name it to accept its keys (--user \(name)), or name a new user"

@@ -2,6 +2,7 @@ import AdminAPI
 import AdminCore
 import Coordinator
 import ObjectStore
+import S3Gateway
 import Snapshots
 import StoreModel
 
@@ -90,6 +91,13 @@ extension SnapshotsFeature {
         var formats: [PathBoundFormat] = []
         formats.add(of: seen)
         plan.warnings = formats.compactMap { $0.warning(about: .rollback) }
+        if after.isEmpty, request.restoreRights != true, !plan.folders.isEmpty,
+            try await self.store.bucket(keys.bucket).heedsPublicACLs
+        {
+            plan.warnings.append(
+                "objects get no grants that they lack now, so deleted ones return private (--restore-rights)"
+            )
+        }
         return plan
     }
 }

@@ -145,7 +145,8 @@ final class SnapshotOperations: StoreClient {
                     request.reference(to: source.name),
                     at: label,
                     as: request.bucket,
-                    for: sender
+                    for: sender,
+                    policy: PolicyText.denials
                 ),
                 request.bucket
             )
@@ -170,7 +171,8 @@ final class SnapshotOperations: StoreClient {
             throw .notImplemented("A fork with an ACL")
         }
         let ownership = request.headers.first("x-amz-object-ownership")
-        guard ownership == nil || ownership == ObjectOwnership(of: source.settings).rawValue else {
+        let inherited = source.settings[.ownershipControls] == nil ? .enforced : ObjectOwnership(of: source.settings)
+        guard ownership == nil || ownership == inherited.rawValue else {
             throw .notImplemented("A fork with another object ownership than its source")
         }
     }

@@ -70,6 +70,8 @@ package struct RollbackRequest: Hashable, Sendable, Codable {
     ///
     /// Taking that snapshot needs all nodes.
     package var undo: Bool?
+    /// Whether objects also get the grants that they have lost since, and tags on which a policy depends.
+    package var restoreRights: Bool?
     /// The position at which a plan continues: the field `next` of the previous page.
     package var after: String?
 

@@ -1,3 +1,4 @@
+import AccessPolicy
 import AdminAPI
 import AdminCore
 import Coordinator
@@ -70,7 +71,8 @@ extension SnapshotsFeature {
             try request.keys(of: bucket),
             isSingleKey: request.key != nil,
             to: request.snapshot,
-            keepsUndo: request.undo ?? true
+            keepsUndo: request.undo ?? true,
+            restoresRights: request.restoreRights == true
         )
         var report = RestoreReport(job)
         report.undo = undo?.label
@@ -83,7 +85,8 @@ extension SnapshotsFeature {
                 try NodeAccess.bucketName(bucket, kind: .unknown),
                 at: request.snapshot,
                 as: try NodeAccess.bucketName(request.name, kind: .invalid),
-                for: .administrator
+                for: .administrator,
+                policy: PolicyText.denials
             )
         )
     }

@@ -11,10 +11,11 @@ extension BucketRegistry {
     ///
     /// Before the job's first write, the function protects the snapshot from deletion and creates the fork's bucket.
     /// The job's record is always created before that bucket. So if a bucket is still in the state `filling` but has no
-    /// active job, its job has ended.
+    /// active job, its job has ended. `policy` returns the policy of a fork, from its name and its source's settings.
     func buckets(
         of job: JobRecord,
-        _ snapshot: JobSnapshot
+        _ snapshot: JobSnapshot,
+        policy: (BucketName, BucketSettings) -> [UInt8]?
     ) async throws(ClusterError) -> Result<(source: BucketRecord, target: BucketRecord), JobProblem> {
         let name = job.definition.source.bucket
         let source = try await self.metadata.writableBucket(name)
@@ -30,10 +31,11 @@ extension BucketRegistry {
             return source.freeze?.job == job.id ? .success((source, source)) : .failure(.interrupted)
         }
         if job.state == .counting {
-            var settings = BucketSettings(access: ACL(owner: source.settings.access.owner))
+            var settings = BucketSettings(privateTo: source.settings.access.owner)
             for kind in [BucketDocument.Kind.encryption, .ownershipControls, .publicAccessBlock] {
-                settings[kind] = source.settings[kind]
+                settings[kind] = source.settings[kind] ?? settings[kind]
             }
+            settings[.policy] = policy(fork, source.settings)
             var record = BucketRecord(
                 state: .filling,
                 id: job.targetBucket,

@@ -72,9 +72,8 @@ package struct ForkJob: SnapshotJob {
             throw JobProblem.noSuchSnapshot
         }
         let target = self.context.target(key)
-        var copy = self.copy(of: version, at: source, to: target, if: .absent)
-        // The copy gets a private ACL: the fork does not inherit the bucket policy, which may have restricted the
-        // object's former owner.
+        var copy = try await self.copy(of: version, replacedBy: record.current, at: source, to: target, if: .absent)
+        // The copy gets a private ACL: the object's owner and its grantees have no rights in the fork.
         copy.request.access = ACL(owner: target.bucket.settings.access.owner)
         copy.request.keptTime = version.lastModified
         do throws(ClusterError) {

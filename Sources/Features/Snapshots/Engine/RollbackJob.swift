@@ -51,19 +51,28 @@ package struct RollbackJob: SnapshotJob {
         try self.context.control.check()
         guard record.difference(from: self.snapshot.generation) != nil else { return }
         let settings = target.bucket.settings
-        let access = version.map { self.context.authority.restored($0.access, under: settings) }
+        let restoresRights = self.context.job.definition.restoresRights
+        let access = version.map {
+            let list = restoresRights ? $0.access : $0.access.narrowed(to: record.current?.access)
+            return self.context.authority.restored(list, under: settings)
+        }
         // Skip the key if its current version is already a rollback's copy of the snapshot's version. Its ACL is
         // compared with `access`, not with the snapshot's ACL, because a rollback drops grants that the bucket now
-        // forbids.
-        if let version, let access, let current = record.current, current.id != version.id,
-            current.isSame(as: version, access: access)
-        {
+        // forbids, or that the key has lost.
+        if let version, let access, record.current?.isSame(as: version, access: access) == true {
             return
         }
         let condition = try await self.condition(ofReplacing: record, in: target.name.bucket)
 
         if let version, let access {
-            var copy = self.copy(of: version, at: target, to: target, if: condition)
+            if !restoresRights { try await self.checkOpensNothing(version, replacing: record.current, at: target) }
+            var copy = try await self.copy(
+                of: version,
+                replacedBy: record.current,
+                at: target,
+                to: target,
+                if: condition
+            )
             // The restored copy keeps its original `Last-Modified` if the key now has no version, or if the newest
             // version has that same time, which is the case when only tags or the ACL have changed since the snapshot.
             if record.newest == nil || record.newest?.lastModified == version.lastModified {
@@ -80,6 +89,20 @@ package struct RollbackJob: SnapshotJob {
         var request = DeleteRequest(name: target.name, owner: target.bucket.settings.access.owner)
         request.condition = condition
         _ = try await self.context.operations.deleter.delete(request, at: target, promised: nil)
+    }
+
+    /// Refuses a version that the job cannot protect like the present object.
+    ///
+    /// Other tags may open it to other users, and the job has no customer's key.
+    private func checkOpensNothing(_ version: Version, replacing present: Version?, at target: ObjectLocation)
+        async throws
+    {
+        let changed = Set(version.tags).symmetricDifference(present?.tags ?? []).map { $0.key.lowercased() }
+        let losesKey = present?.encryption?.key.kind == .customer && version.encryption?.key.kind != .customer
+        guard losesKey || !changed.isEmpty else { return }
+        guard try await self.criteria(at: target).tags.isDisjoint(with: changed), !losesKey else {
+            throw self.metadata.clusterFormat < .fourth ? JobProblem.accessDenied : .widensAccess
+        }
     }
 
     /// Returns the condition for the job's write to a key.

@@ -42,6 +42,7 @@ extension SnapshotRegistry {
     ///   - isSingleKey: Whether the prefix is a whole key.
     ///   - label: The name or version of the snapshot.
     ///   - keepsUndo: Whether a new snapshot keeps the present state; that needs all nodes.
+    ///   - restoresRights: Whether objects also get grants and tags that may open them to further users.
     ///   - isPromotion: Whether the rollback is that of a promotion.
     /// - Returns: the job, and that snapshot.
     /// - Throws: `snapshotNotFound`; `snapshotConflict` during another rollback; and as ``create(_:)``.
@@ -50,8 +51,10 @@ extension SnapshotRegistry {
         isSingleKey: Bool = false,
         to label: String,
         keepsUndo: Bool = true,
+        restoresRights: Bool = false,
         isPromotion: Bool = false
     ) async throws(ClusterError) -> (job: JobRecord, undo: Snapshot?) {
+        if restoresRights { try await self.buckets.checkFormat(.fourth) }
         try await self.thawIfOver(keys.bucket)
         let bucket = try await self.metadata.writableBucket(keys.bucket)
         let snapshot = try bucket.sealedSnapshot(label)
@@ -79,6 +82,8 @@ extension SnapshotRegistry {
             if isPromotion { try await self.checkIsPromoting(keys.bucket, to: snapshot) }
             var definition = JobDefinition(.rollback, keys)
             definition.isSingleKey = isSingleKey
+            // The changes that a promotion undoes are those of an incomplete round, and no decision of an owner.
+            definition.restoresRights = restoresRights || isPromotion && self.metadata.clusterFormat >= .fourth
             definition.snapshot = JobSnapshot(snapshot, through: through)
             let job = try await self.start(definition, as: id, for: .administrator, buckets: (bucket.id, bucket.id))
             return (job, undo)

@@ -168,7 +168,7 @@ package final class SnapshotRegistry: Sendable {
 
     /// Creates a bucket, and starts the job that fills the bucket from a snapshot.
     ///
-    /// If `label` is nil, a new snapshot is taken for the job.
+    /// If `label` is nil, a new snapshot is taken for the job. `policy` is as in ``JobAuthority``.
     ///
     /// - Returns: the new job. If the job of an earlier request is filling this bucket or has just filled it, that job
     ///   is returned.
@@ -177,10 +177,11 @@ package final class SnapshotRegistry: Sendable {
         _ source: some BucketSelector,
         at label: String?,
         as target: BucketName,
-        for sender: JobSender
+        for sender: JobSender,
+        policy: (BucketName, BucketSettings) -> [UInt8]?
     ) async throws(ClusterError) -> JobRecord {
         try await self.forks.run(for: sender.party) { () throws(ClusterError) in
-            try await self.startFork(source.reference, at: label, as: target, for: sender)
+            try await self.startFork(source.reference, at: label, as: target, for: sender, policy: policy)
         }
     }
 
@@ -188,7 +189,8 @@ package final class SnapshotRegistry: Sendable {
         _ bucket: BucketReference,
         at label: String?,
         as target: BucketName,
-        for sender: JobSender
+        for sender: JobSender,
+        policy: (BucketName, BucketSettings) -> [UInt8]?
     ) async throws(ClusterError) -> JobRecord {
         let name = bucket.name
         let source = try await self.metadata.writableBucket(bucket)
@@ -230,7 +232,7 @@ package final class SnapshotRegistry: Sendable {
                 let job = try await self.start(definition, for: sender, buckets: (source.id, id))
                 // An error can be ignored here: the job's first step prepares the buckets again, and reports what goes
                 // wrong.
-                _ = try? await self.buckets.buckets(of: job, read)
+                _ = try? await self.buckets.buckets(of: job, read, policy: policy)
                 return job
             } catch {
                 if named == nil, error.code != .outcomeUnknown {

@@ -84,12 +84,13 @@ async function restore(page, bucket, snapshot, scope) {
             "Stop the clients of these objects first, and start them anew afterwards. Their writes are refused meanwhile.",
         ),
         checkbox("Keep the present state as a snapshot (needs all nodes)", { name: "undo", checked: true }),
+        checkbox("Also restore old grants and tags, which may make objects public again", { name: "rights" }),
     ];
     let job;
-    const submit = async ({ undo }) =>
+    const submit = async ({ undo, rights }) =>
         job = await finished(
             bucket,
-            await call("POST", at(bucket, "rollback"), { snapshot, ...scope, undo: Boolean(undo) }),
+            await call("POST", at(bucket, "rollback"), { snapshot, ...scope, undo: Boolean(undo), restore_rights: Boolean(rights) }),
         );
     if (!await dialog(`Restore ${what}?`, fields, { action: "Restore", submit, ready, isDangerous: true })) return;
     await dialog(

@@ -12,23 +12,15 @@ struct PublicStatement {
     static let sid = "TrioletWebsite"
 
     private let bucket: BucketSummary
-    /// The policy without its statements.
-    private var frame: [String: JSONValue] = ["Version": .text("2012-10-17")]
-    private var statements: [JSONValue] = []
+    /// Nil if the bucket's policy cannot be read.
+    private let text: PolicyText?
 
     init(in bucket: BucketSummary) {
         self.bucket = bucket
-        guard let policy = bucket.settings[.policy] else { return }
-        guard case .object(var frame)? = JSONValue(object: policy), let found = frame.removeValue(forKey: "Statement")
-        else {
-            // This frame makes the changed policy invalid, too.
-            self.frame = [:]
-            self.statements = [.null]
-            return
-        }
-        self.frame = frame
-        self.statements = if case .list(let all) = found { all } else { [found] }
+        self.text = PolicyText(bucket.settings[.policy])
     }
+
+    private var statements: [JSONValue] { self.text?.statements ?? [] }
 
     private var statement: JSONValue {
         .object([
@@ -80,9 +72,9 @@ struct PublicStatement {
 
     /// Encodes a policy, and validates it as PutBucketPolicy does.
     private func policy(of statements: [JSONValue], for bucket: BucketSummary) throws(AdminError) -> [UInt8] {
-        var frame = self.frame
-        frame["Statement"] = .list(statements)
-        let document = JSONValue.object(frame).encoded ?? []
+        var text = self.text
+        text?.statements = statements
+        let document = text?.encoded ?? []
         guard document.count <= BucketPolicy.bytesMax else {
             throw AdminError(.conflict, "the bucket's policy would be too long: remove other statements first")
         }

@@ -19,6 +19,8 @@ package struct WebsiteReport: Hashable, Sendable, Codable {
     package var snapshot: String?
     /// When the site began to serve that snapshot, in seconds since 1970.
     package var published: Double?
+    /// Whether the site is offline, since a recovery or an import of settings has not restored its snapshot.
+    package var awaitsPublication = false
     /// The domains that an administrator has given to the bucket.
     package var domains: [String] = []
     /// The addresses of the site on the port of the node that answers; empty if that node serves no sites.

@@ -45,7 +45,8 @@ extension WebsitesFeature {
         report.errorDocument = configuration?.errorKey?.description
         report.redirectsTo = configuration?.redirectOfAll?.host
         report.routingRules = configuration?.rules.count ?? 0
-        if let publication = bucket.settings.publication {
+        report.awaitsPublication = bucket.settings.publication == .lost
+        if let publication = bucket.settings.publication, publication != .lost {
             report.snapshot = bucket.snapshots.first { $0.generation == publication.generation }?.label
             report.published = Double(publication.time.microseconds) / 1e6
         }
@@ -61,6 +62,7 @@ extension WebsitesFeature {
     /// The report after a change that is meant to bring a site to its visitors, with what still keeps it from them.
     private func result(_ bucket: BucketSummary, domains: [SiteDomain]) -> WebsiteReport {
         var report = self.report(of: bucket, domains: domains)
+        if report.awaitsPublication { report.warnings.append("the site is offline until the next publish") }
         if self.settings.port == nil { report.warnings.append("this node serves no web sites: set website.listen") }
         if !report.isPublic, report.redirectsTo == nil {
             report.warnings.append("no policy makes the bucket public: visitors get only the objects with a public ACL")
@@ -102,9 +104,8 @@ extension WebsitesFeature {
 
     /// Says what the ``PublicStatement`` makes public.
     static func exposure(of bucket: String, isPublished: Bool) -> String {
-        "everyone can then read every object of \(bucket), present and future, on the web site and on the S3 port"
-            + (isPublished ? ", and on the site also those of the published snapshot" : "")
-            + " (s3:GetObject; no lists, old versions or writes)"
+        "everyone can then read every \(isPublished ? "published " : "")object of \(bucket), present and future, on"
+            + " the web site and on the S3 port (s3:GetObject; no lists, old versions or writes)"
     }
 
     private func hasObjects(_ bucket: BucketSummary) async throws(ClusterError) -> Bool {

@@ -124,7 +124,7 @@ function description(site) {
     const links = site.urls.map((url) =>
         h("div", null, h("a", { href: url, target: "_blank", rel: "noreferrer" }, url))
     );
-    const published = site.snapshot && ["The snapshot ", name(site.snapshot), `, since ${time(site.published)}`];
+    const published = site.awaits_publication ? "Nothing, until it is published" : site.snapshot && ["The snapshot ", name(site.snapshot), `, since ${time(site.published)}`];
     return stack(
         !links.length &&
             notice("warn", "This node has no address for the site: set website.listen and website.domains."),
@@ -164,7 +164,7 @@ export async function bucketWebsite(page, bucket) {
         site.is_enabled ? description(site) : none,
         row(
             site.is_enabled && button("Publish", () => publish(page, site), { label: "Publish web site" }),
-            site.snapshot &&
+            (site.snapshot || site.awaits_publication) &&
                 end("Unpublish", "The site then serves the present objects. Snapshots stay.", publication),
             site.is_enabled &&
                 end("Disable", "This deletes its configuration, and undoes “Make all objects public”.", at),

@@ -15,11 +15,11 @@ package struct PeerTLS: Sendable {
     /// The name of the handler in a channel's pipeline.
     static let handlerName = "tls"
 
-    /// Whether the node refuses connections without TLS.
-    let isRequired: Bool
+    /// Returns whether the node refuses new connections without TLS.
+    let isRequired: @Sendable () -> Bool
     private let makeHandler: HandlerFactory
 
-    package init(isRequired: Bool, makeHandler: @escaping HandlerFactory) {
+    package init(isRequired: @escaping @Sendable () -> Bool, makeHandler: @escaping HandlerFactory) {
         self.isRequired = isRequired
         self.makeHandler = makeHandler
     }

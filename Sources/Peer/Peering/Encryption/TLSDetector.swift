@@ -26,7 +26,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
                 guard let tls = self.tls else { throw HandshakeError.tlsIsOff }
                 let handler = try tls.handler(of: .listener, filling: self.binding)
                 try pipeline.addHandler(handler, name: PeerTLS.handlerName, position: .after(self))
-            } else if self.tls?.isRequired == true {
+            } else if self.tls?.isRequired() == true {
                 throw HandshakeError.tlsRequired
             }
         } catch { return context.fireErrorCaught(error) }

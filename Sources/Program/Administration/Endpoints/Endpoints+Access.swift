@@ -13,7 +13,7 @@ extension Endpoints {
     static let ofAccess: [any AnyEndpoint<Administrator>] = [
         Self.keys, Self.createKey, Self.key, Self.deleteKey, Self.grant, Self.revoke, Self.buckets,
         Self.createBucket, Self.bucket, Self.deleteBucket, Self.usage, Self.setQuota,
-        Self.exportSettings, Self.importSettings, Self.placement, Self.locks,
+        Self.exportSettings, Self.importSettings, Self.manageSettings, Self.placement, Self.locks,
     ]
 
     package static let keys = Endpoint<EmptyBody, KeyList>(
@@ -53,7 +53,7 @@ extension Endpoints {
         .DELETE, "/v1/keys/{key}/grants/{bucket}", access: .token,
         .init(
             "revoke", "Revoke permissions of a key's user.",
-            query: [.init("permissions", "Some of read,write,owner; by default all.")]
+            query: [.init("permissions", "Some of read,write,backup,snapshots,owner; by default all.")]
         )
     ) { admin, call in
         let named = try GrantPermissions(list: call.query["permissions"])
@@ -140,6 +140,18 @@ extension Endpoints {
         try await admin.importSettings(call.body)
         return EmptyBody()
     }
+
+    package static let manageSettings = Endpoint<SettingsDocument, EmptyBody>(
+        .PUT, "/v1/settings/managed/{manager}", access: .token,
+        .init(
+            "manageSettings", "Set the identities and webhooks of a tool, and withdraw its former ones.",
+            statuses: [.noContent]
+        ),
+        bodyBytesMax: 4 * Limit.identityBytes
+    ) { admin, call in
+        try await admin.manageSettings(call.body, as: call.names[0])
+        return EmptyBody()
+    }
 }
 
 extension GrantPermissions {
@@ -155,9 +167,13 @@ extension GrantPermissions {
             case "read": self.read = true
             case "write": self.write = true
             case "backup": self.backup = true
+            case "snapshots": self.snapshots = true
             case "owner": self.owner = true
             default:
-                throw AdminError(.invalid, "invalid permission \"\(name)\" (valid: read, write, backup, owner)")
+                throw AdminError(
+                    .invalid,
+                    "invalid permission \"\(name)\" (valid: read, write, backup, snapshots, owner)"
+                )
             }
         }
     }

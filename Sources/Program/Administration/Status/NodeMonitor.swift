@@ -25,6 +25,7 @@ final class NodeMonitor: Sendable {
     let features: FeatureAPIs
     let secrets: [RotatingSecret]
     let traffic: TrafficHistory
+    let publicObjects: PublicObjectSearch
     private let certificateExpiry: @Sendable () -> Date?
     private let started = ContinuousClock.now
     private let trends = Mutex(Trends())
@@ -42,6 +43,7 @@ final class NodeMonitor: Sendable {
         self.features = features
         self.secrets = secrets
         self.traffic = traffic
+        self.publicObjects = PublicObjectSearch(in: admin.node)
         self.certificateExpiry = certificateExpiry
     }
 

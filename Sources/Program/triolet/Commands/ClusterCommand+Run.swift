@@ -27,11 +27,15 @@ extension ClusterCommand {
             ProductVersion.warnIfUnoptimized()
             try await cluster.up()
             for line in cluster.addressLines() { Terminal.print(line) }
-            Terminal.print("Sign in to the console with: \(try cluster.consoleLink())")
-            let access = ClientSettings.shellWord(cluster.root.accessKey)
-            let secret = ClientSettings.shellWord(cluster.root.secretKey.text)
-            Terminal.print("export AWS_ACCESS_KEY_ID=\(access)")
-            Terminal.print("export AWS_SECRET_ACCESS_KEY=\(secret)")
+            Terminal.print("Sign in to the console with: \(try cluster.consoleHint())")
+            if Terminal.isInteractive {
+                Terminal.print("export AWS_ACCESS_KEY_ID=\(ClientSettings.shellWord(cluster.root.accessKey))")
+                Terminal.print("export AWS_SECRET_ACCESS_KEY=\(ClientSettings.shellWord(cluster.root.secretKey.text))")
+            } else {
+                Terminal.print(
+                    "Print the root key with: triolet env --directory \(ClientSettings.shellWord(directory.path))"
+                )
+            }
             for await _ in signals { break }
             await cluster.down()
         }

@@ -10,7 +10,7 @@ struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
         abstract: "Run a cluster of several nodes on this machine.",
-        verbs: [Up.self, Run.self, Down.self, Status.self, Kill.self, Restart.self, Logs.self]
+        verbs: [Up.self, Run.self, Down.self, Status.self, SignIn.self, Kill.self, Restart.self, Logs.self]
     )
 
     struct Location: ParsableArguments {
@@ -64,7 +64,7 @@ struct ClusterCommand: AsyncParsableCommand {
             ProductVersion.warnIfUnoptimized()
             try await cluster.up()
             for line in cluster.addressLines() { Terminal.print(line) }
-            Terminal.print("Sign in to the console with: \(try cluster.consoleLink())")
+            Terminal.print("Sign in to the console with: \(try cluster.consoleHint())")
             Terminal.print("Configure aws, boto3 and other clients with: eval \"$(triolet env)\"")
         }
     }
@@ -119,6 +119,21 @@ struct ClusterCommand: AsyncParsableCommand {
                 }
             }
             try ExitCode.degraded(if: !areAllReady)
+        }
+    }
+
+    struct SignIn: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "console",
+            abstract: "Print a link that signs in to the console as administrator.",
+            example: "cluster console"
+        )
+
+        @OptionGroup var location: Location
+
+        func run() async throws {
+            let cluster = try self.location.open()
+            Terminal.print(try cluster.consoleLink(cluster.runningNode ?? 1))
         }
     }
 

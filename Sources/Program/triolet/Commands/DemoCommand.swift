@@ -53,8 +53,8 @@ struct DemoCommand: AsyncParsableCommand {
         if self.once {
             await cluster.down()
         } else {
-            Terminal.print("All nodes run. Every user of this machine can administer them.")
-            Terminal.print("  open the console:   \(try cluster.consoleLink())")
+            Terminal.print("All nodes run.")
+            Terminal.print("  open the console:   \(try cluster.consoleHint(program: program))")
             Terminal.print("  configure clients:  eval \"$(\(program) env\(place))\"")
             Terminal.print("  stop the nodes:     \(program) cluster down\(place)")
         }

@@ -158,11 +158,12 @@ struct GrantSubject: ParsableArguments {
     @Flag(help: "Write and delete objects.") var write = false
 
     @Flag(help: "Read and write, set locks but never end them, and delete unlocked versions.") var backup = false
+    @Flag(help: "With --read: also read the bucket's snapshots, which keep deleted objects.") var snapshots = false
     @Flag(help: "All permissions of the owner: settings, policy and deletion of the bucket.") var owner = false
 
     func validate() throws {
         guard !self.permissions.isEmpty else {
-            throw ValidationError("no permission given (valid: --read, --write, --backup, --owner)")
+            throw ValidationError("no permission given (valid: --read, --write, --backup, --snapshots, --owner)")
         }
     }
 
@@ -171,6 +172,7 @@ struct GrantSubject: ParsableArguments {
             read: self.read ? true : nil,
             write: self.write ? true : nil,
             backup: self.backup ? true : nil,
+            snapshots: self.snapshots ? true : nil,
             owner: self.owner ? true : nil
         )
     }
@@ -179,7 +181,10 @@ struct GrantSubject: ParsableArguments {
 extension GrantPermissions {
     /// Names of the permissions that are set.
     var names: [String] {
-        [("read", self.read), ("write", self.write), ("backup", self.backup), ("owner", self.owner)].filter {
+        [
+            ("read", self.read), ("write", self.write), ("backup", self.backup), ("snapshots", self.snapshots),
+            ("owner", self.owner),
+        ].filter {
             $0.1 == true
         }.map(\.0)
     }
@@ -229,8 +234,14 @@ enum KeyText {
 
     /// User, bucket and permissions.
     static func line(_ grant: GrantReport) -> String {
-        let names = GrantPermissions(read: grant.read, write: grant.write, backup: grant.backup, owner: grant.owner)
-            .names
+        let names = GrantPermissions(
+            read: grant.read,
+            write: grant.write,
+            backup: grant.backup,
+            snapshots: grant.snapshots,
+            owner: grant.owner
+        )
+        .names
         return "\(grant.user.shown) on \(grant.bucket): "
             + (names.isEmpty ? "nothing granted" : names.joined(separator: ", "))
     }

@@ -14,7 +14,7 @@ struct ServeCommand: AsyncParsableCommand {
         example: "serve --config /etc/triolet/triolet.yaml"
     )
 
-    @Flag(help: "Print a newly generated root key to standard output.") var printNewKey = false
+    @Flag(help: "Print a newly generated root key, if standard output is a terminal.") var printNewKey = false
 
     @OptionGroup var options: NodeOptions
 

@@ -38,8 +38,8 @@ struct SettingsCommand: AsyncParsableCommand {
     struct Import: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "import",
-            abstract: "Create missing keys and buckets, and replace settings that differ.",
-            example: "settings import settings.json"
+            abstract: "Show what differs in a file, and apply the named entries; in a new cluster all.",
+            example: "settings import settings.json --entry bucket/photos"
         )
 
         /// Buckets in one request, whose body has at most 2 MiB.
@@ -47,15 +47,66 @@ struct SettingsCommand: AsyncParsableCommand {
 
         @Argument(help: "A file of settings export.") var file: String
 
+        @Option(help: "An entry to apply, such as bucket/photos, 'key/*' or '*'; may be repeated.") var entry:
+            [String] = []
+
+        @Flag(help: "Only show what differs.") var dryRun = false
+
+        @Option(help: "Apply identities and webhooks under this name, and withdraw those that its last file had.")
+        var managedAs: String?
+
         @OptionGroup var port: AdminOption
 
+        private struct Report: Encodable {
+            let changes: [SettingsPlan.Change]
+            var imported: String?
+        }
+
+        func validate() throws {
+            guard self.managedAs == nil || self.entry.isEmpty && !self.dryRun else {
+                throw ValidationError("--managed-as goes with neither --entry nor --dry-run")
+            }
+        }
+
         func run() async throws {
-            let document = try SettingsDocument(path: self.file)
-            do { try await self.send(document) } catch {
-                Terminal.printError("The import may be incomplete. Mend the cause, and repeat it.")
+            var document = try SettingsDocument(path: self.file)
+            if let manager = self.managedAs {
+                try await self.port.send(document, to: Endpoints.manageSettings, of: manager)
+                return try self.port.print(["imported": "\(document)"], ["imported \(document)"])
+            }
+            document.entries = self.entry.isEmpty ? nil : self.entry
+            let present: SettingsDocument = try await self.port.call(Endpoints.exportSettings)
+            let plan: SettingsPlan
+            do throws(AdminError) { plan = try SettingsPlan(importing: document, into: present) } catch {
+                throw Failure(Terminal.printable(error.message), .usage)
+            }
+            var report = Report(changes: plan.changes)
+            let lines = plan.changes.isEmpty ? ["the cluster has all that the file has"] : Self.lines(of: plan)
+            guard !self.dryRun, !plan.needsEntries else {
+                try self.port.print(report, lines)
+                if self.dryRun { return }
+                throw Failure(
+                    "nothing was changed: the file may undo later deletions and revocations, so name each entry to"
+                        + " apply (--entry NAME), or all (--entry '*')",
+                    .usage
+                )
+            }
+            do { try await self.send(plan.selection) } catch {
+                Terminal.printError("The import may be incomplete. Mend the cause, and repeat it with --entry.")
                 throw error
             }
-            try self.port.print(["imported": "\(document)"], ["imported \(document)"])
+            report.imported = "\(plan.selection)"
+            try self.port.print(report, lines + ["imported \(plan.selection)"])
+        }
+
+        private static func lines(of plan: SettingsPlan) -> [String] {
+            let rows = plan.changes.map { change in
+                [
+                    Terminal.printable(change.entry), change.isSelected ? "apply" : "skip",
+                    change.fields.isEmpty ? "missing here" : change.fields.joined(separator: ", "),
+                ]
+            }
+            return TextTable.lines([["entry", "plan", "differs"]] + rows)
         }
 
         private func send(_ document: SettingsDocument) async throws {

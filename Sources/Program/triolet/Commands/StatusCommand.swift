@@ -22,7 +22,7 @@ struct StatusCommand: AsyncParsableCommand {
     func run() async throws {
         while self.watch {
             let report = await Result { try await self.port.status() }
-            if !self.port.json, isatty(STDOUT_FILENO) == 1 { Terminal.print("\u{1B}[H\u{1B}[2J") }
+            if !self.port.json, Terminal.isInteractive { Terminal.print("\u{1B}[H\u{1B}[2J") }
             switch report {
             case .success(let report): try self.port.print(report, StatusText.lines(report))
             // The node may be restarting.

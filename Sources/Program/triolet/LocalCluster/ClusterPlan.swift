@@ -1,3 +1,4 @@
+import AdminAPI
 import CommandSupport
 import FoundationEssentials
 import NodeSettings
@@ -55,7 +56,7 @@ struct ClusterPlan: Codable, Hashable, Sendable {
               zone: n\(number)
               data: \(Self.quoted(directory.data(number)))
             s3: { listen: "\(s3)" }
-            admin: { listen: "\(self.admin(number))" }
+            admin: { listen: "\(self.admin(number))", token_file: \(Self.quoted(directory.adminToken)) }
             peer:
               listen: "\(self.peer(number))"
               seeds: [\(seeds)]
@@ -88,7 +89,7 @@ struct ClusterDirectory: Hashable, Sendable {
     var accessKey: String { self.path + "/access_key" }
     var secretKey: String { self.path + "/secret_key" }
     var peerSecret: String { self.path + "/peer_secret" }
-    var consoleToken: String { self.path + "/console_token" }
+    var adminToken: String { self.path + "/" + AdminToken.fileName }
 
     func node(_ number: Int) -> String { self.path + "/n\(number)" }
     func data(_ number: Int) -> String { self.node(number) + "/data" }

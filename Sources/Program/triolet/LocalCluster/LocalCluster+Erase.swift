@@ -7,7 +7,7 @@ extension LocalCluster {
     /// Throws if the nodes of a new cluster would take over files that exist.
     static func checkUnused(_ directory: ClusterDirectory, by plan: ClusterPlan) throws(Failure) {
         let files = FileManager.default
-        for path in [directory.consoleToken] + plan.numbers.flatMap(directory.files(ofNode:))
+        for path in plan.numbers.flatMap(directory.files(ofNode:))
         where files.fileExists(atPath: path) {
             // An empty folder may be a mount point.
             if (try? files.contentsOfDirectory(atPath: path))?.allSatisfy({ $0 == "lost+found" }) == true { continue }
@@ -21,7 +21,7 @@ extension LocalCluster {
     /// - Returns: false if the directory has other files, and stays.
     func erase() throws -> Bool {
         let (files, directory) = (FileManager.default, self.directory)
-        let secrets = [directory.accessKey, directory.secretKey, directory.peerSecret, directory.consoleToken].filter {
+        let secrets = [directory.accessKey, directory.secretKey, directory.peerSecret, directory.adminToken].filter {
             self.plan.givenSecrets?.contains(URL(filePath: $0).lastPathComponent) != true
         }
         // The plan and the secrets go last, so that the command can be repeated after an error.

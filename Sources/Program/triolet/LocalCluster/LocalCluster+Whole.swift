@@ -26,14 +26,12 @@ extension LocalCluster {
         }
     }
 
-    /// The admin token of the console, which is created at its first use.
-    ///
-    /// The admin ports have none, so that commands on this machine need none.
-    func consoleToken() throws -> Secret {
-        if !FileManager.default.fileExists(atPath: self.directory.consoleToken) {
-            try SecretFile.create(self.directory.consoleToken, SecretFile.random(43).text)
+    /// The admin token of all nodes; it is created if the directory has none.
+    func adminToken() throws -> Secret {
+        if !FileManager.default.fileExists(atPath: self.directory.adminToken) {
+            try SecretFile.create(self.directory.adminToken, SecretFile.random(43).text)
         }
-        return try SecretFile.read(self.directory.consoleToken)
+        return try SecretFile.read(self.directory.adminToken)
     }
 
     /// A link to a node's console with a new session of root that has the admin token.
@@ -41,11 +39,19 @@ extension LocalCluster {
         let session = SessionToken(
             accessKey: self.root.accessKey,
             secret: SecretKey(self.root.secretKey.text),
-            adminToken: SecretKey(try self.consoleToken().text),
+            adminToken: SecretKey(try self.adminToken().text),
             cluster: SecretKey(try SecretFile.read(self.directory.peerSecret).text),
             now: Int64(Date().timeIntervalSince1970)
         )
         return "http://\(self.plan.console(number))/#session=\(session.text)"
+    }
+
+    /// The link for a terminal; other output may become a log, and gets the command that prints the link.
+    func consoleHint(program: String = "triolet") throws -> String {
+        guard !Terminal.isInteractive else { return try self.consoleLink() }
+        let isStandard = self.directory == ClusterDirectory(ClusterDirectory.standard)
+        return "\(program) cluster console"
+            + (isStandard ? "" : " --directory \(ClientSettings.shellWord(self.directory.path))")
     }
 
     func addressLines() -> [String] {

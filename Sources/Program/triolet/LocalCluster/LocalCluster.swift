@@ -79,6 +79,7 @@ struct LocalCluster: Sendable {
             (directory.accessKey, accessKey),
             (directory.secretKey, secretKey),
             (directory.peerSecret, SecretFile.random(43)),
+            (directory.adminToken, SecretFile.random(43)),
         ] {
             if files.fileExists(atPath: path) {
                 plan.givenSecrets = (plan.givenSecrets ?? []) + [URL(filePath: path).lastPathComponent]
@@ -143,8 +144,8 @@ struct LocalCluster: Sendable {
         let log = self.directory.log(number)
         // These are flags, so that the file stays valid for release 0.2.0.
         let console = SocketName(host: self.plan.host ?? "127.0.0.1", port: self.plan.console(number).port)
-        _ = try self.consoleToken()
-        var flags = ["--console-listen", "\(console)", "--console-token-file", self.directory.consoleToken]
+        _ = try self.adminToken()
+        var flags = ["--console-listen", "\(console)"]
         if let website = self.plan.website(number) {
             flags += ["--website-listen", "\(SocketName(host: console.host, port: website.port))"]
         }

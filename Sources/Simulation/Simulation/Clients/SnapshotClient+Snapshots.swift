@@ -169,7 +169,8 @@ extension SnapshotClient {
                 self.bucket,
                 at: taken.snapshot.version,
                 as: name,
-                for: .administrator
+                for: .administrator,
+                policy: { _, _ in nil }
             )
         }
         guard case .success(let job)? = result, await self.succeeds(job, until: end), var view = taken.view else {

@@ -168,7 +168,8 @@ struct FrozenRunner: Sendable {
                 bucket,
                 at: "old",
                 as: self.target.bucket,
-                for: .administrator
+                for: .administrator,
+                policy: { _, _ in nil }
             )
         case .copy, .move, .delete:
             let definition = JobDefinition(

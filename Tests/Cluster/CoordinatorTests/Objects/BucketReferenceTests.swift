@@ -108,7 +108,8 @@ struct BucketReferenceTests {
                     bucket,
                     at: nil,
                     as: try #require(BucketName("fork")),
-                    for: .administrator
+                    for: .administrator,
+                    policy: { _, _ in nil }
                 )
             }
         }

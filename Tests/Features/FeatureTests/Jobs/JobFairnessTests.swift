@@ -99,7 +99,8 @@ struct JobFairnessTests {
                     Self.bobs,
                     at: nil,
                     as: bucket("fork-\(number)"),
-                    for: bob
+                    for: bob,
+                    policy: { _, _ in nil }
                 )
                 answered.withLock { $0 += 1 }
             }

@@ -355,6 +355,12 @@ struct RestoreTests {
     }
 
     private static func startFork(_ cluster: TestCluster, at snapshot: Snapshot? = nil) async throws -> JobRecord {
-        try await cluster.features(0).snapshots.fork(photos, at: snapshot?.version, as: Self.fork, for: .administrator)
+        try await cluster.features(0).snapshots.fork(
+            photos,
+            at: snapshot?.version,
+            as: Self.fork,
+            for: .administrator,
+            policy: { _, _ in nil }
+        )
     }
 }

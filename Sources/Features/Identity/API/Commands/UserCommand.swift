@@ -14,7 +14,7 @@ struct UserCommand: IdentityCommand {
         ]
     )
     static let kind = IdentityKind.users
-    static let loss = "deletes its keys, and keeps its buckets and grants"
+    static let loss = "deletes its keys; its buckets and grants stay, and a new user of its name gets none of them"
     static let columns = ["user", "status", "policies", "groups", "creates buckets"]
 
     static func rows(in document: IdentityDocument) -> [(entry: IdentityDocument.User, cells: [String])] {
@@ -39,6 +39,7 @@ struct UserCommand: IdentityCommand {
         @Option(help: "With false it creates only the buckets that a policy allows.") var createsBuckets: Bool?
         @Option(help: "With true built-in policies have MinIO's meaning for it, and its writes set no ACLs.") var minio:
             Bool?
+        @Option(help: "The canonical id of a deleted user, whose buckets and grants the new one gets.") var id: String?
         @OptionGroup var port: AdminOption
 
         func run() async throws {
@@ -47,6 +48,7 @@ struct UserCommand: IdentityCommand {
             var user = IdentityDocument.User(name: self.name)
             user.createsBuckets = self.createsBuckets
             user.minio = self.minio
+            user.id = self.id
             try await self.port.send(IdentityDocument(users: [user]), to: IdentityFeature.setIdentities)
             try self.port.report(isKnown ? "changed" : "created, without a key", .users, named: self.name)
         }

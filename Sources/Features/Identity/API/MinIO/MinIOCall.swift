@@ -99,7 +99,12 @@ package struct MinIOCall {
             // user's sessions each time a setup script repeats this request.
             if editor.keys.contains(where: { $0.id == name && $0.created == unchanged }) { return }
             editor.keys.removeAll { $0.id == name && $0.user.name == name }
-            editor.keys.append(stored)
+            var key = stored
+            // The record of a new user has got its id only now.
+            if !editor.settings.users.contains(where: { $0.user.name == name }) {
+                key.user = try editor.existingUser(name).user
+            }
+            editor.add(key)
         }
         return nil
     }

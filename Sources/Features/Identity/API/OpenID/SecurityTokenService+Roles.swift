@@ -49,6 +49,9 @@ extension SecurityTokenService {
         event.target = identity.role
         identity.claims = role.trust.passedClaims.map { token.values(of: $0).filter { !$0.isEmpty } }
         // A value that is left out could be one that a policy denies.
+        if let claim = role.trust.passedClaims.first(where: token.omits) {
+            throw .denied("The issuer has left the claim \(claim) out of the token, and the role's policies need it.")
+        }
         guard identity.fitsInToken else {
             throw .denied(
                 "The claims that the role passes to its policies have more than \(WebIdentity.selectionBytesMax) bytes."

@@ -74,6 +74,15 @@ struct WebToken: Sendable, CustomReflectable {
         return list.flatMap { $0.scalars ?? [] }
     }
 
+    /// Whether the issuer says that it has left a claim out, as Entra ID does with more than 200 groups.
+    ///
+    /// Source: OpenID Connect Core 1.0, section 5.6.2; Microsoft, "ID token claims reference".
+    func omits(_ claim: String) -> Bool {
+        let names = [claim, String(claim.prefix { $0 != "/" })]
+        return names.contains { self.claims["_claim_names"]?[$0] != nil }
+            || claim == "groups" && self.claims["hasgroups"]?.scalars == ["true"]
+    }
+
     /// The first claim that matches none of its patterns; nil if all conditions hold.
     func unmatchedClaim(of trust: RoleTrust, _ budget: inout PolicyBudget) -> String? {
         let conditions = Dictionary(grouping: trust.conditions) { String($0.prefix { $0 != "=" }) }

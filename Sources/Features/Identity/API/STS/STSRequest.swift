@@ -17,7 +17,12 @@ struct STSRequest: Sendable {
     /// The longest form in the body of a request, in bytes.
     static let bytesMax = 32 << 10
 
+    /// The `RoleArn` with which clients of MinIO name no role; boto3 demands one of 20 characters.
+    static let placeholder = "arn:xxx:xxx:xxx:xxxx"
+
     let action: Action
+    /// See ``S3Settings/hasTLS``.
+    private let hasTLS: Bool
     private var values: [ExactText: String] = [:]
 
     /// Whether a request is meant for the Security Token Service (STS) instead of S3.
@@ -31,7 +36,8 @@ struct STSRequest: Sendable {
                 && headers.first("content-type")?.utf8.starts(with: "application/x-www-form-urlencoded".utf8) == true
     }
 
-    init(query: [RequestTarget.Item], form: [UInt8]) throws(STSError) {
+    init(query: [RequestTarget.Item], form: [UInt8], hasTLS: Bool = false) throws(STSError) {
+        self.hasTLS = hasTLS
         guard let items = try? RequestTarget.items(ofQuery: form[...]) else {
             throw .invalid("The body is no URL-encoded form.")
         }
@@ -65,6 +71,17 @@ struct STSRequest: Sendable {
         }
     }
 
+    /// Whether a `RoleArn` that names no existing role is a mistake, and no placeholder.
+    ///
+    /// With a `Policy` the client has said what the session may do, and may have made up any ARN. Even then one of this
+    /// cluster's account is a mistake if the cluster has roles.
+    func isMeantForRole(besides hasRoles: Bool) -> Bool {
+        let arn = self["RoleArn"] ?? ""
+        guard self["Policy"] == nil else { return hasRoles && arn.hasPrefix(AssumedRole.arn(of: "")) }
+        let fields = arn.lowercased().split(separator: ":", omittingEmptySubsequences: false)
+        return fields.count < 3 || fields[0] != "arn" || ["iam", "sts"].contains(fields[2]) || arn.contains("role/")
+    }
+
     /// The name that the client gives its session; it appears only in the response and in the audit log.
     var sessionName: String {
         XMLWriter.printable(String(decoding: (self["RoleSessionName"] ?? "session").utf8.prefix(64), as: UTF8.self))
@@ -81,7 +98,11 @@ struct STSRequest: Sendable {
     /// The validated session policy, without whitespace; nil if the request has none.
     func policy(isOfMinIO: Bool = false) throws(STSError) -> String? {
         guard let text = self["Policy"] else { return nil }
-        do throws(S3Error) { try StoredPolicy(text, isOfMinIO: isOfMinIO).check() } catch { throw STSError(error) }
+        let policy = StoredPolicy(text, isOfMinIO: isOfMinIO)
+        do throws(S3Error) {
+            try policy.check()
+            if let reason = policy.voidRestriction(hasTLS: self.hasTLS) { throw S3Error(.malformedPolicy, reason) }
+        } catch { throw STSError(error) }
         guard let packed = try? JSONReader.value(of: Array(text.utf8)).encoded,
             packed.count <= SessionClaims.policyBytesMax
         else {

@@ -88,7 +88,7 @@ package final class SecurityTokenService: Sendable {
         do throws(S3Error) {
             form = try await gateway.unauthenticatedBody(of: request, bytesMax: STSRequest.bytesMax)
         } catch { throw STSError(error) }
-        let call = try STSRequest(query: request.target.query, form: form)
+        let call = try STSRequest(query: request.target.query, form: form, hasTLS: gateway.settings.hasTLS)
         event.action = call.action.rawValue
         event.detail = call["RoleSessionName"] == nil ? "" : call.sessionName
         if call.action == .assumeRoleWithWebIdentity {
@@ -142,10 +142,11 @@ package final class SecurityTokenService: Sendable {
                 parent = .key(signer.accessKey, role: name)
                 credential = narrowed
                 seconds = role.shortened(seconds)
-            } else if !roles.isEmpty, call["RoleArn"]?.hasPrefix(AssumedRole.arn(of: "")) == true {
-                // A mistyped or deleted role must not give the session all rights of its key. Any other unknown role is
-                // ignored, because clients that were written for MinIO send a made-up one.
-                throw .denied("The role does not exist.")
+            } else if call.isMeantForRole(besides: !roles.isEmpty) {
+                // A mistyped or deleted role must not give the session all rights of its key.
+                throw .denied(
+                    "The role does not exist. For a session with the rights of its key, send no RoleArn, or \(STSRequest.placeholder)."
+                )
             }
         }
         return self.keys.issue(
@@ -158,8 +159,8 @@ package final class SecurityTokenService: Sendable {
 
     /// Reads the identities from the cluster, bypassing the cache.
     ///
-    /// The cache may lack a role that was just created. `AssumeRole` ignores unknown roles, so it would then issue a
-    /// session without that role's restrictions.
+    /// The cache may lack a role that was just created. `AssumeRole` with a `Policy` ignores unknown roles, so it would
+    /// then issue a session without that role's restrictions.
     private func latestIndex() async throws(STSError) -> IdentityIndex {
         do throws(ClusterError) { return try await self.keys.latestIndex() } catch {
             throw STSError(error)

@@ -36,6 +36,9 @@ struct ImportCommand: AsyncParsableCommand {
 
         @Flag(help: "Finish although the remote's key may not read locks.") var acceptHiddenLocks = false
 
+        @Flag(help: "Finish although the policy or imported users may allow more than at the source.")
+        var acceptWiderRights = false
+
         @Flag(
             name: .customLong("accept-opaque-etags"),
             help: "Finish although objects have an ETag that is not their MD5; they may be damaged."
@@ -56,10 +59,18 @@ struct ImportCommand: AsyncParsableCommand {
             request.acceptLoss = self.acceptLoss
             request.acceptOldLifecycle = self.acceptOldLifecycle
             request.acceptHiddenLocks = self.acceptHiddenLocks
+            request.acceptWiderRights = self.acceptWiderRights
             request.acceptOpaqueEtags = self.acceptOpaqueETags
             request.keysComplete = self.trustLists || self.runner.keys != nil
             let buckets = try await self.runner.port.buckets(movingAs: self.bucket, isRemote: self.all)
             try await self.runner.run(buckets.map { ($0, request) })
+            let left = self.all ? try await self.runner.port.bucketsNeverImported(from: self.bucket) : []
+            guard left.isEmpty else {
+                let names = Terminal.printable(left.joined(separator: ", "))
+                throw Failure(
+                    "all imports are finished, but these buckets of \(self.bucket) were never imported: \(names)"
+                )
+            }
         }
     }
 

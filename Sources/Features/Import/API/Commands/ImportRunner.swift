@@ -133,12 +133,14 @@ extension AdminOption {
     /// remote.
     func buckets(movingAs name: String, isRemote: Bool) async throws -> [String] {
         guard isRemote else { return [try await self.bucket(movingAs: name)] }
-        let moves = try await self.moves(from: name)
-        for source in try await self.call(RemotesFeature.remoteBuckets, of: name).buckets
-        where !moves.contains(where: { $0.source == "\(name)/\(source)" }) {
-            Terminal.warn("\(name)/\(source) has never been imported")
+        return try await self.moves(from: name).filter { $0.state != "finished" }.map(\.bucket)
+    }
+
+    func bucketsNeverImported(from remote: String) async throws -> [String] {
+        let sources = Set(try await self.moves(from: remote).map(\.source))
+        return try await self.call(RemotesFeature.remoteBuckets, of: remote).buckets.filter {
+            !sources.contains("\(remote)/\($0)")
         }
-        return moves.filter { $0.state != "finished" }.map(\.bucket)
     }
 
     /// Shows the progress of an import's run, and returns the report when the run has ended.

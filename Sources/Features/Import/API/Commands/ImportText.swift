@@ -29,7 +29,7 @@ extension UserImportReport {
         labelled([
             "users": [self.users.cell], "keys": [self.keys.cell], "groups": [self.groups.cell],
             "policies": [self.policies.cell],
-            "not taken": self.losses, "warning": self.warnings,
+            "not taken": self.losses, "wider": self.widerRights, "warning": self.warnings,
         ])
     }
 }

@@ -23,6 +23,10 @@ struct RunImport: AsyncParsableCommand {
 
     @Flag(help: "Also the users, secrets and policies of a MinIO.") var users = false
 
+    @Flag(help: "With --users: fetch the secrets from another machine without TLS.") var allowHttp = false
+
+    @Flag(help: "With --users: go on although users may do more here than there.") var acceptWiderRights = false
+
     @Option(help: "The user who owns the bucket here. Default: root.") var owner: String?
 
     @Flag(help: "Inspect all objects for the plan, instead of the first 1,000.") var inspect = false
@@ -68,7 +72,9 @@ struct RunImport: AsyncParsableCommand {
             requests[target] = move
             runs.append((target, request))
         }
-        if self.users { try await self.importUsers(isDryRun: !self.starts || !obstacles.isEmpty) }
+        if self.users {
+            try await self.importUsers(isDryRun: !self.starts || !obstacles.isEmpty, for: runs.map(\.bucket))
+        }
         guard obstacles.isEmpty else {
             throw Failure("nothing was changed. " + obstacles.joined(separator: " "))
         }
@@ -126,12 +132,12 @@ struct RunImport: AsyncParsableCommand {
         return plan
     }
 
-    private func importUsers(isDryRun: Bool) async throws {
-        let report = try await self.port.send(
-            UserImportRequest(dryRun: isDryRun),
-            to: ImportFeature.importUsers,
-            of: self.remote
-        ).response
+    private func importUsers(isDryRun: Bool, for targets: [String]) async throws {
+        var request = UserImportRequest(dryRun: isDryRun)
+        request.allowHttp = self.allowHttp
+        request.acceptWiderRights = self.acceptWiderRights
+        request.targets = targets
+        let report = try await self.port.send(request, to: ImportFeature.importUsers, of: self.remote).response
         try self.port.print(
             report,
             ["\(isDryRun ? "Plan for" : "Imported") the users of \(self.remote)"] + report.lines

@@ -43,12 +43,15 @@ struct RemoteCommand: NounCommand {
 
         @Option(help: "PEM file with the CA certificates to trust. Default: those of the system.") var caFile: String?
 
+        @Flag(help: "Allow http:// to another machine, so that objects travel readable.") var allowHttp = false
+
         @OptionGroup var port: AdminOption
 
         func run() async throws {
             var remote = RemoteDocument(name: self.name, url: self.url, accessKey: self.accessKey)
             remote.secretKey = try ArgumentFile.secret(self.secretFile)
             remote.region = self.region
+            remote.allowHttp = self.allowHttp
             remote.caCertificates = try self.caFile.map(ArgumentFile.text)
             let added = try await self.port.send(remote, to: RemotesFeature.addRemote).response
             try self.port.print(added, ["remote \(added.name): \(added.url) accepts the key"])

@@ -18,6 +18,7 @@ struct RollbackCommand: AsyncParsableCommand {
     @Option(help: "Only the keys of this folder.") var prefix: String?
     @Option(help: "Only this key.") var key: String?
     @Flag(help: "Keep no snapshot of the present state; this works while a node is down.") var noUndo = false
+    @Flag(help: "Also restore old grants and tags, which may make objects public again.") var restoreRights = false
     @Flag(help: "Only show the plan.") var dryRun = false
     @Flag(help: "Confirm the rollback.") var yes = false
     @OptionGroup var port: AdminOption
@@ -27,6 +28,7 @@ struct RollbackCommand: AsyncParsableCommand {
         request.prefix = self.prefix
         request.key = self.key
         request.undo = !self.noUndo
+        request.restoreRights = self.restoreRights
         let starts = self.yes && !self.dryRun
         do {
             let plan = try await self.port.plan(request, of: self.bucket)

@@ -199,6 +199,7 @@ extension WebsiteReport {
     /// What visitors get, in a few words.
     fileprivate var served: String {
         guard self.isEnabled else { return "nothing" }
+        if self.awaitsPublication { return "nothing, until it is published" }
         if let host = self.redirectsTo { return "redirects to \(host)" }
         return self.snapshot == nil ? "the present objects" : "a snapshot"
     }

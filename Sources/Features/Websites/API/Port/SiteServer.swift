@@ -19,9 +19,12 @@ final class Site: Sendable {
     /// - Throws: `NoSuchWebsiteConfiguration`.
     init(_ bucket: BucketSummary, credentials: any Credentials) async throws(S3Error) {
         guard let document = bucket.settings[.website] else { throw S3Error(.noSuchWebsiteConfiguration) }
+        guard bucket.settings.publication != .lost else {
+            throw S3Error(.noSuchWebsiteConfiguration, "The site is offline until it is published again.")
+        }
         self.bucket = bucket
         self.configuration = try WebsiteConfiguration(parsing: document)
-        self.access = await BucketAccess(bucket, for: nil, credentials: credentials)
+        self.access = await BucketAccess(bucket, for: nil, credentials: credentials).showingDrafts
         self.publication = bucket.settings.publication
     }
 }
