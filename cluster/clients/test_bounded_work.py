@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ConnectionClosedError
-from lib.cluster import code, started
+from lib.cluster import code, create_bucket_with_acls, started
 
 MIB = 1 << 20
 
@@ -88,7 +88,7 @@ def test_completions_of_the_most_pieces_take_bounded_memory(node, checks_limits)
 
 def test_unfinished_forms_keep_out_neither_users_nor_public_readers_nor_other_forms(node):
     s3 = node.s3(1, attempts=1, signature_version="s3v4")
-    s3.create_bucket(Bucket="good")
+    create_bucket_with_acls(s3, "good")
     s3.put_object(Bucket="good", Key="key", Body=b"x", ACL="public-read")
     head = b"POST /absent HTTP/1.1\r\nHost: a\r\nContent-Length: 999999\r\nExpect: 100-continue\r\nContent-Type: multipart/form-data; boundary=B\r\n\r\n"
     held = []

@@ -4,7 +4,7 @@ import json
 import uuid
 
 import pytest
-from lib.cluster import code
+from lib.cluster import code, create_bucket_with_acls
 
 PUBLIC, GOOD, EVIL = {"ACL": "public-read"}, {"Tagging": "class=good"}, {"Tagging": "class=evil"}
 REQUIRES_TAG = ("Deny", "s3:PutObject", "target", {"StringNotEquals": {"s3:RequestObjectTag/class": "good"}})
@@ -58,7 +58,7 @@ def users(cluster):
 def bucket_with(users, statement):
     root, _, user = users
     bucket = f"inherited-{uuid.uuid4().hex}"
-    root.create_bucket(Bucket=bucket)
+    create_bucket_with_acls(root, bucket)
     statements = [("Allow", "s3:*", "source", {}), statement] + [("Allow", "s3:*", "target", {})] * (
         statement[0] == "Deny"
     )

@@ -8,7 +8,7 @@ from email.header import decode_header, make_header
 from urllib.parse import urlencode
 
 import pytest
-from lib.cluster import code, started, wait_until
+from lib.cluster import code, create_bucket_with_acls, started, wait_until
 from lib.rows import change_rows, resealed
 
 # Each of these pieces changes its length when some step splits, trims, escapes or decodes it.
@@ -151,7 +151,7 @@ def test_a_grantee_is_found_by_its_exact_id_only(tmp_path):
     users.write_text(json.dumps({"users": [user]}))
     for node in started(tmp_path / "node", nodes=1, environment={"TRIOLET_USERS_FILE": str(users)}):
         s3 = node.s3(1)
-        s3.create_bucket(Bucket="shared")
+        create_bucket_with_acls(s3, "shared")
         owner = s3.get_bucket_acl(Bucket="shared")["Owner"]
         for letter, expected in (("K", None), ("\N{KELVIN SIGN}", "InvalidArgument")):
             grant = {"Grantee": {"Type": "CanonicalUser", "ID": letter * 64}, "Permission": "READ"}

@@ -230,9 +230,9 @@ def test_a_snapshot_needs_the_rights_for_old_versions_and_no_key_deletes_a_prote
                             "Effect": effect,
                             "Principal": {"CanonicalUser": reader_id},
                             "Action": action,
-                            "Resource": "arn:aws:s3:::guarded/*",
+                            "Resource": ["arn:aws:s3:::guarded", "arn:aws:s3:::guarded/*"],
                         }
-                        for effect, action in statements
+                        for effect, action in [*statements, ("Allow", "s3:ReadSnapshot")]
                     ]
                 }
             ),
@@ -390,7 +390,9 @@ def test_a_rollback_shows_its_plan_and_refuses_writers_until_another_node_has_en
 
     def admin(node, method, path, **options):
         port = int(cluster.host(node).split(":")[1]) + 1
-        return urllib3.request(method, f"http://127.0.0.1:{port}/v1/buckets/{bucket}/{path}", **options).json()
+        return urllib3.request(
+            method, f"http://127.0.0.1:{port}/v1/buckets/{bucket}/{path}", headers=cluster.admin_headers(), **options
+        ).json()
 
     # Without its runner the job stands still until the takeover.
     job = admin(1, "POST", "rollback", json={"snapshot": "before", "prefix": "sales", "undo": False})

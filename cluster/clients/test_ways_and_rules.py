@@ -13,7 +13,8 @@ from dataclasses import dataclass, field, replace
 import pytest
 import urllib3
 from lib.cluster import REPOSITORY, code, new_key, started, wait_until
-from lib.identities import Key
+from lib.identities import Key, new_policy
+from lib.identities import deny as denial
 from lib.moves import add_remote
 from lib.receiver import Receiver, subscribe
 from lib.sites import accept
@@ -68,7 +69,9 @@ def deny(actions, *condition):
 
 def allow_reading(*statements):
     """Bob may list, write and delete, but reads only by these statements or by an ACL."""
-    return lambda scene: scene.set_policy(("Allow", ["s3:List*", "s3:Put*", "s3:Delete*"]), *statements)
+    return lambda scene: scene.set_policy(
+        ("Allow", ["s3:List*", "s3:Put*", "s3:Delete*", "s3:ReadSnapshot"]), *statements
+    )
 
 
 def tag(value):
@@ -101,6 +104,24 @@ def block(setting):
 def enforce_ownership(scene):
     controls = {"Rules": [{"ObjectOwnership": "BucketOwnerEnforced"}]}
     scene.root.put_bucket_ownership_controls(Bucket=scene.bucket, OwnershipControls=controls)
+
+
+def make_private(scene):
+    for entry in listing(scene, scene.bucket):
+        scene.root.put_object_acl(Bucket=scene.bucket, Key=entry["Key"], ACL="private")
+
+
+def deny_carol_by_bucket(scene):
+    """Carol may read all buckets."""
+    statements = json.loads(scene.root.get_bucket_policy(Bucket=scene.bucket)["Policy"])["Statement"]
+    scene.carol = scene.node.carol
+    statements.append(denial("s3:GetObject", f"{scene.bucket}/*", Principal={"CanonicalUser": scene.carol.id}))
+    scene.root.put_bucket_policy(Bucket=scene.bucket, Policy=json.dumps({"Statement": statements}))
+
+
+def deny_carol_by_user(scene):
+    hidden = new_policy(scene.node, denial("s3:GetObject", f"{scene.bucket}/*"))
+    scene.carol = Key.create(scene.node, policies=["readonly", hidden])
 
 
 def take_snapshot(scene):
@@ -148,6 +169,10 @@ def header(name, otherwise):
 def visibility(scene):
     answer = urllib3.request("HEAD", f"{scene.node.endpoint(1)}/{scene.result['Bucket']}/object")
     return {200: "public", 403: "private"}[answer.status]
+
+
+def visibility_to_carol(scene):
+    return code(scene.carol.s3.get_object, **scene.result) or "readable"
 
 
 def owner(scene):
@@ -206,18 +231,45 @@ NEW_OBJECTS = "put form copy upload part-copy"
 REQUESTS = f"{NEW_OBJECTS} append"
 ABOVE_POLICIES = [
     ("rollback import", OK, "only the admin API starts it, and no policy binds that"),
-    ("fork", OK, "the owner writes a new bucket, which has no policy"),
+    ("fork", OK, "the owner writes a new bucket, whose policy binds only later requests"),
 ]
 ROLLBACK_ABOVE_QUOTA = ("rollback", OK, "an administrator must be able to undo what has filled the quota")
 NO_CUSTOMER_KEY = ("import remote-copy", "NeedsCustomerKey", "it cannot read the source")
 NO_GRANTS = ("job fork import remote-copy", "private", "it copies no grants")
 
+NO_LOST_GRANTS = ("rollback", "private", "it restores no grant that the key has lost")
+# The rule is that nothing becomes readable to anybody who could not read it before, unless the request says so.
+PRIVACY = "nothing becomes readable"
+
 WRITE_RULES = [
+    Rule(f"{PRIVACY}: by default", [], {"private": " ".join(WRITES)}, observe=visibility),
+    Rule(
+        f"{PRIVACY}: the object was public once",
+        [make_private],
+        {"private": "append rename job rollback fork import remote-copy"},
+        [(f"{NEW_OBJECTS} completion", "public", "the request says so")],
+        properties=PUBLIC,
+        observe=visibility,
+    ),
+    Rule(
+        f"{PRIVACY}: ACLs are disabled, as in a new bucket",
+        [enforce_ownership],
+        {
+            "AccessControlListNotSupported": NEW_OBJECTS,
+            "private": "append completion rename job rollback fork import remote-copy",
+        },
+        properties=PUBLIC,
+        observe=visibility,
+    ),
+    *(
+        Rule(f"{PRIVACY}: {name} denies it", [step], {DENIED: " ".join(WRITES)}, observe=visibility_to_carol)
+        for name, step in [("the bucket's policy", deny_carol_by_bucket), ("the reader's policy", deny_carol_by_user)]
+    ),
     Rule(
         "control: a public object",
         [],
-        {"public": f"{REQUESTS} completion rename rollback"},
-        [NO_GRANTS],
+        {"public": f"{REQUESTS} completion rename"},
+        [NO_GRANTS, NO_LOST_GRANTS],
         properties=PUBLIC,
         observe=visibility,
     ),
@@ -300,10 +352,10 @@ WRITE_RULES = [
     Rule(
         "default encryption",
         [encrypt_by_default],
-        {"aws:kms": f"{NEW_OBJECTS} job import remote-copy", "InvalidRequest": "append"},
+        {"aws:kms": f"{NEW_OBJECTS} job import remote-copy rollback", "InvalidRequest": "append"},
         [
             ("completion", "plain", "the creation of an upload decides its encryption, as in S3"),
-            ("rename rollback fork", "plain", "it stores no content, but names bytes that are older than the default"),
+            ("rename fork", "plain", "it stores no content, but names bytes that are older than the default"),
         ],
         observe=header("ServerSideEncryption", "plain"),
         documents=("encryption",),
@@ -415,6 +467,12 @@ CURRENT = (
 
 READ_RULES = [
     Rule("control: all is allowed", [], {OK: f"{BUCKET} {SNAPSHOT}"}, [NO_FORK]),
+    Rule(
+        "policy: allows all but snapshots",
+        [lambda scene: scene.set_policy(("Allow", ["s3:Get*", "s3:List*", "s3:Put*", "s3:Delete*"]))],
+        {OK: BUCKET, DENIED: SNAPSHOT},
+        [NO_FORK],
+    ),
     Rule("policy: allows no read", [allow_reading()], {DENIED: f"{BUCKET} {SNAPSHOT}"}, [NO_FORK]),
     Rule(
         "policy: denies current objects",
@@ -629,6 +687,7 @@ def shared_node(tmp_path_factory):
     }
     for node in started(directory / "cluster", nodes=1, environment=settings):
         node.root, node.alice, node.bob = node.s3(1, attempts=1), Key.create(node, "alice"), Key.create(node, "bob")
+        node.carol = Key.create(node, "carol", policies=["readonly"])
         node.bob.s3.create_bucket(Bucket="bobs")
         add_remote(node, node.endpoint(1), accept(node, "replicas"), name="site2")
         root = Key.root(node)

@@ -9,7 +9,7 @@ from functools import cached_property
 
 import urllib3
 from botocore.exceptions import ClientError
-from lib.cluster import wait_until
+from lib.cluster import create_bucket_with_acls, wait_until
 from lib.fast import Refused
 from lib.identities import Key, allow, new_policy, policy_file
 from lib.moves import add_remote
@@ -27,7 +27,7 @@ COMMAND_REFUSALS = {
 
 
 class Scene:
-    """The bucket of one cell. Alice owns it, and Bob writes or reads its key `object`.
+    """The bucket of one cell. Alice owns it and has enabled ACLs, and Bob writes or reads its key `object`.
 
     `holder` has the statements for Bob: the policy of the bucket, of his user, of his key, or of his session."""
 
@@ -40,7 +40,7 @@ class Scene:
         self.result = dict(self.name)
         # The size of the object before the write; None if it is absent.
         self.old_size = None
-        self.alice.s3.create_bucket(Bucket=self.bucket)
+        create_bucket_with_acls(self.alice.s3, self.bucket)
         if holder == "user":
             self.policy = new_policy(node, allow("s3:*"))
             self.bob = Key.create(node, policies=[self.policy])

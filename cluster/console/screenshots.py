@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 from lib.browser import Console, address, admin_token, chromium, new_key, root_key
-from lib.cluster import BINARY, REPOSITORY, started
+from lib.cluster import BINARY, REPOSITORY, enable_acls, started
 
 DOCUMENTED = {
     "full-overview-wide-light": "overview",
@@ -49,6 +49,7 @@ def fill(cluster):
     s3.put_bucket_versioning(Bucket="projects", VersioningConfiguration={"Status": "Enabled"})
     rule = {"Status": "Enabled", "Filter": {"Prefix": ""}, "NoncurrentVersionExpiration": {"NoncurrentDays": 30}}
     s3.put_bucket_lifecycle_configuration(Bucket="projects", LifecycleConfiguration={"Rules": [rule]})
+    enable_acls(s3, "website")
     s3.put_bucket_acl(Bucket="website", ACL="public-read")
     for file in [*REPOSITORY.glob("*.md"), *REPOSITORY.glob("docs/**/*.md"), *REPOSITORY.glob("deploy/*.yaml")]:
         s3.upload_file(file, "projects", f"triolet/{file.relative_to(REPOSITORY)}")

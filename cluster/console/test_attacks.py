@@ -11,7 +11,7 @@ from http.client import HTTPConnection
 
 import pytest
 from lib.browser import address, admin_token, new_key, request, root_key, sign_in
-from lib.cluster import code, started, wait_until
+from lib.cluster import code, create_bucket_with_acls, started, wait_until
 from lib.held import Held, outlast_authorization, plain_head
 from playwright.sync_api import expect
 
@@ -168,7 +168,7 @@ def test_a_download_has_the_stored_bytes_of_an_encoded_object(admin, cluster):
 
 def test_a_page_of_the_s3_port_can_neither_use_nor_read_nor_frame_the_console(admin, cluster):
     s3 = cluster.s3(1)
-    s3.create_bucket(Bucket="lure")
+    create_bucket_with_acls(s3, "lure")
     s3.put_object(Bucket="lure", Key="page", Body=b"<body>", ContentType="text/html", ACL="public-read")
     s3.put_object(Bucket="lure", Key="victim", Body=b"private")
     lure, statuses = admin.context.new_page(), []

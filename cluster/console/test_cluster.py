@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 def test_a_killed_node_is_seen_and_replaced(tabs, fresh_cluster):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(1)
     tab = tabs(address(cluster))
-    tab.page.goto(re.search(r"http://\S+#session=\S+", cluster.cluster("up").stdout)[0])
+    tab.page.goto(cluster.cluster("console").stdout.strip())
     tab.sees("All is well: all data is available, and 1 node may fail")
     assert "session" not in tab.page.url
     tab.click("Begin with a bucket")

@@ -31,7 +31,7 @@ def root_key(cluster):
 
 
 def admin_token(cluster):
-    return (cluster.directory / "console_token").read_text().strip()
+    return cluster.admin_token()
 
 
 def new_key(cluster, user):

@@ -197,9 +197,19 @@ class Cluster:
     def endpoint(self, node):
         return f"http://{self.host(node)}"
 
+    def admin_token(self):
+        """Empty for a cluster that an older release has made."""
+        file = self.directory / "admin_token"
+        return file.read_text().strip() if file.exists() else ""
+
+    def admin_headers(self):
+        return {"Authorization": f"Bearer {self.admin_token()}", "Content-Type": "application/json"}
+
     def admin(self, node, path):
+        """Reads from the admin port; probes and metrics need no token."""
         address = f"http://127.0.0.1:{self.base_port + 10 * (node - 1) + 1}{path}"
-        with urllib.request.urlopen(address, timeout=60) as answer:
+        request = urllib.request.Request(address, headers=self.admin_headers() if path.startswith("/v1/") else {})
+        with urllib.request.urlopen(request, timeout=60) as answer:
             return answer.read().decode()
 
     def readiness(self, node):
@@ -346,6 +356,17 @@ def code(call, **parameters):
     return None
 
 
+def create_bucket_with_acls(s3, bucket, **options):
+    """Creates a bucket in which ACLs count, as in those of older releases."""
+    s3.create_bucket(Bucket=bucket, **options)
+    enable_acls(s3, bucket)
+
+
+def enable_acls(s3, bucket):
+    s3.delete_bucket_ownership_controls(Bucket=bucket)
+    s3.delete_public_access_block(Bucket=bucket)
+
+
 def started(directory, keep_data=False, **options):
     """Yields a running cluster; for fixtures. Afterwards it is stopped and its data is deleted; the logs stay."""
     cluster = Cluster(directory, **options)
@@ -395,7 +416,7 @@ def call(cluster, method, path, body=None):
         f"http://127.0.0.1:{cluster.base_port + 1}/v1{path}",
         method=method,
         data=None if body is None else json.dumps(body).encode(),
-        headers={"Content-Type": "application/json"},
+        headers=cluster.admin_headers(),
     )
     try:
         response = urllib.request.urlopen(request, timeout=30)

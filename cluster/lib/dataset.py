@@ -6,7 +6,7 @@ import random
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from .cluster import wait_until
+from .cluster import create_bucket_with_acls, wait_until
 from .inventory import MEBIBYTE, fingerprint, inventory
 
 # Example credentials, not secret.
@@ -179,7 +179,7 @@ class Writer:
 
 def write_objects(writer):
     bucket = "objects"
-    writer.s3.create_bucket(Bucket=bucket)
+    create_bucket_with_acls(writer.s3, bucket)
     for size in (0, 200, 16 << 10, (16 << 10) + 1, 30_000, CHUNK, CHUNK + 1):
         writer.put(bucket, f"noise-{size}", noise(size, size))
     writer.put(bucket, "text", text(1, 4 * CHUNK))
@@ -268,6 +268,7 @@ def set_versioning(writer, bucket, status):
 def write_settings(writer):
     name = {"Bucket": "settings"}
     writer.s3.create_bucket(**name, ObjectOwnership="ObjectWriter")
+    writer.s3.delete_public_access_block(**name)
     writer.s3.put_bucket_policy(**name, Policy=json.dumps(POLICY))
     writer.s3.put_bucket_cors(
         **name,

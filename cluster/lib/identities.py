@@ -20,8 +20,8 @@ from .fast import FastClient
 from .ports import PortBlock
 
 PROGRAMS = Path(sys.executable).parent
-# AssumeRole ignores this made-up ARN.
-NO_ROLE = "arn:aws:iam:::role/any"
+# With this placeholder AssumeRole names no role.
+NO_ROLE = "arn:xxx:xxx:xxx:xxxx"
 
 
 def unique(prefix):

@@ -82,6 +82,24 @@ def test_it_starts_as_charts_and_compose_files_start_minio(tmp_path, line, varia
         assert allows(endpoint, "http://localhost:3000")
 
 
+def test_a_public_acl_is_accepted_and_ignored_as_by_minio(endpoint):
+    s3 = client(endpoint)
+    s3.create_bucket(Bucket="asked", ACL="public-read")
+    s3.put_object(Bucket="asked", Key="a", ACL="public-read")
+    assert [send("GET", f"{endpoint}/asked{path}").status for path in ("", "/a")] == [403, 403]
+
+
+@pytest.mark.parametrize(
+    "variable", ["MINIO_API_ROOT_ACCESS=off", "MINIO_POLICY_PLUGIN_URL=http://opa", "MINIO_WORM=on"]
+)
+def test_a_restriction_that_would_be_ignored_stops_the_start(tmp_path, variable):
+    name, value = variable.split("=")
+    refused = subprocess.run(
+        [BINARY, "server", tmp_path], env={name: value}, capture_output=True, text=True, timeout=60
+    )
+    assert refused.returncode == 2 and f"{name} is not supported" in refused.stderr
+
+
 def test_minios_variables_name_webhooks_for_all_buckets(tmp_path):
     with Receiver(tmp_path) as receiver:
         values = {"ENABLE": "on", "ENDPOINT": receiver.url, "AUTH_TOKEN": "token", "QUEUE_DIR": "/queue"}

@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 from boto3.s3.transfer import TransferConfig
-from lib.cluster import BINARY, content, started, wait_until
+from lib.cluster import BINARY, content, enable_acls, started, wait_until
 from lib.identities import allow, policy
 
 BUCKET = "tls"
@@ -131,6 +131,7 @@ def test_aws_cli_copies_moves_and_syncs_over_tls(secure, tmp_path):
 
 
 def test_python_and_curl_accept_the_certificate_for_a_bucket_in_front_of_the_host(secure):
+    enable_acls(client(secure, 1), BUCKET)
     client(secure, 1).put_object(Bucket=BUCKET, Key="public", Body=b"open", ACL="public-read")
     host, port = secure.host(1).split(":")
     name = f"{BUCKET}.s3.localhost"

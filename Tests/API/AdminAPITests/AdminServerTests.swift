@@ -60,7 +60,7 @@ struct AdminServerTests {
 
     @Test("With a token configured, local clients need it to read guarded routes, and no others")
     func token() async throws {
-        try await TestNode.run(.init(host: "127.0.0.1", port: 0, token: "t0ken")) { node in
+        try await TestNode.run(.init(host: "127.0.0.1", port: 0, token: AdminToken("t0ken"))) { node in
             let (plain, entitled) = (["Host": "localhost"], ["Host": "localhost", "Authorization": "Bearer t0ken"])
             let report = try await node.status("GET", "/v1/layout", plain)
             #expect(report == 200)
@@ -86,28 +86,37 @@ struct AdminServerTests {
 struct BearerAuthenticationTests {
     @Test("The token is redacted in descriptions, mirrors and dumps of the server's settings")
     func hidden() {
-        let settings = AdminServer.Settings(host: "127.0.0.1", port: 0, token: "t0ken")
-        var text = "\(settings) \(String(reflecting: settings)) \(settings.token as Any)"
+        let settings = AdminServer.Settings(host: "127.0.0.1", port: 0, token: AdminToken("t0ken"))
+        var text = "\(settings) \(String(reflecting: settings)) \(settings.token)"
         dump(settings, to: &text)
         #expect(!text.contains("t0ken"))
-        #expect(settings.token?.text == "t0ken")
+        #expect(settings.token.text == "t0ken")
     }
 
-    @Test("Remote clients need the token; local ones do not")
+    @Test("Only the whole token is accepted")
     func access() {
-        func isAuthorized(_ header: String?, isLocal: Bool, token: String?) -> Bool {
+        func accepts(_ header: String?, token: String = "secret") -> Bool {
             var headers = HTTPHeaders()
             if let header { headers.add(name: "Authorization", value: header) }
-            return BearerAuthentication.isAuthorized(headers, isLocal: isLocal, token: token)
+            return BearerAuthentication(token: AdminToken(token)).accepts(headers)
         }
-        #expect(isAuthorized(nil, isLocal: true, token: nil))
-        #expect(isAuthorized(nil, isLocal: true, token: "secret"))
-        #expect(isAuthorized("Bearer secret", isLocal: false, token: "secret"))
-        for wrong in [nil, "", "secret", "Bearer ", "Bearer secreT", "Bearer secret2"] {
-            #expect(!isAuthorized(wrong, isLocal: false, token: "secret"))
-        }
-        #expect(!isAuthorized("Bearer ", isLocal: false, token: ""))
-        #expect(!isAuthorized("Bearer x", isLocal: false, token: nil))
+        #expect(accepts("Bearer secret"))
+        for wrong in [nil, "", "secret", "Bearer ", "Bearer secreT", "Bearer secret2"] { #expect(!accepts(wrong)) }
+        #expect(!accepts("Bearer ", token: ""))
+    }
+
+    @Test("Only a generated token has a location, whose proof depends on token, challenge and port")
+    func location() throws {
+        let token = AdminToken("secret", file: "/data/admin_token")
+        let location = try #require(token.location(challenge: "a", port: 7_331))
+        #expect(location.directory == "/data" && location.proof == token.proof(challenge: "a", port: 7_331))
+        let others = [
+            token.proof(challenge: "b", port: 7_331), token.proof(challenge: "a", port: 7_341),
+            AdminToken("other").proof(challenge: "a", port: 7_331),
+        ]
+        #expect(!others.contains(location.proof))
+        #expect(AdminToken("secret", file: "/etc/triolet/admin.token").location(challenge: "a", port: 1) == nil)
+        #expect(AdminToken("secret").location(challenge: "a", port: 1) == nil)
     }
 
     @Test("Memory sizes in /proc/self/status are converted to bytes")

@@ -17,8 +17,8 @@ struct BrowserRequestsTests {
 
     ]
 
-    private static func settings(token: String? = Self.token) -> AdminServer.Settings {
-        AdminServer.Settings(host: "127.0.0.1", port: 0, token: token, hosts: ["Node1.example"])
+    private static func settings() -> AdminServer.Settings {
+        AdminServer.Settings(host: "127.0.0.1", port: 0, token: AdminToken(Self.token), hosts: ["Node1.example"])
     }
 
     private func withNode(
@@ -59,17 +59,6 @@ struct BrowserRequestsTests {
                 #expect((200..<300).contains(status), "\(method) \(target)")
             }
             #expect(node.source.changes.withLock { $0.count } == Self.changes.count)
-        }
-    }
-
-    @Test("Without a token, programs can make changes and pages of other sites cannot")
-    func withoutToken() async throws {
-        try await self.withNode(Self.settings(token: nil)) { node in
-            let form = ["Host": "127.0.0.1", "Content-Type": "text/plain"]
-            let target = "/v1/repairs/repair"
-            let refused = try await node.status("POST", target, form)
-            #expect(refused == 415)
-            #expect(try await node.status("POST", target, Self.headers()) == 202)
         }
     }
 

@@ -16,9 +16,11 @@ struct TestNode {
     let source: FixedSource
     let log: TestLog
 
+    static let token = "t0ken"
+
     /// Runs `body` against a server that stops afterwards.
     static func run(
-        _ settings: AdminServer.Settings = .init(host: "127.0.0.1", port: 0),
+        _ settings: AdminServer.Settings = .init(host: "127.0.0.1", port: 0, token: AdminToken(TestNode.token)),
         _ body: (TestNode) async throws -> Void
     ) async throws {
         let (source, log) = (FixedSource(), TestLog())

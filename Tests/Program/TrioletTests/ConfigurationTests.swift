@@ -109,7 +109,7 @@ struct ConfigurationTests {
     @Test("Valid names of the admin port are the node's own, or those of admin.hosts")
     func adminHosts() throws {
         func hosts(_ flags: String...) throws -> [String] {
-            try NodeConfiguration.load(flags: flags, environment: [:]).adminServer.hosts
+            try NodeConfiguration.load(flags: flags, environment: [:]).adminServer(token: AdminToken("t")).hosts
         }
         #expect(try hosts("--peer-advertise", "n1.example:7332").contains("n1.example"))
         #expect(try hosts("--admin-hosts", "a.example,b") == ["a.example", "b"])

@@ -52,7 +52,12 @@ struct KeyRosterTests {
         #expect(named.user.name == "backup" && named.label == "backup")
         let carol = try Self.new(KeyRequest(user: "carol", name: "laptop"))
         let again = try Self.new(KeyRequest(user: "carol"), [Self.key("OTHER", "carol")])
-        #expect(carol.user == again.user && carol.user.id.utf8.count == 64)
+        #expect(again.user == Self.key("OTHER", "carol").user)
+        // Each user that is created under a name is another one.
+        let next = try Self.new(KeyRequest(user: "carol"))
+        #expect(
+            carol.user.id.utf8.count == 64 && carol.user.id != next.user.id && carol.user.account != next.user.account
+        )
         let filed = try Self.new(KeyRequest(user: "alice"))
         #expect(filed.user.id == "alice-id")
         let given = try Self.new(KeyRequest(accessKey: "AKIA1", secretKey: "given-secret"))

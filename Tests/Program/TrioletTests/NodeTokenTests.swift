@@ -31,6 +31,17 @@ struct NodeTokenTests {
         }
     }
 
+    @Test("A node that does not listen on the loopback interface has its generated token in its data directory")
+    func generated() throws {
+        let file = try self.directory.file("admin_token", "t0ken\n")
+        let environment = [
+            "TRIOLET_NODE_DATA": String(file.dropLast("/admin_token".count)), "TRIOLET_ADMIN_LISTEN": "10.0.0.1:7331",
+        ]
+        for (address, expected) in [("10.0.0.1:7331", "t0ken"), ("10.0.0.2:7331", nil), ("127.0.0.1:9999", nil)] {
+            #expect(NodeToken(for: try self.address(address), environment: environment, file: "/none").text == expected)
+        }
+    }
+
     @Test("An unreadable token is an error, a missing one is not")
     func missing() throws {
         let address = try self.address("127.0.0.1:7331")

@@ -1,7 +1,7 @@
 """Fixtures of the tests of appends."""
 
 import pytest
-from lib.cluster import QUICK, new_key, started
+from lib.cluster import QUICK, create_bucket_with_acls, new_key, started
 from lib.identities import unique
 
 
@@ -27,5 +27,5 @@ def s3(nodes):
 def log(s3):
     """The name of a key in a new bucket."""
     name = {"Bucket": unique("appends"), "Key": "log"}
-    s3.create_bucket(Bucket=name["Bucket"])
+    create_bucket_with_acls(s3, name["Bucket"])
     return name

@@ -141,7 +141,7 @@ def test_an_append_gives_no_right_that_a_put_would_not(nodes, s3, log):
 
     # The owner of an object reads all that is appended to it.
     planter = Key.create(nodes)
-    nodes.command("key", "grant", planter.access_key, log["Bucket"], "--write")
+    s3.put_bucket_acl(Bucket=log["Bucket"], GrantWrite=f"id={planter.id}")
     planter.s3.put_object(**log)
     assert code(s3.put_object, **log, Body=b"secret", WriteOffsetBytes=0) == "AccessDenied"
     planter.s3.put_object(**log, Body=b"x", WriteOffsetBytes=0)

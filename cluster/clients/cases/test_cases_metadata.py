@@ -140,6 +140,7 @@ def test_044_unknown_storage_class(world):
 
 def test_045_access_list_is_not_inherited(world):
     """A copy of a public object is private"""
+    world.enable_acls()
     world.put_o(x_amz_acl="public-read")
     assert world.anonymous.get(world.S, "o").succeeds().body == CONTENT
     world.copy().copied()
@@ -148,6 +149,7 @@ def test_045_access_list_is_not_inherited(world):
 
 def test_046_access_list_of_the_request(world):
     """A canned ACL in the request is applied; combined with grants it is refused"""
+    world.enable_acls()
     world.copy("c", x_amz_acl="public-read").copied()
     assert world.anonymous.get(world.D, "c").succeeds().body == CONTENT
     world.copy("d", x_amz_acl="private").copied()

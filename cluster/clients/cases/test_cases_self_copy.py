@@ -25,6 +25,7 @@ def test_051_copy_onto_itself_that_changes_nothing(world):
 
 def test_052_what_does_not_make_it_legal(world):
     """Metadata without REPLACE, an ACL, tags and a checksum do not count as changes"""
+    world.enable_acls()
     for headers in (
         {"x_amz_meta_k1": "changed"},
         {"x_amz_metadata_directive": "COPY", "Content_Type": "x/y"},

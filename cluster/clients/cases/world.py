@@ -2,7 +2,7 @@
 
 import itertools
 
-from lib.cluster import QUICK, started, wait_until
+from lib.cluster import QUICK, enable_acls, started, wait_until
 from raw import Raw
 
 CONTENT = b"hello world"
@@ -52,6 +52,10 @@ class World:
 
     def alice(self, node):
         return self.raw(node, "AKIAALICE", "alices-secret")
+
+    def enable_acls(self):
+        for bucket in (self.S, self.D):
+            enable_acls(self.s3(), bucket)
 
     def put_o(self, **headers):
         described = {

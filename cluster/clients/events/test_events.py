@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 from aws_lambda_powertools.utilities.data_classes import S3Event
 from aws_lambda_powertools.utilities.parser.models import S3Model
-from lib.cluster import BINARY, code, started, wait_until
+from lib.cluster import BINARY, code, enable_acls, started, wait_until
 from lib.receiver import Receiver, subscribe
 from standardwebhooks import Webhook, WebhookVerificationError
 
@@ -29,6 +29,7 @@ def test_events_are_amazons_signed_and_in_order(feed, tmp_path):
     assert code(feed.s3.put_object, **name, IfNoneMatch="*") == "PreconditionFailed"
     other.put_object_tagging(**name, Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
     feed.s3.delete_object_tagging(**name)
+    enable_acls(other, feed.bucket)
     other.put_object_acl(**name, ACL="public-read")
     feed.s3.get_object(**name)["Body"].read()
     for _ in range(2):

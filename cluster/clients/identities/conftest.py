@@ -1,5 +1,5 @@
 import pytest
-from lib.cluster import started
+from lib.cluster import create_bucket_with_acls, started
 from lib.identities import Key, unique
 
 
@@ -17,9 +17,9 @@ def root(cluster):
 
 @pytest.fixture
 def bucket(root):
-    """A bucket of root with the objects `open` and `secret`."""
+    """A bucket of root with the objects `open` and `secret`, in which ACLs count."""
     name = unique("bucket")
-    root.s3.create_bucket(Bucket=name)
+    create_bucket_with_acls(root.s3, name)
     for key in "open", "secret":
         root.s3.put_object(Bucket=name, Key=key, Body=key)
     return name

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import urllib3
-from lib.cluster import REPOSITORY, code, new_key, started, wait_until
+from lib.cluster import REPOSITORY, code, create_bucket_with_acls, new_key, started, wait_until
 from lib.fast import FastClient, Refused
 from lib.held import Download, Held, outlast_authorization, plain_head
 from lib.identities import Key, allow, deny, new_policy, policy, policy_file, unique
@@ -109,7 +109,7 @@ class Scene:
     def create(self):
         has_lock = bool(re.search("legal-hold|retention|object-lock", self.line))
         owner = self.sender.s3 if "fork" in self.line else self.s3
-        owner.create_bucket(**self.name, ObjectLockEnabledForBucket=has_lock)
+        create_bucket_with_acls(owner, self.bucket, ObjectLockEnabledForBucket=has_lock)
         self.version = owner.put_object(**self.name, Key="object", Body=b"good").get("VersionId", "null")
         self.upload = self.s3.create_multipart_upload(**self.name, Key="parts")["UploadId"]
         self.s3.upload_part(**self.name, Key="parts", UploadId=self.upload, PartNumber=1)
@@ -267,7 +267,7 @@ def test_a_held_put_needs_the_rights_for_all_its_headers_at_its_end(node):
 
 def test_long_transfers_end_with_their_right_but_not_with_their_link(node):
     s3, bucket, content = node.root.s3, unique("long"), bytes(32 << 20)
-    s3.create_bucket(Bucket=bucket)
+    create_bucket_with_acls(s3, bucket)
     s3.put_object(Bucket=bucket, Key="kept", Body=content)
     revoked = "policy", "tag", "list", "deleted", "hidden"
     for key in *revoked, "replaced":

@@ -285,6 +285,13 @@ def test_an_existing_role_narrows_the_session_of_a_key_and_never_widens_it(issue
     assert rights(session) == ["InvalidToken"] * 2
 
 
+def test_a_token_is_refused_if_its_issuer_has_left_out_a_claim_that_policies_need(issuer):
+    overflows = {"_claim_names": {"groups": "src1"}}, {"hasgroups": True}
+    assert [code(issuer.key, **claims) for claims in overflows] == [None, None]
+    issuer.set_role("--policy", "readonly", "--pass-claim", "groups")
+    assert [code(issuer.key, **claims) for claims in (*overflows, {})] == [DENIED, DENIED, None]
+
+
 def test_forged_tokens_keep_no_valid_one_waiting(tmp_path):
     for node in started(tmp_path, nodes=1, environment={"TRIOLET_S3_REQUESTS": "64"}):
         issuer = Issuer(node)

@@ -1,5 +1,6 @@
 """What keeps an import open, and how a loss is accepted: docs/reference/import.md."""
 
+from lib.identities import allow, deny, policy
 from lib.moves import error
 
 
@@ -78,3 +79,22 @@ def test_an_event_hold_arrives_as_a_legal_hold_and_hidden_locks_keep_the_import_
     assert move.new.head_object(**move.at("contract"))["ObjectLockLegalHoldStatus"] == "ON"
     assert "--accept-hidden-locks" in move.command("finish", move.bucket, "--accept-loss", status=1)
     move.finish("--accept-hidden-locks")
+
+
+def test_a_policy_that_allows_more_than_that_of_the_source_keeps_the_import_open(move):
+    def set_policy(s3, *statements):
+        s3.put_bucket_policy(Bucket=move.bucket, Policy=policy(*(one | {"Principal": "*"} for one in statements)))
+
+    def refusal():
+        return move.command("finish", move.bucket, status=1)
+
+    public, hidden = allow("s3:GetObject", f"{move.bucket}/*"), deny("s3:GetObject", f"{move.bucket}/secret")
+    set_policy(move.old, public)
+    move.run()
+    set_policy(move.old, public, hidden)
+    assert "a Deny that the bucket lacks" in refusal()
+    move.old.delete_bucket_policy(Bucket=move.bucket)
+    assert "allows all users something" in refusal()
+    move.tap.tamper = lambda answer: "?policy" in answer.path and error(403, "AccessDenied")(answer)
+    assert "may not read the source's policy" in refusal()
+    move.finish("--accept-wider-rights")

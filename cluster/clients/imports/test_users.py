@@ -71,7 +71,9 @@ def test_no_name_is_merged_and_no_key_loses_a_restriction(move, new):
     assert "The policy lists of ann, cat, e@x.org, off reaches existing buckets: existing." in plan
     assert plan.count("reaches") == 1 and "password" not in plan
     assert outcomes("ann") == {"InvalidAccessKeyId"}
-    move.command(move.remote, "--users", "--yes")
+    assert "--accept-wider-rights" in move.command(move.remote, "--users", "--yes", status=1)
+    assert outcomes("ann") == {"InvalidAccessKeyId"}
+    move.command(move.remote, "--users", "--yes", "--accept-wider-rights")
     assert outcomes("ann", "e@x.org", "inherits") == {None}
     new.command("key", "delete", "inherits", "--yes")
     assert json.loads(move.command(move.remote, "--users", "--yes", "--json"))["keys"] == []
@@ -82,6 +84,28 @@ def test_no_name_is_merged_and_no_key_loses_a_restriction(move, new):
     serve(move, export(users={"ann": user, "bob": user | {"status": "disabled"}}, svcaccts={"expired": account("ann")}))
     plan = move.command(move.remote, "--users", "--dry-run")
     assert sorted(re.findall(r"(\S+) works here, but", plan)) == ["bob", "dan", "e@x.org", "narrow"]
+
+
+def test_an_import_does_not_finish_while_a_user_may_do_more_than_at_the_source(move, new):
+    name, user = unique("user"), {"secretKey": "password", "status": "enabled"}
+    policies = {name: json.loads(policy(allow("s3:*", move.bucket))), "other": json.loads(policy(deny("s3:PutObject")))}
+
+    def source_has(users, attached):
+        archive = export(policies=policies, users=users, user_mappings={name: {"policy": attached}})
+        move.tap.tamper = lambda answer: "export" in answer.path and vars(answer).update(status=200, body=archive)
+
+    source_has({name: user}, name)
+    move.command(move.source, "--users", "--yes")
+    for users, attached, reason in [
+        ({}, name, "is deleted, disabled or changed"),
+        ({name: user}, "", "has other policies"),
+        ({name: user}, f"{name},other", "has other policies"),
+    ]:
+        source_has(users, attached)
+        assert reason in move.command("finish", move.bucket, status=1)
+        assert reason in move.command(move.remote, "--users", "--yes", status=1)
+    new.command("user", "disable", name)
+    move.finish()
 
 
 def test_an_export_that_is_incomplete_or_too_long_is_refused(move):

@@ -1,5 +1,6 @@
 """s3cmd, Debian's version."""
 
+from lib.cluster import enable_acls
 from store import Program, make_tree, read_tree
 
 
@@ -37,6 +38,7 @@ def test_s3cmd(store, program, tmp_path):
     lines = s3cmd("ls", "--recursive", f"s3://{bucket}/t/data/2026").splitlines()
     assert [line.split("/t/")[1] for line in lines] == ["data/2026/01.csv", "data/2026/02.csv"]
 
+    enable_acls(store.s3(), bucket)
     s3cmd("setacl", "--acl-public", f"s3://{bucket}/t/plain.txt")
     assert "anon" in s3cmd("info", f"s3://{bucket}/t/plain.txt").lower()
     s3cmd("modify", "--add-header=Cache-Control:max-age=60", f"s3://{bucket}/t/large.bin")

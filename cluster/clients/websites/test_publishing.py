@@ -127,7 +127,7 @@ def test_an_interrupted_publish_does_not_publish_the_next_upload(site, cluster):
     try:
         # The request waits for the third node, and its client goes away meanwhile.
         admin = f"127.0.0.1:{cluster.base_port + 1}"
-        target, headers = f"/v1/buckets/{site.bucket}/website/publication", {"Content-Type": "application/json"}
+        target, headers = f"/v1/buckets/{site.bucket}/website/publication", cluster.admin_headers()
         with connect(admin) as link:
             link.sendall(plain_head(admin, "POST", target, headers, b"{}") + b"{}")
             site.put("index.html", "half of the second")

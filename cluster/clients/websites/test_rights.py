@@ -4,7 +4,7 @@ import json
 
 import pytest
 import urllib3
-from lib.cluster import code, content, wait_until
+from lib.cluster import code, content, enable_acls, wait_until
 from lib.held import Download, plain_head
 from lib.identities import Key, allow, deny, unique
 
@@ -74,6 +74,14 @@ TABLE = {
     "a private version has replaced it": (PUBLIC, [keep_versions, overwrite()], 403, 403),
     "a public object has replaced it": (PUBLIC, [overwrite(**PUBLIC)], 200, 200),
     "it is deleted": (PUBLIC, [delete], 403, 200),
+    "it is deleted after its ACL has become private": (PUBLIC, [acl("private"), delete], 403, 403),
+    "it is deleted after a private object has replaced it": (PUBLIC, [overwrite(), delete], 403, 403),
+    "it is deleted after it has lost the allowed tag": (
+        OPEN,
+        [rules((*READ, IS_OPEN)), tag("secret"), delete],
+        403,
+        403,
+    ),
     "it keeps the allowed tag": (OPEN, [rules((*READ, IS_OPEN))], 200, 200),
     "it has lost the allowed tag": (OPEN, [rules((*READ, IS_OPEN)), tag("secret")], 403, 403),
     "it has got the allowed tag": ({}, [rules((*READ, IS_OPEN)), tag("open")], 200, 403),
@@ -86,6 +94,7 @@ TABLE = {
 @pytest.mark.parametrize(("properties", "steps", "present", "published"), TABLE.values(), ids=TABLE)
 def test_a_visit_obeys_the_present_rules(private_site, cluster, properties, steps, present, published):
     site = private_site
+    enable_acls(site.s3, site.bucket)
     cluster.wait_for_keys()
     site.put("page", content(1, 30_000), **properties)
     site.publish()
@@ -101,6 +110,7 @@ def test_a_visit_obeys_the_present_rules(private_site, cluster, properties, step
 
 def test_credentials_versions_lists_and_names_of_snapshots_mean_nothing(private_site, cluster):
     site = private_site
+    enable_acls(site.s3, site.bucket)
     keep_versions(site)
     old = site.put("page", "old", **PUBLIC)["VersionId"]
     site.put("secret")
@@ -196,3 +206,31 @@ def test_a_download_ends_with_its_right_but_not_with_its_snapshot(cluster, new_s
         change(site)
     wait_until(lambda: all(download.is_reset() for download in downloads[1:]), "a download goes on")
     assert downloads[0].finish() == body
+
+
+@pytest.mark.parametrize("by_acl", [False, True], ids=["by a policy", "by ACLs"])
+def test_a_draft_is_public_on_no_port(private_site, cluster, by_acl):
+    site, properties = private_site, PUBLIC if by_acl else {}
+    enable_acls(site.s3, site.bucket)
+    if not by_acl:
+        site.command("enable", "--public", "--yes")
+    for key in "kept", "changed":
+        site.put(key, **properties)
+    site.publish()
+    for key in "changed", "new":
+        site.put(key, "draft", **properties)
+    stranger, loot = Key.create(cluster), unique("loot")
+    stranger.s3.create_bucket(Bucket=loot)
+
+    def refusals(key):
+        name = {"Bucket": site.bucket, "Key": key}
+        reads = [code(client.s3.get_object, **name) for client in (Key(cluster), stranger)]
+        return {
+            *reads,
+            code(stranger.s3.copy_object, Bucket=loot, Key=key, CopySource=name, TaggingDirective="REPLACE"),
+        }
+
+    assert [refusals(key) for key in ("kept", "changed", "new")] == [{None}, {"AccessDenied"}, {"AccessDenied"}]
+    assert site.outcome("/changed") == (200, "changed")
+    site.publish()
+    assert refusals("changed") == refusals("new") == {None}

@@ -9,7 +9,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
-from lib.cluster import code, content, started, wait_until
+from lib.cluster import code, content, create_bucket_with_acls, started, wait_until
 from lib.held import Download, plain_head
 from lib.identities import unique
 
@@ -153,7 +153,7 @@ def test_a_domain_belongs_to_one_bucket_and_not_to_its_name(site, cluster, new_s
     site.s3.delete_object(Bucket=site.bucket, Key="index.html")
     site.s3.delete_bucket(Bucket=site.bucket)
     stranger, _ = cluster.user(unique("stranger"))
-    stranger.create_bucket(Bucket=site.bucket)
+    create_bucket_with_acls(stranger, site.bucket)
     stranger.put_bucket_website(Bucket=site.bucket, WebsiteConfiguration=INDEX)
     stranger.put_object(Bucket=site.bucket, Key="index.html", Body=b"taken", ACL="public-read")
     assert (site.visit().status, cluster.visit(domain).status) == (200, 404)

@@ -50,7 +50,7 @@ def test_a_node_that_continues_executes_no_write_that_has_waited_for_it(fresh_cl
             link.sendall(signer.head(method, path, query, body, headers) + body)
         links.append(connect(admin := f"127.0.0.1:{cluster.base_port + 1}"))
         body = json.dumps({"name": "late"}).encode()
-        links[-1].sendall(plain_head(admin, "POST", "/v1/buckets", {"Content-Type": "application/json"}, body) + body)
+        links[-1].sendall(plain_head(admin, "POST", "/v1/buckets", cluster.admin_headers(), body) + body)
         if not is_proxied:
             for link in links:
                 link.close()

@@ -108,7 +108,10 @@ async function grants(key) {
             "Read lists and downloads; write uploads and deletes; backup includes both, sets locks and deletes unlocked versions; snapshots extends reading to those; owner includes all, whatever their boxes say, and also changes the settings. A change applies at once.",
         ),
         buckets.length
-            ? table(["Bucket|name", "Read|fit", "Write|fit", "Backup|fit", "Snapshots|fit", "Owner|fit"], buckets.map(line))
+            ? table(
+                ["Bucket|name", "Read|fit", "Write|fit", "Backup|fit", "Snapshots|fit", "Owner|fit"],
+                buckets.map(line),
+            )
             : muted("There is no bucket yet."),
         outcome,
     ]);

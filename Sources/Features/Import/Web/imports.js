@@ -61,7 +61,10 @@ async function importUsers() {
     const names = await remoteNames();
     let remote, allow_http;
     const isChosen = names.length &&
-        await dialog("Import the users of a MinIO", [field("Remote", { name: "remote", options: named(names) }), checkbox("Fetch the secrets also without TLS", { name: "http" })], {
+        await dialog("Import the users of a MinIO", [
+            field("Remote", { name: "remote", options: named(names) }),
+            checkbox("Fetch the secrets also without TLS", { name: "http" }),
+        ], {
             action: "Show the plan",
             submit: (values) => [remote, allow_http] = [values.remote, "http" in values],
         });
@@ -70,9 +73,18 @@ async function importUsers() {
     const created = ["Users", "Keys", "Groups", "Policies"].map((
         kind,
     ) => [kind, name(plan[kind.toLowerCase()].join(", ") || "none")]);
-    await dialog(`Plan for the users of ${remote}`, [facts(created), remarks({ ...plan, warnings: [...plan.wider_rights, ...plan.warnings] }), plan.wider_rights.length > 0 && checkbox("Accept that users may do more here than there", { name: "wider" })], {
+    await dialog(`Plan for the users of ${remote}`, [
+        facts(created),
+        remarks({ ...plan, warnings: [...plan.wider_rights, ...plan.warnings] }),
+        plan.wider_rights.length > 0 && checkbox("Accept that users may do more here than there", { name: "wider" }),
+    ], {
         action: "Import",
-        submit: (values) => call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, { dry_run: false, allow_http, accept_wider_rights: "wider" in values }),
+        submit: (values) =>
+            call("POST", `/v1/remotes/${encodeURIComponent(remote)}/users`, {
+                dry_run: false,
+                allow_http,
+                accept_wider_rights: "wider" in values,
+            }),
     });
 }
 

@@ -26,7 +26,12 @@ function edit(old) {
         !old && checkbox("Allow http:// to another machine, so that objects travel readable", { name: "allow_http" }),
     ], {
         action: "Save",
-        submit: (values) => call("POST", "/v1/remotes", { ...values, region: values.region || null, allow_http: "allow_http" in values }),
+        submit: (values) =>
+            call("POST", "/v1/remotes", {
+                ...values,
+                region: values.region || null,
+                allow_http: "allow_http" in values,
+            }),
     });
 }
 

@@ -90,7 +90,12 @@ async function restore(page, bucket, snapshot, scope) {
     const submit = async ({ undo, rights }) =>
         job = await finished(
             bucket,
-            await call("POST", at(bucket, "rollback"), { snapshot, ...scope, undo: Boolean(undo), restore_rights: Boolean(rights) }),
+            await call("POST", at(bucket, "rollback"), {
+                snapshot,
+                ...scope,
+                undo: Boolean(undo),
+                restore_rights: Boolean(rights),
+            }),
         );
     if (!await dialog(`Restore ${what}?`, fields, { action: "Restore", submit, ready, isDangerous: true })) return;
     await dialog(

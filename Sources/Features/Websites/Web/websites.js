@@ -124,7 +124,9 @@ function description(site) {
     const links = site.urls.map((url) =>
         h("div", null, h("a", { href: url, target: "_blank", rel: "noreferrer" }, url))
     );
-    const published = site.awaits_publication ? "Nothing, until it is published" : site.snapshot && ["The snapshot ", name(site.snapshot), `, since ${time(site.published)}`];
+    const published = site.awaits_publication
+        ? "Nothing, until it is published"
+        : site.snapshot && ["The snapshot ", name(site.snapshot), `, since ${time(site.published)}`];
     return stack(
         !links.length &&
             notice("warn", "This node has no address for the site: set website.listen and website.domains."),
