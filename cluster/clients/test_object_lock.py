@@ -215,6 +215,7 @@ def test_each_part_of_a_lock_needs_its_permission(cluster, bucket):
 
     limits = {
         "NumericLessThanEquals": {"s3:object-lock-remaining-retention-days": 10},
+        "NumericGreaterThanEquals": {"s3:object-lock-remaining-retention-days": 10},
         "StringEquals": {"s3:object-lock-mode": "GOVERNANCE"},
     }
     allow(
@@ -226,7 +227,9 @@ def test_each_part_of_a_lock_needs_its_permission(cluster, bucket):
         ("GetObjectRetention BypassGovernanceRetention", None),
     )
     for mode, days, refusal in [
+        ("GOVERNANCE", 9.1, "AccessDenied"),
         ("GOVERNANCE", 10, None),
+        ("GOVERNANCE", 10.1, "AccessDenied"),
         ("GOVERNANCE", 11, "AccessDenied"),
         ("COMPLIANCE", 10, "AccessDenied"),
     ]:

@@ -15,7 +15,11 @@ package struct PolicyText: Equatable, Sendable {
         guard case .object(var frame)? = JSONValue(object: policy), let found = frame.removeValue(forKey: "Statement")
         else { return nil }
         self.frame = frame
-        self.statements = if case .list(let all) = found { all } else { [found] }
+        switch found {
+        case .list(let statements): self.statements = statements
+        case .object: self.statements = [found]
+        default: return nil
+        }
     }
 
     /// The whole policy; nil if it has no statements.

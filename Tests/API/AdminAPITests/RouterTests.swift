@@ -48,7 +48,7 @@ struct RouterTests {
                 ("/v1/layout/x", 404),
                 ("/v1/buckets/%zz", 400),
             ] {
-                let answer = try await node.status("GET", target, ["Host": "localhost"])
+                let answer = try await node.status("GET", target, TestNode.headers)
                 #expect(answer == status, "\(target)")
             }
         }
@@ -68,7 +68,7 @@ struct RouterTests {
     @Test("A body of 2 MiB is accepted, a larger one gives 413")
     func bodies() async throws {
         try await TestNode.run { node in
-            let headers = ["Host": "localhost", "Content-Type": "application/json"]
+            let headers = TestNode.headers
             let change = #"{"add":"n4"}"#
             for (bytes, status) in [(2 << 20, 200), ((2 << 20) + 1, 413)] {
                 let body = change + String(repeating: " ", count: bytes - change.utf8.count)
@@ -82,14 +82,14 @@ struct RouterTests {
     @Test("Every change is audited with its actor and its status, also if it is refused")
     func auditTrail() async throws {
         try await TestNode.run { node in
-            let headers = ["Host": "localhost", "Content-Type": "application/json"]
+            let headers = TestNode.headers
             _ = try await node.status("GET", "/v1/keys", headers)
             _ = try await node.status("POST", "/v1/keys", headers, body: #"{"name":"hidden"}"#)
             _ = try await node.status("DELETE", "/v1/buckets/none", headers)
             _ = try await node.status("POST", "/v1/repairs/scrub", ["Host": "localhost"])
             let expected = [
-                "local client: POST /v1/keys 201",
-                "local client: DELETE /v1/buckets/none 404",
+                "admin token: POST /v1/keys 201",
+                "admin token: DELETE /v1/buckets/none 404",
                 "-: POST /v1/repairs/scrub 415",
             ]
             #expect(node.log.lines == expected)
@@ -106,7 +106,7 @@ struct RouterTests {
                 ("nonsense", "invalid body"),
             ] {
                 let headers = "Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n"
-                let head = Self.request("POST /v1/layout/change", headers)
+                let head = Self.request("POST /v1/layout/change", "Authorization: Bearer \(TestNode.token)\r\n" + headers)
                 let answer = try await node.exchange(head + body)
                 #expect(answer.hasPrefix("HTTP/1.1 400 "))
                 #expect(answer.contains(#"{"error":{"message":"\#(message)"#))

@@ -17,6 +17,8 @@ struct TestNode {
     let log: TestLog
 
     static let token = "t0ken"
+    /// All that a change needs.
+    static let headers = ["Host": "localhost", "Content-Type": "application/json", "Authorization": "Bearer \(Self.token)"]
 
     /// Runs `body` against a server that stops afterwards.
     static func run(

@@ -28,10 +28,22 @@ struct ConfigurationTests {
         let configuration = try NodeConfiguration.load(environment: [:])
         #expect(configuration.s3.listen.description == "0.0.0.0:7330")
         #expect(configuration.admin.listen.description == "127.0.0.1:7331")
+        #expect(configuration.peer.listen.description == "127.0.0.1:7332")
         #expect(configuration.peer.advertise.description == "127.0.0.1:7332")
         #expect(configuration.peer.seeds.isEmpty)
         #expect(configuration.root == nil)
         #expect(configuration.node.data == "/var/lib/triolet")
+    }
+
+    @Test("A node listens for peers on all interfaces only if it expects some, and demands TLS once all know it")
+    func peers() throws {
+        let secret = ["--peer-secret", "0123456789abcdef", "--node-data", self.directory.path]
+        #expect(try NodeConfiguration.load(flags: secret, environment: [:]).peer.listen.isLoopback)
+        let growing = try NodeConfiguration.load(flags: secret + ["--peer-advertise", "10.0.0.1:7332"], environment: [:])
+        #expect(growing.peer.listen.description == "0.0.0.0:7332")
+        #expect(growing.peerEncryption(under: .first) == .required)
+        _ = try self.directory.file("format", "\(ClusterFormat.first.number)\n")
+        #expect([ClusterFormat.first, .second].map(growing.peerEncryption) == [.preferred, .required])
     }
 
     @Test("A list that begins with an IPv6 address is read from each source")

@@ -10,7 +10,7 @@ struct AccessTests {
     private static let alice = "AKIAALICE"
     private static let bob = "AKIABOB"
 
-    /// Runs with a bucket `hers` of Alice and an object `o`.
+    /// Runs with a bucket `hers` of Alice, in which ACLs count, and an object `o`.
     private static func run(
         acl: String = "private",
         objectACL: String = "private",
@@ -18,7 +18,7 @@ struct AccessTests {
     ) async throws {
         try await TestServer.run { server in
             let alice = server.as(Self.alice)
-            #expect(try await alice.send("PUT", "/hers", ["x-amz-acl": acl]).status == 200)
+            try await alice.createBucket("hers", acl: acl)
             let put = try await alice.send("PUT", "/hers/o", ["x-amz-acl": objectACL], body: [1, 2])
             #expect(put.status == 200)
             try await body(server, alice, server.as(Self.bob))

@@ -17,8 +17,7 @@ struct ConditionAccessTests {
     ) async throws {
         try await TestServer.run { server in
             let (alice, bob) = (server.as("AKIAALICE"), server.as("AKIABOB"))
-            let acl = ["x-amz-acl": "public-read-write"] as Headers
-            #expect(try await alice.send("PUT", "/hers", acl).status == 200)
+            try await alice.createBucket("hers", acl: "public-read-write")
             let put = try await alice.send("PUT", "/hers/o", body: [1])
             try await body(alice, bob, try #require(put.header("etag")))
         }

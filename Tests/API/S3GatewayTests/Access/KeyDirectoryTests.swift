@@ -151,6 +151,7 @@ struct KeyDirectoryTests {
             test.store.add("AKIACAROL2", user: "carol")
             test.time.advance(milliseconds: 300)
             #expect(try await server.as("AKIACAROL2").send("HEAD", "/carols").status == 200)
+            try await server.enableACLs(in: "src")
             let grant = try await server.send("PUT", "/src/o?acl", ["x-amz-grant-read": "id=carol-id"])
             #expect(grant.status == 200)
             #expect(try await carol.send("GET", "/src/o").status == 200)

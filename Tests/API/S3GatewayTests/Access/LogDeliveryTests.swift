@@ -6,10 +6,12 @@ import Testing
 @Suite(.sockets)
 struct LogDeliveryTests {
     private static let group = "http://acs.amazonaws.com/groups/s3/LogDelivery"
+    private static let withGrants = [("x-amz-acl", "log-delivery-write"), ("x-amz-object-ownership", "ObjectWriter")]
 
     @Test("Grants to the group LogDelivery are stored and returned, single or as a canned ACL")
     func kept() async throws {
         try await TestServer.run { server async throws in
+            try await server.enableACLs(in: "src")
             for (name, value, permissions) in [
                 ("x-amz-grant-read", "uri=\"\(Self.group)\"", ["READ"]),
                 ("x-amz-acl", "log-delivery-write", ["WRITE", "READ_ACP", "FULL_CONTROL"]),
@@ -24,7 +26,7 @@ struct LogDeliveryTests {
                 #expect(try await server.send("PUT", "/src?acl", body: list.body).status == 200)
                 #expect(try await server.send("GET", "/src?acl").body == list.body)
             }
-            let new = try await server.send("PUT", "/logs", ["x-amz-acl": "log-delivery-write"])
+            let new = try await server.send("PUT", "/logs", Self.withGrants)
             #expect(new.status == 200)
             #expect(try await server.send("GET", "/logs?acl").elements("URI").count == 2)
         }
@@ -34,7 +36,7 @@ struct LogDeliveryTests {
     func withoutEffect() async throws {
         try await TestServer.run { server async throws in
             let alice = server.as("AKIAALICE")
-            let made = try await alice.send("PUT", "/hers", ["x-amz-acl": "log-delivery-write"])
+            let made = try await alice.send("PUT", "/hers", Self.withGrants)
             #expect(made.status == 200)
             for stranger in [server.as("AKIABOB"), server.as(nil)] {
                 #expect(try await stranger.send("PUT", "/hers/o", body: [1]).status == 403)

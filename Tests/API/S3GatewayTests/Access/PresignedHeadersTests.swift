@@ -21,6 +21,7 @@ struct PresignedHeadersTests {
     @Test("Headers in the query of a presigned URL take effect")
     func headers() async throws {
         try await TestServer.run { server async throws in
+            try await server.enableACLs(in: "src")
             let storageClass = "x-amz-storage-class=REDUCED_REDUNDANCY"
             let query = "x-amz-acl=public-read&x-amz-meta-owner=ann&X-Amz-Tagging=k%3Dv&\(storageClass)"
             let put = try await self.send(server, "PUT", "/src/p?\(query)", body: [1])

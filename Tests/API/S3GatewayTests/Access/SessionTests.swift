@@ -53,8 +53,8 @@ struct SessionTests {
     }
 
     @Test(
-        "A key outlasts its announced expiry by 5 minutes, and never 12 hours",
-        arguments: [(900, 900), (43_200, 42_900), (Int64.max, 42_900)] as [(Int64, Int64)]
+        "A key ends at its requested duration, at most 12 hours, and announces an expiry 5 minutes before",
+        arguments: [(900, 600), (43_200, 42_900), (Int64.max, 42_900)] as [(Int64, Int64)]
     )
     func expiry(asked: Int64, announced: Int64) async throws {
         let key = try await self.issue(seconds: asked)

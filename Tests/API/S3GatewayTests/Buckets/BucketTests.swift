@@ -117,6 +117,7 @@ struct BucketTests {
     )
     func settings(name: String, code: String?) async throws {
         try await TestServer.run { server in
+            try await server.enableACLs(in: "src")
             let response = try await server.send("GET", "/src?\(name)")
             #expect(response.code == code)
             #expect(response.status == (code == nil ? 200 : 404))

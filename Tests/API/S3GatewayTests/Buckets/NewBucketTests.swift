@@ -14,6 +14,20 @@ struct NewBucketTests {
         return Self.document("<Tags>\(list.joined())</Tags>")
     }
 
+    @Test("The public access block of a new bucket is what a client would have stored")
+    func block() async throws {
+        try await TestServer.run { server async throws in
+            let standard = try await server.send("GET", "/src?publicAccessBlock")
+            let sent = """
+                <PublicAccessBlockConfiguration><IgnorePublicAcls>true</IgnorePublicAcls>\
+                <BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>
+                """
+            try await server.enableACLs(in: "src")
+            #expect(try await server.send("PUT", "/src?publicAccessBlock", body: Array(sent.utf8)).status == 200)
+            #expect(try await server.send("GET", "/src?publicAccessBlock").body == standard.body)
+        }
+    }
+
     @Test("A bucket is created with its tags")
     func tags() async throws {
         try await TestServer.run { server async throws in

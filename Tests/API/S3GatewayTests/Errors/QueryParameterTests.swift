@@ -37,6 +37,7 @@ struct QueryParameterTests {
     @Test("An anonymous read of a public object may have such a parameter")
     func anonymous() async throws {
         try await TestServer.run { server async throws in
+            try await server.enableACLs(in: "src")
             let acl = ["x-amz-acl": "public-read"] as KeyValuePairs
             #expect(try await server.send("PUT", "/src/o?acl", acl).status == 200)
             #expect(try await server.as(nil).send("GET", "/src/o?v=3").body == TestServer.hello)

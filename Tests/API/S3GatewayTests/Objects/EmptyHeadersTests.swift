@@ -43,8 +43,7 @@ struct EmptyHeadersTests {
             let form = [("key", "k"), ("acl", ""), ("file", "content")].map {
                 "--X\r\nContent-Disposition: form-data; name=\"\($0.0)\"\r\n\r\n\($0.1)\r\n"
             }
-            let open = ["x-amz-acl": "public-read-write"] as KeyValuePairs
-            #expect(try await server.send("PUT", "/open", open).status == 200)
+            try await server.createBucket("open", acl: "public-read-write")
             let post = try await server.as(nil).send(
                 "POST",
                 "/open",

@@ -12,8 +12,7 @@ struct PostObjectTests {
     /// Runs with a bucket `open` that is open for writing.
     private static func run(_ body: @Sendable (TestServer) async throws -> Void) async throws {
         try await TestServer.run { server in
-            let bucket = try await server.send("PUT", "/open", ["x-amz-acl": "public-read-write"])
-            #expect(bucket.status == 200)
+            try await server.createBucket("open", acl: "public-read-write")
             try await body(server)
         }
     }

@@ -135,6 +135,20 @@ struct TestServer: Sendable {
         #expect(put.status == 200)
     }
 
+    /// Lifts the two defaults of a bucket that disable ACLs.
+    func enableACLs(in bucket: String) async throws {
+        for setting in ["ownershipControls", "publicAccessBlock"] {
+            #expect(try await self.send("DELETE", "/\(bucket)?\(setting)").status == 204)
+        }
+    }
+
+    /// Creates a bucket in which ACLs count, with a canned one.
+    func createBucket(_ bucket: String, acl: String) async throws {
+        #expect(try await self.send("PUT", "/\(bucket)").status == 200)
+        try await self.enableACLs(in: bucket)
+        #expect(try await self.send("PUT", "/\(bucket)?acl", ["x-amz-acl": acl]).status == 200)
+    }
+
     /// Returns once every event loop has handled the bytes that had arrived at its sockets.
     func waitForEventLoops() async throws {
         for loop in MultiThreadedEventLoopGroup.singleton.makeIterator() {

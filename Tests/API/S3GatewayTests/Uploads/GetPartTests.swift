@@ -104,8 +104,7 @@ struct GetPartTests {
     func access() async throws {
         try await TestServer.run { root in
             let (alice, bob) = (root.as("AKIAALICE"), root.as("AKIABOB"))
-            let acl = ["x-amz-acl": "public-read-write"] as KeyValuePairs
-            #expect(try await alice.send("PUT", "/hers", acl).status == 200)
+            try await alice.createBucket("hers", acl: "public-read-write")
             let readable = ["x-amz-acl": "public-read"] as KeyValuePairs
             let upload = try await alice.create("/hers/o", readable)
             let part = try await alice.part("/hers/o", upload, 1, "secret")
