@@ -134,7 +134,7 @@ def test_only_a_bucket_that_exists_has_a_dash_beside_a_dot(node, s3, bucket, tmp
     file = tmp_path / "settings.json"
     node.command("settings", "export", str(file))
     file.write_text(file.read_text().replace(bucket, "old-.name"))
-    node.command("settings", "import", str(file))
+    node.command("settings", "import", str(file), "--entry", "bucket/old-.name")
     s3.create_bucket(Bucket="old-.name")
     s3.put_object(Bucket="old-.name", Key="key")
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 import pytest
 import urllib3
 from lib.cluster import REPOSITORY, code, new_key, started, wait_until
-from lib.identities import Key, new_policy
+from lib.identities import Key, allow, new_policy, policy
 from lib.identities import deny as denial
 from lib.moves import add_remote
 from lib.receiver import Receiver, subscribe
@@ -844,7 +844,7 @@ def test_the_creation_of_a_bucket_ignores_no_stated_setting(node):
     for same in {}, PUBLIC, {"ObjectOwnership": "ObjectWriter"}:
         s3.create_bucket(**name, **same)
     assert len(s3.get_bucket_acl(**name)["Grants"]) == 2
-    for other in {"x-amz-acl": "public-read"}, {"x-amz-object-ownership": "BucketOwnerEnforced"}:
+    for other in {"x-amz-acl": "public-read"}, {"x-amz-object-ownership": "BucketOwnerPreferred"}:
         headers = other | {"x-tigris-fork-source-bucket": scene.bucket}
         assert refusal(lambda: scene.alice.request("PUT", "/never", headers=headers)) == "NotImplemented"
     tags = (
@@ -856,9 +856,11 @@ def test_the_creation_of_a_bucket_ignores_no_stated_setting(node):
 
 def test_a_fork_has_the_public_access_block_of_its_source(node):
     scene = Scene(node)
-    block("BlockPublicAcls")(scene)
+    block("BlockPublicPolicy")(scene)
     WRITES["fork"](scene, {})()
-    assert code(scene.alice.s3.put_object, **scene.result, **PUBLIC) == DENIED
+    fork = scene.result["Bucket"]
+    public = policy(allow("s3:GetObject", f"{fork}/*", Principal="*"))
+    assert code(scene.alice.s3.put_bucket_policy, Bucket=fork, Policy=public) == DENIED
 
 
 def test_a_full_node_issues_and_revokes_sessions(node):

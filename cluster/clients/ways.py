@@ -76,7 +76,7 @@ class Scene:
     def upstream(self):
         """The bucket from which a move comes; the node is its own remote."""
         name = f"{self.bucket}-upstream"
-        self.root.create_bucket(Bucket=name)
+        create_bucket_with_acls(self.root, name)
         return name
 
     def run_import(self):
@@ -247,7 +247,7 @@ def remote_copy(scene, properties):
     """The bucket is the target of a replication, and Bob is the user of its source."""
     node, source = scene.node, f"{scene.bucket}-source"
     customer = {name: properties[name] for name in CUSTOMER if name in properties}
-    scene.root.create_bucket(Bucket=source)
+    create_bucket_with_acls(scene.root, source)
     node.command("replication", "accept", scene.bucket, "--user", scene.bob.name)
     remote = add_remote(node, node.endpoint(1), (scene.bob.access_key, scene.bob.secret_key))
     node.command("replication", "set", source, "--to", f"{remote}/{scene.bucket}", "--no-deletions", "--yes")

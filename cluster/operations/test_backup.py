@@ -261,8 +261,8 @@ def test_salvage_continues_behind_a_damaged_table(backup, cluster, tmp_path):
 def test_salvage_writes_to_a_bucket_and_settings_are_imported(backup, fresh_cluster, tmp_path):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(1)
     path = backup["copies"][0].parent / "settings.json"
-    for _ in range(2):
-        assert "imported 1 keys, 2 buckets, 1 quotas" in cluster.command("settings", "import", str(path)).stdout
+    for expected in "imported 1 keys, 2 buckets, 1 quotas", "the cluster has all":
+        assert expected in cluster.command("settings", "import", str(path)).stdout
     assert settings(cluster, tmp_path / "again.json") == backup["settings"]
     assert json.loads(s3.get_bucket_policy(Bucket="plain")["Policy"]) == POLICY
 

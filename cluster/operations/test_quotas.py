@@ -209,5 +209,5 @@ def test_an_import_restores_buckets_beyond_their_owners_quota(quick, tmp_path):
     quick.command("quota", "set", "--user", "dave", "--buckets", "0")
     quick.command("settings", "export", str(tmp_path / "settings"))
     s3.delete_bucket(Bucket="dave-0")
-    quick.command("settings", "import", str(tmp_path / "settings"))
+    quick.command("settings", "import", str(tmp_path / "settings"), "--entry", "bucket/dave-0")
     assert code(s3.head_bucket, Bucket="dave-0") is None

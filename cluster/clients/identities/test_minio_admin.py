@@ -9,7 +9,7 @@ import urllib3
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
-from lib.cluster import BINARY, code, started
+from lib.cluster import BINARY, code, enable_acls, started
 from lib.identities import Key, allow, deny, new_policy, policy_file, unique
 from minio import MinioAdmin
 from minio.credentials import StaticProvider
@@ -158,6 +158,7 @@ def test_nothing_that_is_private_in_minio_becomes_public(cluster, root, bucket):
     for key in private:
         created = {"Bucket": unique("new")}
         key.s3.create_bucket(**created, ACL="public-read")
+        enable_acls(root.s3, created["Bucket"])
         assert code(key.s3.put_bucket_acl, **created, ACL="public-read") == "AccessDenied"
         assert code(stranger.s3.list_objects_v2, **created) == "AccessDenied"
 

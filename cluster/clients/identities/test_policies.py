@@ -289,13 +289,15 @@ def test_the_audit_log_has_each_change_and_issued_key_and_no_secret(node, tmp_pa
     text = (tmp_path / "audit").read_text()
     lines = [line for line in map(json.loads, text.splitlines()) if "entry" not in line]
     assert [(line["actor"], line["action"], line["status"], line.get("access_key")) for line in lines] == [
-        ("local client", "createKey", 201, "ALICE"),
-        ("local client", "changeIdentity", 204, None),
+        ("admin token", "createKey", 201, "ALICE"),
+        ("admin token", "changeIdentity", 204, None),
         ("alice", "AssumeRole", 200, session.access_key),
-        ("local client", "setIdentities", 204, None),
-        ("local client", "changeIdentity", 404, None),
-        ("local client", "exportSettings", 200, None),
-        ("local client", "importSettings", 204, None),
+        ("admin token", "setIdentities", 204, None),
+        ("admin token", "changeIdentity", 404, None),
+        ("admin token", "exportSettings", 200, None),
+        # An import reads the present settings for its plan.
+        ("admin token", "exportSettings", 200, None),
+        ("admin token", "importSettings", 204, None),
     ]
     assert {
         "target": "/v1/identities/users/alice",

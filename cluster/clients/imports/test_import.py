@@ -175,7 +175,7 @@ def test_a_deny_that_is_not_valid_here_stops_the_import_until_the_bucket_has_its
 
 
 def test_an_import_under_another_name_drops_no_deny_without_a_word(move):
-    assert "nor do their denials" in move.command(move.source, "renamed", "--dry-run")
+    assert "allow nothing in this bucket" in move.command(move.source, "renamed", "--dry-run")
     condition = {"StringLike": {"s3:x-amz-copy-source": f"{move.bucket}/secret/*"}}
     statement = deny("s3:PutObject", f"{move.bucket}/*", Principal="*", Condition=condition)
     move.old.put_bucket_policy(Bucket=move.bucket, Policy=policy(statement))
@@ -340,7 +340,7 @@ def test_all_buckets_move_over_tls_and_a_backup_has_the_remote(single, new, tmp_
 
     new.command("settings", "export", str(tmp_path / "backup"))
     new.command("remote", "delete", remote, "--yes")
-    new.command("settings", "import", str(tmp_path / "backup"))
+    new.command("settings", "import", str(tmp_path / "backup"), "--entry", f"remote/{remote}")
     assert new.command("import", "finish", remote, "--all").stdout.count("1 unchanged") == 2
-    new.command("settings", "import", str(tmp_path / "backup"))
+    new.command("settings", "import", str(tmp_path / "backup"), "--entry", "*")
     assert "finished" in new.command("import", "status", "all-one").stdout

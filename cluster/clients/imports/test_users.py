@@ -108,6 +108,18 @@ def test_an_import_does_not_finish_while_a_user_may_do_more_than_at_the_source(m
     move.finish()
 
 
+def test_the_denials_of_a_user_follow_a_bucket_to_its_new_name(move, new):
+    name, renamed = unique("user"), unique("renamed")
+    rights = json.loads(policy(allow("s3:GetObject"), deny("s3:GetObject", f"{move.bucket}/secret")))
+    users = {name: {"secretKey": "password", "status": "enabled"}}
+    archive = export(policies={name: rights}, users=users, user_mappings={name: {"policy": name}})
+    move.tap.tamper = lambda answer: "export" in answer.path and vars(answer).update(status=200, body=archive)
+    move.put("open", "secret")
+    move.command(move.source, renamed, "--users", "--accept-wider-rights", "--yes")
+    s3 = Key(new, name, "password").s3
+    assert [code(s3.get_object, Bucket=renamed, Key=key) for key in ("open", "secret")] == [None, "AccessDenied"]
+
+
 def test_an_export_that_is_incomplete_or_too_long_is_refused(move):
     for archive in b"", export()[:-1], export()[40:], export(group_mappings=None), export(users={"a": " " * (5 << 20)}):
         serve(move, archive)

@@ -259,7 +259,8 @@ def test_owners_write_only_the_rules_that_an_administrator_has_left_to_them(pair
 def test_imported_settings_are_paused(pair, first, tmp_path):
     pair.start()
     first.command("settings", "export", str(tmp_path / "settings"))
-    first.command("settings", "import", str(tmp_path / "settings"))
+    pair.command("delete", "--yes")
+    first.command("settings", "import", str(tmp_path / "settings"), "--entry", f"bucket/{pair.bucket}")
     pair.put("a")
     assert "stays paused" in pair.start()
     wait_until(lambda: first.total("triolet_replication_lag_seconds", bucket=pair.bucket) >= 2, "no lag is reported")
@@ -292,7 +293,8 @@ def test_no_comparison_replaces_the_tags_or_the_hold_of_the_target(pair, first, 
         pair.start()
     elif cause == "imported settings":
         first.command("settings", "export", str(tmp_path / "settings"))
-        first.command("settings", "import", str(tmp_path / "settings"))
+        pair.command("delete", "--yes")
+        first.command("settings", "import", str(tmp_path / "settings"), "--entry", f"bucket/{pair.bucket}")
         pair.command("resume")
     else:
         pair.command("compare")

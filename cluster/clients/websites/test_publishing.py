@@ -160,10 +160,18 @@ def test_a_site_outlives_a_node_and_a_restart_and_is_recovered_without_its_publi
                 "recover", "--config", str(new.directory / "n1/triolet.yaml"), "--from", *sources, "--accept-data-loss"
             )
             new.restart(1)
-            assert new.visit("www.example").body == b"second"
+            is_offline_until_published(new, site.bucket, b"second")
 
     for new in started(tmp_path / "imported", nodes=1, websites=True):
-        for _ in range(2):
-            assert "1 domains" in new.command("settings", "import", str(tmp_path / "settings.json")).stdout
+        for expected in "1 domains", "has all":
+            assert expected in new.command("settings", "import", str(tmp_path / "settings.json")).stdout
         new.s3(1).put_object(Bucket=site.bucket, Key="index.html", Body=b"third")
-        assert new.visit("www.example").body == b"third"
+        is_offline_until_published(new, site.bucket, b"third")
+
+
+def is_offline_until_published(cluster, bucket, draft):
+    assert cluster.visit("www.example").status == 404
+    assert code(Key(cluster).s3.get_object, Bucket=bucket, Key="index.html") == "AccessDenied"
+    assert f"published again: {bucket}" in cluster.command("status").stdout
+    cluster.command("website", "publish", bucket)
+    assert cluster.visit("www.example").body == draft

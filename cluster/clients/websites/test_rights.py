@@ -200,6 +200,7 @@ def test_a_download_ends_with_its_right_but_not_with_its_snapshot(cluster, new_s
     changes = [acl("private"), overwrite(), rules((deny, "s3:GetObject")), lambda site: site.command("disable")]
     sites, downloads = [new_site(cluster) for _ in range(5)], []
     for site, change in zip(sites, [replace_publication, *changes]):
+        enable_acls(site.s3, site.bucket)
         site.put("page", body, **PUBLIC)
         site.publish()
         downloads.append(Download(address, plain_head(site.host, "GET", "/page")))

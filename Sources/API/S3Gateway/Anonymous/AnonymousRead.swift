@@ -62,19 +62,24 @@ package struct AnonymousRead: Sendable {
     ///
     /// - Throws: `AccessDenied`; `InvalidRequest` for an object that needs the key of a client (SSE-C).
     package func check(_ object: ObjectSummary) async throws(S3Error) {
-        try await self.check(object, by: self.request)
+        try await self.check(object, by: self.request, isCached: true)
         _ = try self.request.customerKey(toRead: object.encryption, S3Settings())
     }
 
-    private func check(_ object: ObjectSummary, by request: GatewayRequest) async throws(S3Error) {
+    private func check(_ object: ObjectSummary, by request: GatewayRequest, isCached: Bool = false)
+        async throws(S3Error)
+    {
         let authorization = request.authorization
         try authorization.check(.read, on: object)
         guard self.snapshot != nil, authorization.dependsOnObject else { return }
         if let present = try await self.control.existingObject(authorization.scoped(request.object), version: nil) {
             try authorization.check(.read, on: present)
         } else if authorization.deferred != nil {
-            // The snapshot has lost the grants that the deleted object lacked, but its last tags are not known.
+            // The last tags of the deleted object are not known.
             throw S3Error(.accessDenied)
+        } else if isCached {
+            // With the deletion the snapshot has lost the grants that the last object lacked.
+            _ = try await self.open()
         }
     }
 
