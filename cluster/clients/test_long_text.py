@@ -34,7 +34,7 @@ def node(tmp_path_factory):
 
 def send(node, port, method, target, headers=None, body=b""):
     body = body.encode() if isinstance(body, str) else body
-    headers = (headers or {}) | (node.admin_headers() if port == ADMIN else {})
+    headers = (node.admin_headers() if port == ADMIN else {}) | (headers or {})
     headers = {name: value.encode() for name, value in headers.items()}
     headers["Content-MD5"] = b64encode(hashlib.md5(body).digest())
     connection = http.client.HTTPConnection("127.0.0.1", node.base_port + port, timeout=120)

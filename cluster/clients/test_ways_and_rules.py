@@ -238,7 +238,7 @@ NO_CUSTOMER_KEY = ("import remote-copy", "NeedsCustomerKey", "it cannot read the
 NO_GRANTS = ("job fork import remote-copy", "private", "it copies no grants")
 
 NO_LOST_GRANTS = ("rollback", "private", "it restores no grant that the key has lost")
-# The rule is that nothing becomes readable to anybody who could not read it before, unless the request says so.
+# The rule is that nothing becomes readable to any user who could not read it before, unless the request says so.
 PRIVACY = "nothing becomes readable"
 
 WRITE_RULES = [
@@ -673,6 +673,7 @@ NO_RULES = {
     "snapshotSchedule": "it only creates snapshots",
     "website": "it grants nothing; the visits of a site, which have no key, have their table in websites/test_rights.py",
     "publication": "it only chooses what such a visit reads",
+    "origins": "they only name the bucket's sources for the policies of users: privacy/test_old_states.py",
     "code": "it decides how new chunks are stored, and refuses nothing",
 }
 

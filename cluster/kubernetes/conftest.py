@@ -45,6 +45,8 @@ class Release:
             f"image.tag={tag}",
             "buckets={data}",
             "persistence.size=2Gi",
+            # This Kubernetes may have one machine.
+            "antiAffinity=preferred",
             *values,
         ]
         return self.run(

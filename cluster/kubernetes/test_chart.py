@@ -255,3 +255,25 @@ def test_the_token_of_a_service_account_reads_a_bucket(empty):
     empty.triolet("role", "disable", "web")
     empty.upgrade()
     assert "InvalidToken" in s3(session) and "AccessDenied" in assume("web", "triolet")
+
+    # What leaves the values loses its access, also if nothing stays.
+    empty.triolet("role", "enable", "web")
+    assert "AccessKeyId" in assume("web", "triolet")
+    empty.upgrade("identities.roles=null", "identities.users=null", "identities.groups=null", "webhooks=null")
+    assert "AccessDenied" in assume("web", "triolet") and "app" not in empty.triolet("webhook", "list")
+    assert json.loads(empty.triolet("user", "show", "moved", "--json"))["disabled"]
+
+
+def test_a_new_cluster_spreads_its_pods_and_an_upgrade_keeps_what_it_finds(empty):
+    def is_required():
+        return "requiredDuringScheduling" in empty.kubectl("get", "statefulset/triolet", "--output=json")
+
+    empty.install("replicas=1", "antiAffinity=")
+    assert is_required()
+    for value, expected in ("", True), ("preferred", False), ("", False):
+        empty.upgrade(f"antiAffinity={value}")
+        assert is_required() == expected
+    # The volume stays, and might share its machine with others.
+    empty.run("helm", "uninstall", "triolet", "--wait", "--cascade=foreground")
+    empty.install("replicas=1", "antiAffinity=")
+    assert not is_required()

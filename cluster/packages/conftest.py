@@ -80,10 +80,12 @@ class Container:
         return output("podman", "logs", self.id)
 
     def keys(self):
-        """The root key that a node prints once."""
-        pattern = re.compile(r"AWS_ACCESS_KEY_ID=(\S+)\s+export AWS_SECRET_ACCESS_KEY=(\S+)")
-        wait_until(lambda: pattern.search(self.logs()), "the root key in the output")
-        return pattern.search(self.logs()).groups()
+        """The generated root key, which the log must not have."""
+        wait_until(lambda: "triolet env" in self.logs(), "the hint at the root key")
+        shown = output("podman", "exec", self.id, "triolet", "env")
+        keys = re.search(r"AWS_ACCESS_KEY_ID=(\S+)\s+export AWS_SECRET_ACCESS_KEY=(\S+)", shown).groups()
+        assert keys[1] not in self.logs() and "#session" not in self.logs()
+        return keys
 
     def remove(self):
         subprocess.run(["podman", "rm", "--force", "--time", "0", "--volumes", self.id], capture_output=True)

@@ -12,7 +12,7 @@ from conftest import REPOSITORY, client, output, status, take_down, wait_until
 PORT = 16600
 # Not the default ports, which a local cluster may use, and an early first scrape.
 REPLACEMENTS = {
-    '"7330:7330"': f'"127.0.0.1:{PORT}:7330"',
+    ":7330:7330": f":{PORT}:7330",
     ":9090:9090": f":{PORT + 1}:9090",
     "scrape_interval: 15s": "scrape_interval: 3s",
 }

@@ -54,7 +54,9 @@ def test_any_user_with_a_read_only_root(run, tmp_path):
     aws("cp", "s3://photos/a", "s3://photos/b")
     aws("cp", "s3://photos/b", "b")
     assert (tmp_path / "a").read_bytes() == (tmp_path / "b").read_bytes()
-    assert access_key in output("podman", "exec", container.id, "triolet", "env")
+    assert access_key in output("podman", "exec", container.id, "triolet", "key", "list")
+    request = ["curl", "--silent", "http://127.0.0.1:7331/v1/settings"]
+    assert "missing or wrong admin token" in output("podman", "exec", container.id, *request)
     assert "ready" in output("podman", "exec", container.id, "triolet", "health")
     output("podman", "healthcheck", "run", container.id)
     output("podman", "stop", "--time", "120", container.id)

@@ -202,9 +202,10 @@ extension BucketGrants.Template {
 }
 
 extension BucketPolicy.Statement {
-    /// Whether the statement is that of an administrator's grant which includes `read` or `write`.
+    /// Whether the statement is that of an administrator's grant which includes `read`, `write` or `owner`.
     package func isGrant(to permission: BucketGrants.Permission) -> Bool {
-        self.isAllowing && [permission, .backup, .owner].contains { $0.templates[0].sid == self.id }
+        let including = permission == .owner ? [permission] : [permission, .backup, .owner]
+        return self.isAllowing && including.contains { $0.templates[0].sid == self.id }
     }
 }
 

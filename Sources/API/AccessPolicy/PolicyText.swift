@@ -3,6 +3,9 @@ package import StoreModel
 
 /// The JSON of a policy, split into its statements, so that some of them can be changed and the rest stays as it is.
 package struct PolicyText: Equatable, Sendable {
+    /// The `Sid` of the statement that makes a web site public.
+    package static let idOfWebsite = "TrioletWebsite"
+
     package var statements: [JSONValue] = []
     /// The policy without its statements.
     private var frame: [String: JSONValue] = ["Version": .text("2012-10-17")]

@@ -90,6 +90,16 @@ package struct KeyRoster {
         return key
     }
 
+    /// The user of a key, which must not be root's; with `mayBeDeleted` also any user by its canonical id.
+    func grantee(_ name: String, mayBeDeleted: Bool) throws(AdminError) -> KeyReport.User {
+        if mayBeDeleted, Hexadecimal.bytes(name)?.count == 32, !self.keys.contains(where: { $0.id == name }) {
+            return self.user(name)
+        }
+        let key = try self.key(name)
+        guard !key.isOfRoot else { throw AdminError(.invalid, "\(key.id) is a key of root, who has all permissions") }
+        return key.user
+    }
+
     /// Validates a new key; `generated` is the default of its id and secret.
     ///
     /// With `isOfMinIO` the key may belong to root, and may have the names and secrets that MinIO takes.
@@ -172,7 +182,7 @@ package struct KeyRoster {
         if let issuer = self.issuers.first(where: { Self.isName(name, ofIssuer: $0) }) {
             throw AdminError(.conflict, "names that begin with \(issuer): are those of that issuer's web identities")
         }
-        // The id is random, so that the buckets, grants and quota of a deleted user do not pass to the next of its name.
+        // The id is random, so that the buckets and grants of a deleted user do not pass to the next of its name.
         let id = Digest.sha256(of: Array(SecretFile.random(43).text.utf8))
         return KeyUser(id: Hexadecimal.text(id), name: name, account: KeyUser.account(ofID: id))
     }

@@ -72,10 +72,7 @@ extension NodeAccess {
             throw AdminError(.invalid, "no permission given (valid: read, write, backup, snapshots, owner)")
         }
         let name = try Self.bucketName(bucket, kind: .unknown)
-        let key = try await self.roster().key(key)
-        guard !key.isOfRoot else {
-            throw AdminError(.invalid, "\(key.id) is a key of root, who has all permissions")
-        }
+        let user = try await self.roster().grantee(key, mayBeDeleted: !isGrant)
         // An older node would deny everything under a policy with an action that it does not know.
         if isGrant, permissions.contains(.snapshots) { try await self.store.operations.buckets.checkFormat(.fourth) }
         for _ in 0..<Self.attemptsMax {
@@ -85,12 +82,12 @@ extension NodeAccess {
                 var grants = try BucketGrants(policy: policy, of: name)
                 let before = grants
                 if isGrant {
-                    try grants.grant(permissions, to: key.user.id)
+                    try grants.grant(permissions, to: user.id)
                 } else {
-                    try grants.revoke(permissions, of: key.user.id)
+                    try grants.revoke(permissions, of: user.id)
                 }
-                let after = grants.permissions(of: key.user.id)
-                if grants == before { return GrantReport(bucket, key.user, after) }
+                let after = grants.permissions(of: user.id)
+                if grants == before { return GrantReport(bucket, user, after) }
                 changed = .replacement(.policy, of: policy, by: try grants.policy(of: name))
             } catch { throw AdminError(error) }
             // Compare and swap: the next iteration reads whether this change took effect.

@@ -98,8 +98,8 @@ extension AdminError {
             case .idTaken(let id):
                 "the access key \(id) already exists: delete it first or choose another"
             case .userDiffers(let user):
-                "the user \(user.name) exists with another name, id or account: check that the"
-                    + " users file is the same on every node"
+                "the user \(user.name) exists with another name, id or account: it was created again,"
+                    + " or the users file differs between nodes"
             case .missing(let target, let holder):
                 "the \(holder) needs the \(target), which would not exist; nothing was changed"
             case .tooManyKeys: "too many keys (at most \(Limit.accessKeys)): delete some"

@@ -70,8 +70,7 @@ extension Administrator {
         let keys = try document.keys.map(AccessKey.init)
         let remotes = try (document.remotes ?? []).map { ($0.name, try RemoteRecord(checking: $0)) }
         let buckets = try document.buckets.map { bucket throws(AdminError) in
-            guard let bytes = Data(base64Encoded: bucket.settings),
-                var settings = try? BucketSettings(decoding: Array(bytes)),
+            guard var settings = bucket.decoded,
                 (try? settings.checkDocuments(changedFrom: nil)) != nil, settings.keepsObjectLock(of: BucketSettings())
             else {
                 throw AdminError(.invalid, "invalid settings of the bucket \(bucket.name)")
@@ -133,7 +132,7 @@ extension Administrator {
         }
     }
 
-    private func restore(_ name: BucketName, settings: BucketSettings) async throws(ClusterError) {
+    private func restore(_ name: BucketName, settings: BucketSettings) async throws {
         let values = SettingsDocument.Bucket(name: name.text, settings: Data(settings.encoded).base64EncodedString())
         do throws(ClusterError) {
             try await self.store.restoreBucket(name, settings: settings)
@@ -144,6 +143,17 @@ extension Administrator {
         let existing = try await self.store.bucket(name)
         let bucket = BucketReference(name, id: existing.id)
         let present = existing.settings
+        if present.access.owner != settings.access.owner {
+            let page = try await self.store.listVersions(
+                ListVersionsRequest(bucket: name, prefix: [], after: nil, limit: 1)
+            )
+            guard page.entries.isEmpty, page.next == nil, existing.snapshots.isEmpty else {
+                throw AdminError(
+                    .conflict,
+                    "\(name) is another bucket, with objects of another owner: leave its entry out"
+                )
+            }
+        }
         var settings = settings
         if present.hasObjectLock, !settings.hasObjectLock {
             // A bucket never loses its object lock.

@@ -2,7 +2,9 @@ package import AdminAPI
 import EventsAPI
 import FoundationEssentials
 import IdentityAPI
+import ObjectStore
 import RemotesAPI
+import S3Gateway
 import S3Protocol
 import StoreModel
 import WebsitesAPI
@@ -19,6 +21,8 @@ package struct SettingsPlan {
         package let fields: [String]
         /// Whether the import applies it.
         package var isSelected: Bool
+        /// Whether the entry is a bucket that would allow requests without a key, and does not now.
+        package var becomesPublic = false
     }
 
     /// The entries of the file that differ from the cluster.
@@ -38,11 +42,14 @@ package struct SettingsPlan {
         if let name = patterns.first(where: { !valid.contains($0) && $0 != "*" }) {
             throw AdminError(.invalid, "the file has no entry \(name) (expected for example bucket/photos, key/* or *)")
         }
+        let opened = file.publicBuckets.subtracting(present.publicBuckets)
         for entry in entries {
             let fields = known[entry.name].map(entry.differences)
             guard fields?.isEmpty != true else { continue }
             let isSelected = entry.patterns.contains(where: named.contains)
-            self.changes.append(Change(entry: entry.name, fields: fields ?? [], isSelected: isSelected))
+            var change = Change(entry: entry.name, fields: fields ?? [], isSelected: isSelected)
+            change.becomesPublic = opened.contains(entry.name)
+            self.changes.append(change)
         }
         self.needsEntries = patterns.isEmpty && !self.changes.isEmpty
         self.selection = file.keeping(Set(self.changes.filter(\.isSelected).map(\.entry)))
@@ -85,6 +92,14 @@ extension SettingsDocument {
 
     /// The names of all entries.
     var entryNames: [String] { self.all.map(\.name) }
+
+    fileprivate var publicBuckets: Set<String> {
+        let all = self.buckets.filter { bucket in
+            guard let name = BucketName(bucket.name), let settings = bucket.decoded else { return false }
+            return BucketSummary(name: name, created: HybridTime(microseconds: 0), settings: settings).isPublic
+        }
+        return Set(all.map { "bucket/" + $0.name })
+    }
 
     fileprivate var users: [String] { self.keys.map(\.user.name) + (self.identities?.users ?? []).map(\.name) }
 
@@ -133,15 +148,23 @@ extension SettingsDocument {
 }
 
 extension SettingsDocument.Bucket {
+    /// Nil if the settings cannot be read.
+    var decoded: BucketSettings? {
+        Data(base64Encoded: self.settings).flatMap { try? BucketSettings(decoding: Array($0)) }
+    }
+
     /// The settings that an import restores, without what each cluster assigns itself; nil if they cannot be read.
     fileprivate var fields: [String: JSONValue]? {
-        guard let bytes = Data(base64Encoded: self.settings), var settings = try? BucketSettings(decoding: Array(bytes))
-        else { return nil }
+        guard var settings = self.decoded else { return nil }
         settings.pauseReplication(at: HybridTime(microseconds: 0))
         if let rules = try? settings.notificationRules() {
             settings[.notification] = NotificationRules(rules.rules).encoded
         }
-        var fields = ["access": settings.access.encoded, "versioning": Array("\(settings.versioning)".utf8)]
+        let list = ACL(owner: "", grants: settings.access.grants, isOwnerLimited: settings.access.isOwnerLimited)
+        var fields = [
+            "owner": Array(settings.access.owner.utf8), "acl": list.encoded,
+            "versioning": Array("\(settings.versioning)".utf8),
+        ]
         for kind in BucketDocument.Kind.restored { fields["\(kind)"] = settings[kind] }
         return fields.mapValues { .text(Data($0).base64EncodedString()) }
     }

@@ -211,12 +211,12 @@ package struct MinIOOptions: Hashable, Sendable {
 
     /// What to do instead of a variable that restricts access; nil if it does not with this value.
     private static func replacement(ofRestriction name: String, _ value: String) -> String? {
-        let isOff = ["off", "false", "0", "disabled"].contains(value.lowercased())
         switch name {
         case "MINIO_API_ROOT_ACCESS":
-            return isOff
-                ? "remove MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, too, for a root key that no client has" : nil
-        case "MINIO_WORM": return isOff ? nil : "use object lock"
+            return ["on", "true", "1", "enabled"].contains(value.lowercased())
+                ? nil : "remove MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, too, for a root key that no client has"
+        case "MINIO_WORM":
+            return ["off", "false", "0", "disabled"].contains(value.lowercased()) ? nil : "use object lock"
         case "MINIO_POLICY_PLUGIN_URL", "MINIO_POLICY_OPA_URL", "MINIO_IAM_OPA_URL":
             return "write its rules as policies"
         case "MINIO_STS_DURATION": return "limit sessions by a role, or by a Deny with sts:DurationSeconds"

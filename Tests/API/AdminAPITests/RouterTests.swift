@@ -106,7 +106,8 @@ struct RouterTests {
                 ("nonsense", "invalid body"),
             ] {
                 let headers = "Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n"
-                let head = Self.request("POST /v1/layout/change", "Authorization: Bearer \(TestNode.token)\r\n" + headers)
+                let token = "Authorization: Bearer \(TestNode.token)\r\n"
+                let head = Self.request("POST /v1/layout/change", token + headers)
                 let answer = try await node.exchange(head + body)
                 #expect(answer.hasPrefix("HTTP/1.1 400 "))
                 #expect(answer.contains(#"{"error":{"message":"\#(message)"#))

@@ -18,7 +18,7 @@ struct TestNode {
 
     static let token = "t0ken"
     /// All that a change needs.
-    static let headers = ["Host": "localhost", "Content-Type": "application/json", "Authorization": "Bearer \(Self.token)"]
+    static let headers = ["Host": "localhost", "Content-Type": "application/json", "Authorization": "Bearer t0ken"]
 
     /// Runs `body` against a server that stops afterwards.
     static func run(

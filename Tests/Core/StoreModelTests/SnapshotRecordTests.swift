@@ -56,6 +56,31 @@ struct SnapshotRecordTests {
         #expect(try BucketRecord(decoding: bucket.encoded) == bucket)
     }
 
+    @Test("A rollback remembers that it restores rights")
+    func restoresRights() throws {
+        let bucket = try #require(BucketName("abc"))
+        var definition = JobDefinition(.rollback, try #require(KeyPrefix("", in: bucket)))
+        definition.snapshot = JobSnapshot(Self.snapshot(5, at: 1, name: nil), through: 6)
+        definition.restoresRights = true
+        #expect(try JobDefinition(decoding: definition.encoded) == definition)
+    }
+
+    @Test("A chain of forks remembers its first source and the latest ones")
+    func origins() throws {
+        var settings = BucketSettings()
+        settings.origins.imported = "old"
+        settings.origins = settings.origins.forking(try #require(BucketName("abc")))
+        let texts: [UInt8] = [0, 0, 0, 1, 0, 0, 0, 3] + "abc".utf8 + [1, 0, 0, 0, 3] + "old".utf8
+        #expect(settings[.origins] == [1] + texts)
+        #expect(settings.format == .fourth)
+        for number in 1...40 {
+            settings.origins = settings.origins.forking(try #require(BucketName("fork-\(number)")))
+        }
+        let read = try BucketSettings(decoding: settings.encoded).origins
+        #expect(read.sources == ["abc"] + (10...40).map { "fork-\($0)" })
+        #expect(read.imported == "old")
+    }
+
     @Test("The flags of a revision follow its generations", arguments: UInt8(0)...3)
     func revisionFlags(flags: UInt8) throws {
         let id = VersionID(high: 1, low: 2)

@@ -39,7 +39,8 @@ struct ConfigurationTests {
     func peers() throws {
         let secret = ["--peer-secret", "0123456789abcdef", "--node-data", self.directory.path]
         #expect(try NodeConfiguration.load(flags: secret, environment: [:]).peer.listen.isLoopback)
-        let growing = try NodeConfiguration.load(flags: secret + ["--peer-advertise", "10.0.0.1:7332"], environment: [:])
+        let advertised = ["--peer-advertise", "10.0.0.1:7332"]
+        let growing = try NodeConfiguration.load(flags: secret + advertised, environment: [:])
         #expect(growing.peer.listen.description == "0.0.0.0:7332")
         #expect(growing.peerEncryption(under: .first) == .required)
         _ = try self.directory.file("format", "\(ClusterFormat.first.number)\n")

@@ -121,9 +121,7 @@ def test_a_missing_key_is_404_where_the_sender_may_list_it(world):
 @pytest.mark.parametrize(
     "operator, key, value, holds",
     [
-        ("NumericLessThan", "s3:TlsVersion", "1.2", False),
         ("Null", "s3:TlsVersion", "true", True),
-        ("StringEquals", "aws:ResourceOrgID", "o-example", False),
         ("StringNotEquals", "aws:ResourceOrgID", "o-example", True),
         ("StringEquals", "aws:ResourceAccount", "${aws:PrincipalAccount}", True),
         ("StringEquals", "s3:ResourceAccount", "1", False),
@@ -133,6 +131,13 @@ def test_a_missing_key_is_404_where_the_sender_may_list_it(world):
 def test_condition_keys_have_their_values_here(world, operator, key, value, holds):
     put_policy(world, statement(world, "Deny", Condition={operator: {key: value}})).succeeds(204)
     assert world.reader.get(world.S, "o").status == (403 if holds else 200)
+
+
+@pytest.mark.parametrize(
+    "operator, key, value", [("NumericLessThan", "s3:TlsVersion", "1.2"), ("StringEquals", "aws:ResourceOrgID", "o-a")]
+)
+def test_a_denial_that_needs_a_missing_condition_key_is_refused(world, operator, key, value):
+    put_policy(world, statement(world, "Deny", Condition={operator: {key: value}})).fails(400, "MalformedPolicy")
 
 
 def begin(world, key, **headers):

@@ -1,6 +1,7 @@
 """What keeps an import open, and how a loss is accepted: docs/reference/import.md."""
 
-from lib.identities import allow, deny, policy
+from lib.cluster import code
+from lib.identities import Key, allow, deny, policy
 from lib.moves import error
 
 
@@ -98,3 +99,12 @@ def test_a_policy_that_allows_more_than_that_of_the_source_keeps_the_import_open
     move.tap.tamper = lambda answer: "?policy" in answer.path and error(403, "AccessDenied")(answer)
     assert "may not read the source's policy" in refusal()
     move.finish("--accept-wider-rights")
+
+
+def test_an_import_leaves_out_what_makes_a_web_site_public(move, old, new):
+    old.command("website", "enable", move.bucket, "--public")
+    old.command("website", "publish", move.bucket)
+    move.put("draft")
+    assert "public access of its web site" in move.command(move.source, "--yes")
+    assert code(Key(new).s3.get_object, **move.at("draft")) == "AccessDenied"
+    move.finish()

@@ -10,7 +10,7 @@ from functools import cached_property
 import botocore
 import pytest
 from botocore.exceptions import ClientError
-from lib.cluster import started
+from lib.cluster import enable_acls, started
 from service_model import PAGE, ServiceModel, differences, read_table
 
 MODEL = ServiceModel.installed()
@@ -21,7 +21,9 @@ CONTENT = b"hello world"
 ETAG = f'"{hashlib.md5(CONTENT).hexdigest()}"'
 OTHER_ETAG = f'"{"0" * 32}"'
 PAST, FUTURE = (datetime.datetime(year, 1, 1, tzinfo=datetime.timezone.utc) for year in (2000, 2100))
-ALL_USERS = 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'
+# A new bucket takes no public grantee.
+GRANTEE = 'uri="http://acs.amazonaws.com/groups/s3/LogDelivery"'
+GRANTS = ("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP")
 
 # Valid values by member name; functions create required resources. `Request.sample` has the others.
 VALUES = (
@@ -43,6 +45,7 @@ VALUES = (
         "MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": ETAG}]},
         "LegalHold": {"Status": "OFF"},
         "ObjectLockConfiguration": {"ObjectLockEnabled": "Enabled"},
+        "ObjectOwnership": "ObjectWriter",
         "Retention": {"Mode": "GOVERNANCE", "RetainUntilDate": FUTURE},
         "Policy": lambda request: json.dumps(
             {
@@ -66,7 +69,7 @@ VALUES = (
         "VersioningConfiguration": {"Status": "Enabled"},
         "WebsiteRedirectLocation": "/x",
     }
-    | {name: ALL_USERS for name in ("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP")}
+    | {name: GRANTEE for name in GRANTS}
     | {name: ETAG for name in ("CopySourceIfMatch", "DestinationIfMatch", "IfMatch", "SourceIfMatch")}
     | {name: OTHER_ETAG for name in ("CopySourceIfNoneMatch", "SourceIfNoneMatch")}
     | {name: lambda request: request.none_match() for name in ("DestinationIfNoneMatch", "IfNoneMatch")}
@@ -125,9 +128,9 @@ class Request:
         names = [*MODEL.required(self.operation), *NEEDED.get(self.operation, [])]
         if member:
             names += [member, *NEEDED.get(member, [])]
-        if member in ("GrantFullControl", "GrantRead", "GrantReadACP", "GrantWrite", "GrantWriteACP"):
+        if member in GRANTS:
             # S3 accepts only one of the two.
-            names = [name for name in names if name != "ACL"]
+            names = [name for name in names if name != "ACL"] + ["ObjectOwnership"]
         values = {name: self.sample(name, members[name]["shape"]) for name in names if name in members}
         if member in WRONG:
             values[member] = WRONG[member][0]
@@ -168,6 +171,7 @@ class Request:
     def bucket(self):
         name = self.new_name()
         self.s3.create_bucket(Bucket=name, ObjectLockEnabledForBucket=self.operation == "PutObjectLockConfiguration")
+        enable_acls(self.s3, name)
         return name
 
     @cached_property

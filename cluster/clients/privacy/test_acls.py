@@ -53,6 +53,35 @@ def test_a_grant_to_write_gives_no_right_to_read_or_publish(node, old_bucket):
         assert {code(put, **name, **grant) for put in calls} == {DENIED}
 
 
+def test_a_grant_to_write_changes_no_tag_by_which_a_policy_decides(node, s3, anonymous, bucket):
+    is_open = {"StringEquals": {"s3:ExistingObjectTag/public": "yes"}}
+    statement = allow("s3:GetObject", f"{bucket}/*", Principal="*", Condition=is_open)
+    s3.put_bucket_policy(Bucket=bucket, Policy=policy(statement))
+    user, name = Key.create(node), {"Bucket": bucket, "Key": "a"}
+    node.command("key", "grant", user.access_key, bucket, "--write", "--backup")
+    user.s3.put_object(**name, Tagging="other=tag")
+    tags = {"TagSet": [{"Key": "public", "Value": "yes"}]}
+    assert (
+        code(user.s3.put_object_tagging, **name, Tagging=tags) == code(user.s3.delete_object_tagging, **name) == DENIED
+    )
+    for write in user.s3.put_object, user.s3.create_multipart_upload:
+        assert code(write, **name, Tagging="public=yes") == DENIED
+    copy = {"CopySource": f"{bucket}/a", "TaggingDirective": "REPLACE", "Tagging": "public=yes"}
+    assert code(user.s3.copy_object, Bucket=bucket, Key="b", **copy) == code(anonymous.get_object, **name) == DENIED
+    node.command("key", "grant", user.access_key, bucket, "--owner")
+    user.s3.put_object_tagging(**name, Tagging=tags)
+    anonymous.get_object(**name)
+
+
+def test_a_grant_to_write_completes_no_public_upload(node, s3, old_bucket):
+    user, name = Key.create(node), {"Bucket": old_bucket, "Key": "a"}
+    node.command("key", "grant", user.access_key, old_bucket, "--write", "--owner")
+    name["UploadId"] = user.s3.create_multipart_upload(**name, **PUBLIC)["UploadId"]
+    parts = [{"PartNumber": 1, "ETag": user.s3.upload_part(**name, PartNumber=1)["ETag"]}]
+    node.command("key", "revoke", user.access_key, old_bucket, "--owner")
+    assert code(user.s3.complete_multipart_upload, **name, MultipartUpload={"Parts": parts}) == DENIED
+
+
 def test_a_user_who_may_no_longer_write_has_no_right_to_its_objects(node, s3, old_bucket):
     user, name = Key.create(node), {"Bucket": old_bucket, "Key": "a"}
     s3.put_bucket_acl(Bucket=old_bucket, GrantWrite=f"id={user.id}")

@@ -1,7 +1,9 @@
 """A rollback, a fork or a snapshot gives no user more than the present bucket does."""
 
+import shutil
+
 import pytest
-from lib.cluster import code
+from lib.cluster import code, started
 from lib.identities import Key, allow, deny, new_policy, policy, unique
 
 pytestmark = pytest.mark.quick
@@ -56,7 +58,7 @@ def test_a_rollback_keeps_an_object_encrypted(node, s3, bucket):
     assert (restored["ServerSideEncryption"], restored["Body"].read()) == ("AES256", b"old" * 10_000)
 
 
-def test_a_fork_keeps_the_denials_of_its_source_and_no_allow(node, s3, anonymous, bucket):
+def test_a_fork_keeps_the_denials_of_its_source_and_no_allow(node, s3, anonymous, bucket, tmp_path):
     for key in "open/a", "secret/a", "hidden/a":
         s3.put_object(Bucket=bucket, Key=key)
     reader = Key.create(node, policies=["readonly", new_policy(node, deny("s3:GetObject", f"{bucket}/hidden/*"))])
@@ -65,11 +67,25 @@ def test_a_fork_keeps_the_denials_of_its_source_and_no_allow(node, s3, anonymous
         deny("s3:GetObject", f"{bucket}/secret/*", Principal={"CanonicalUser": reader.id}),
     ]
     s3.put_bucket_policy(Bucket=bucket, Policy=policy(*statements))
-    fork = unique("fork")
-    node.command("fork", "create", bucket, fork)
-    outcomes = [code(reader.s3.get_object, Bucket=fork, Key=key) for key in ("open/a", "secret/a", "hidden/a")]
-    assert outcomes == [None, DENIED, DENIED]
-    assert code(anonymous.get_object, Bucket=fork, Key="open/a") == DENIED
+    fork, second = unique("fork"), unique("fork")
+
+    def outcomes(key, name):
+        return [code(key.s3.get_object, Bucket=name, Key=key_name) for key_name in ("open/a", "secret/a", "hidden/a")]
+
+    for source, target in (bucket, fork), (fork, second):
+        node.command("fork", "create", source, target)
+        assert outcomes(reader, target) == [None, DENIED, DENIED]
+        assert code(anonymous.get_object, Bucket=target, Key="open/a") == DENIED
+
+    node.down()
+    shutil.copytree(node.data(1), tmp_path / "copy")
+    node.up()
+    for new in started(tmp_path / "recovered", nodes=1, environment=node.environment):
+        new.kill(1)
+        settings = str(new.directory / "n1/triolet.yaml")
+        new.run("recover", "--config", settings, "--from", str(tmp_path / "copy"), "--accept-data-loss")
+        new.restart(1)
+        assert outcomes(Key(new, reader.access_key, reader.secret_key), second) == [None, DENIED, DENIED]
 
 
 def test_reading_snapshots_is_a_right_of_its_own(node, s3, bucket):

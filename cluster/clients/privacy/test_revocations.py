@@ -33,7 +33,10 @@ def test_a_user_that_is_created_again_is_another_one(node, bucket):
     assert "another user" in node.command("user", "set", old.name, "--id", old.id, check=False).stderr
     heir = unique("heir")
     node.command("user", "set", heir, "--id", old.id)
-    assert reads(Key.create(node, heir), own)
+    heir = Key.create(node, heir)
+    assert reads(heir, own) and reads(heir, bucket)
+    node.command("key", "revoke", old.id, bucket, "--read")
+    assert not reads(heir, bucket)
 
 
 def test_an_unknown_role_is_refused_unless_it_is_a_placeholder_or_the_call_has_a_policy(node):
@@ -78,6 +81,19 @@ def test_an_import_of_settings_applies_only_named_entries(node, s3, bucket, tmp_
     assert run(*entries[:3]).returncode == 0
     assert code(deleted.s3.list_buckets) is None and not reads(deleted, bucket) and not reads(revoked, bucket)
     assert run("bucket/*").returncode == 0 and reads(revoked, bucket)
+
+
+def test_an_import_of_settings_takes_over_no_other_bucket_of_the_same_name(node, s3, anonymous, bucket, tmp_path):
+    s3.put_bucket_policy(Bucket=bucket, Policy=policy(allow("s3:GetObject", f"{bucket}/*", Principal="*")))
+    node.command("settings", "export", str(tmp_path / "settings"))
+    s3.delete_bucket(Bucket=bucket)
+    other = Key.create(node).s3
+    other.create_bucket(Bucket=bucket)
+    other.put_object(Bucket=bucket, Key="a")
+    command = "settings", "import", str(tmp_path / "settings"), "--entry", f"bucket/{bucket}"
+    assert "owner, policy; BECOMES PUBLIC" in node.command(*command, "--dry-run").stdout
+    assert "is another bucket" in node.command(*command, check=False).stderr
+    assert code(anonymous.get_object, Bucket=bucket, Key="a") == DENIED
 
 
 def test_what_leaves_a_managed_file_loses_its_access(node, s3, bucket, tmp_path):

@@ -39,7 +39,8 @@ def test_changes_show_with_the_next_publish_and_an_older_snapshot_can_be_served(
     assert [on_all_nodes(site, path) for path in ("/", "/deleted", "/added")] == new
     site.publish("--snapshot", first)
     assert [on_all_nodes(site, path) for path in ("/", "/deleted", "/added")] == old
-    site.command("unpublish")
+    assert "also drafts" in site.command("unpublish", check=False).stderr
+    site.command("unpublish", "--yes")
     assert on_all_nodes(site) == {(200, "second")}
 
 
@@ -66,7 +67,7 @@ def test_no_key_command_or_schedule_deletes_the_served_snapshot(site, cluster):
         root.request("DELETE", f"/{site.bucket}", headers={"x-tigris-snapshot-version": "mine"})
     deletion = ("snapshot", "delete", site.bucket, "mine", "--yes")
     assert "the web site serves the snapshot" in cluster.command(*deletion, check=False).stderr
-    site.command("unpublish")
+    site.command("unpublish", "--yes")
     cluster.command(*deletion)
 
     cluster.command("snapshot", "schedule", site.bucket, "--every", "1s", "--keep-last", "2")

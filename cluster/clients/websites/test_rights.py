@@ -103,7 +103,7 @@ def test_a_visit_obeys_the_present_rules(private_site, cluster, properties, step
     for step in steps:
         step(site)
     assert [site.visit("/page", node=node).status for node in (2, 2, 3)] == [published] * 3
-    site.command("unpublish")
+    site.command("unpublish", "--yes")
     on_s3 = urllib3.request("GET", f"{cluster.endpoint(2)}/{site.bucket}/page").status
     assert [site.visit("/page").status, site.visit("/page").status, on_s3] == [present] * 3
 
@@ -116,7 +116,7 @@ def test_credentials_versions_lists_and_names_of_snapshots_mean_nothing(private_
     site.put("secret")
     snapshot = site.publish()
     site.put("page", "new", **PUBLIC)
-    site.command("unpublish")
+    site.command("unpublish", "--yes")
     site.s3.put_bucket_acl(Bucket=site.bucket, **PUBLIC)
     for query in f"versionId={old}", f"x-tigris-snapshot-version={snapshot}", "acl", "response-content-type=a/b":
         answer = site.visit(f"/page?{query}", x_tigris_snapshot_version=snapshot, Authorization="nonsense")

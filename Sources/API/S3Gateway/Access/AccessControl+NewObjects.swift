@@ -47,7 +47,7 @@ extension AccessControl {
         let context = request.authorization.context
         let isForOwner = request.access?.writesForOwner(request.sender.user, context: context) == true
         let list = try await self.list(headers, owner: isForOwner ? owner : request.sender.recordID, bucketOwner: owner)
-        guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
+        guard !list.isBlocked(by: settings) else { throw Self.blocked }
         try Self.checkGrants(in: list, of: request, context: context)
         return list
     }
@@ -61,6 +61,12 @@ extension AccessControl {
     static let disabled = S3Error(
         .accessControlListNotSupported,
         "The bucket does not allow ACLs. Send none or private, and give access by a bucket policy."
+    )
+
+    /// The error for a public ACL in a bucket with `BlockPublicAcls`.
+    static let blocked = S3Error(
+        .accessDenied,
+        "The ACL is public, and the bucket's public access block refuses those."
     )
 
     /// Throws unless the sender may write an object that has the grants of `list`.
@@ -160,8 +166,7 @@ extension AccessControl {
     /// Refuses a rename or a completion whose ACL is older than the bucket's public access block.
     static let checkInherited: AccessCheck = { list, settings throws(ClusterError) in
         guard list.isBlocked(by: settings), ObjectOwnership(of: settings) != .enforced else { return }
-        let message = "The object would have a public ACL, and the bucket blocks those."
-        throw ClusterError(.preconditionFailed, cause: S3Error(.accessDenied, message))
+        throw ClusterError(.preconditionFailed, cause: AccessControl.blocked)
     }
 }
 

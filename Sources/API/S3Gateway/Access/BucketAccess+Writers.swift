@@ -40,14 +40,29 @@ extension BucketAccess {
         )
     }
 
+    /// The tags of objects by which the bucket's policy or the sender's decide, by their keys in lower case.
+    private var decidingTags: Set<String> {
+        guard self.dependsOnTags else { return [] }
+        let all = (self.rules.policies + self.rules.boundaries).map(\.parsed) + [self.policy].compactMap(\.self)
+        return Set(all.flatMap(\.decidingTags))
+    }
+
+    /// Whether a request may set or remove a tag by which a policy decides, which a grant to write does not allow.
+    func changesRightsByTags(_ request: BucketPolicy.DecisionRequest) -> Bool {
+        self.dependsOnTags && ["s3:PutObjectTagging", "s3:DeleteObjectTagging"].contains(request.action)
+            && !self.decidingTags.isEmpty
+    }
+
     /// Whether a write that a policy allows may have its tags.
     ///
-    /// Where the bucket's policy depends on tags they are rights, and so need `s3:PutObjectTagging`, as in S3.
+    /// Those by which a policy decides are rights, and so need `s3:PutObjectTagging`, as all tags do in S3.
     func allowsTags(of request: BucketPolicy.DecisionRequest, by user: S3User?) -> Bool {
         var tagging = request
         tagging.action = "s3:PutObjectTagging"
         guard self.dependsOnTags, request.furtherActions.contains(tagging.action), !self.isOfMinIO,
-            self.policy?.decidingTags.isEmpty == false
+            !self.decidingTags.isDisjoint(
+                with: (request.context["s3:RequestObjectTagKeys"] ?? []).map { $0.lowercased() }
+            )
         else { return true }
         return self.isWritableByACL(for: user) || self.decision(on: tagging, of: user) == .allowed
     }

@@ -167,34 +167,36 @@ package final class BucketAccess: Sendable {
         guard own != .denied else { return .denied }
         let ofBucket = self.bucketDecision(on: request, of: user)
         guard ofBucket == .silent else { return ofBucket }
-        if self.rules.hasPolicy, let name = self.originalName(for: request),
-            self.withBudget({ self.rules.inheritsDenial(of: request.moved(to: name), for: request, &$0) })
-        {
+        for name in self.rules.hasPolicy ? self.originalNames(for: request) : []
+        where self.withBudget({ self.rules.inheritsDenial(of: request.moved(to: name), for: request, &$0) }) {
             return .denied
         }
         return self.isReplicating && AcceptedSource.actions.contains(request.action) ? .allowed : own
     }
 
-    /// The name under which the sender's policies may deny the objects of this bucket.
+    /// The names under which the sender's policies may deny the objects of this bucket.
     ///
-    /// That is the source of a fork for reads, and the name in MinIO for a user who has come from there.
-    private func originalName(for request: BucketPolicy.DecisionRequest) -> String? {
-        if let source = self.bucket.forkSource {
-            return ["s3:GetObject", "s3:ListBucket"].contains(where: request.action.hasPrefix)
-                ? source.bucket.text : nil
-        }
-        guard self.rules.isOfMinIO, let name = self.bucket.settings.upstream?.bucket else { return nil }
-        return name == self.bucket.name.text ? nil : name
+    /// Those are the sources of a fork for reads, and the name in MinIO for a user who has come from there.
+    private func originalNames(for request: BucketPolicy.DecisionRequest) -> [String] {
+        guard self.bucket.settings[.origins] != nil else { return [] }
+        let origins = self.bucket.settings.origins
+        let reads = ["s3:GetObject", "s3:ListBucket"].contains(where: request.action.hasPrefix)
+        guard reads || origins.sources.isEmpty else { return [] }
+        return origins.sources + (self.rules.isOfMinIO ? [origins.imported].compactMap(\.self) : [])
     }
 
     /// The decision of the bucket's policy, limited by its public access block.
     func bucketDecision(on request: BucketPolicy.DecisionRequest, of user: S3User?) -> BucketPolicy.Decision {
         guard let policy = self.policy else { return .silent }
         let decision = self.withBudget { budget in
-            guard self.drafts != .shown, request.action.hasPrefix("s3:GetObject") else {
-                return policy.decision(on: request, &budget)
+            if self.drafts != .shown, request.action.hasPrefix("s3:GetObject") {
+                return BucketPolicy.decision(of: policy.statements.filter { !$0.isPublic }, on: request, &budget)
             }
-            return BucketPolicy.decision(of: policy.statements.filter { !$0.isPublic }, on: request, &budget)
+            if self.changesRightsByTags(request) {
+                let statements = policy.statements.filter { !$0.isGrant(to: .write) || $0.isGrant(to: .owner) }
+                return BucketPolicy.decision(of: statements, on: request, &budget)
+            }
+            return policy.decision(on: request, &budget)
         }
         guard decision == .allowed, self.isRestricted else { return decision }
         // A public policy applies only to users of the owner's account (`RestrictPublicBuckets`).

@@ -34,7 +34,14 @@ extension MultipartOperations {
             complete.replica = replica
             complete.condition = replica.condition
         }
-        complete.accessCheck = AccessControl.checkInherited
+        complete.accessCheck = { list, settings throws(ClusterError) in
+            try AccessControl.checkInherited(list, settings)
+            // The sender may have lost the right to publish since the creation of the upload.
+            guard list.isPublic, ObjectOwnership(of: settings) != .enforced else { return }
+            do throws(S3Error) {
+                try AccessControl.checkGrants(in: list, of: request, context: request.authorization.context)
+            } catch { throw ClusterError(.preconditionFailed, cause: error) }
+        }
         request.onRenewal { renewed, _ throws(S3Error) in _ = try renewed.replica() }
         var subject = request.uploadSubject
         subject.condition = condition.header

@@ -50,7 +50,7 @@ extension AccessControl {
             authorization.confirmsPrivacy = false
             try authorization.check(.writeAccess, on: opened)
         }
-        guard !list.isBlocked(by: settings) else { throw S3Error(.accessDenied) }
+        guard !list.isBlocked(by: settings) else { throw Self.blocked }
         let version = try request.version()
         let action = Authorizer.Action(
             request.resource.key == nil ? .putBucketAcl : .putObjectAcl,

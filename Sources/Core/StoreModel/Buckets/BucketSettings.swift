@@ -44,6 +44,8 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
         case website = 18
         /// A ``Publication``.
         case publication = 19
+        /// ``BucketOrigins``.
+        case origins = 20
 
         /// The kinds that a backup restores; the others depend on the records of keys.
         package static let restored = Self.allCases.filter {
@@ -61,6 +63,7 @@ package struct BucketDocument: Hashable, Sendable, BinaryRecord {
             case .snapshotSchedule, .code, .resync, .acceptedSource, .rounds:
                 Traits(format: .second, bindsWrites: false)
             case .website, .publication: Traits(format: .third, bindsWrites: false)
+            case .origins: Traits(format: .fourth, bindsWrites: false)
             }
         }
     }

@@ -42,6 +42,7 @@ extension BucketSettings {
             case .rounds: _ = try RoundState(decoding: bytes)
             case .code: _ = try BucketCode(decoding: bytes)
             case .publication: _ = try Publication(decoding: bytes)
+            case .origins: _ = try BucketOrigins(decoding: bytes)
             case .policy, .cors, .tagging, .publicAccessBlock, .ownershipControls, .website: break
             }
         }

@@ -19,7 +19,8 @@ extension ImportFeature {
         guard !remote.isInTheClear || request.allowHttp == true else {
             throw AdminError(
                 .invalid,
-                "without TLS all secret keys travel readable, also for a plan: use https://, or accept that (--allow-http)"
+                "without TLS all secret keys travel readable, also for a plan:"
+                    + " use https://, or accept that (--allow-http)"
             )
         }
         let record = try await self.store.accessKeys()

@@ -238,7 +238,9 @@ struct ImportPlanner: Sendable {
         }
         for kind in BucketDocument.Kind.restored
         where theirs[kind] ?? settings[kind] != nil
-            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource, .website].contains(kind)
+            && ![.code, .snapshotSchedule, .notification, .replication, .acceptedSource, .website, .origins].contains(
+                kind
+            )
         {
             let isDefault = settings[kind] == nil || BucketSettings(privateTo: "")[kind] == settings[kind]
             if isDefault, theirs[kind] == nil { continue }
@@ -268,6 +270,9 @@ struct ImportPlanner: Sendable {
                 plan.obstacles.append("The source is in a live import itself: finish that first.")
             }
             settings[.upstream] = upstream.encoded
+            if self.name.text != self.request.source, self.store.metadata.clusterFormat >= .fourth {
+                settings.origins.imported = self.request.source
+            }
         }
         return settings
     }

@@ -76,7 +76,7 @@ package struct RunRequest: Sendable, Codable {
     package var acceptOldLifecycle: Bool?
     /// Whether a finish ends the import although the remote's key may not read the locks of objects.
     package var acceptHiddenLocks: Bool?
-    /// Whether a finish ends the import although the bucket's policy or imported users may allow more than at the source.
+    /// Whether a finish ends the import although its policy or imported users may allow more than at the source.
     package var acceptWiderRights: Bool?
     /// In a request to finish an import: whether the import ends even if objects have the problem `OpaqueETag`.
     ///

@@ -50,7 +50,8 @@ package struct RemoteSettings: Sendable {
             self.settings[type.kind] = try await self.read(type.subresource) { body throws(S3Error) in
                 switch type.kind {
                 case .policy:
-                    try (isOfMinIO ? Self.marked(policyOfMinIO: body) : body).map { policy throws(S3Error) in
+                    try (isOfMinIO ? Self.marked(policyOfMinIO: body) : Self.withoutSite(body, dropped: &dropped)).map {
+                        policy throws(S3Error) in
                         let stored = try type.parse(
                             try Self.policy(policy, renaming: source.name, to: target),
                             [],
@@ -193,6 +194,18 @@ package struct RemoteSettings: Sendable {
     /// Whether a policy has a statement that is no Allow, or cannot be read at all.
     static func hasDenial(policy body: [UInt8]) -> Bool {
         PolicyText(body)?.denials.isEmpty != true
+    }
+
+    /// Leaves out the statement of `triolet website enable --public`; nil if no other remains.
+    ///
+    /// At the source it may cover only a publication, and here it would also cover the drafts.
+    private static func withoutSite(_ body: [UInt8], dropped: inout [String]) -> [UInt8]? {
+        guard var text = PolicyText(body),
+            let index = text.statements.firstIndex(where: { $0["Sid"]?.text == PolicyText.idOfWebsite })
+        else { return body }
+        text.statements.remove(at: index)
+        dropped.append("The public access of its web site, which may have drafts (website enable --public).")
+        return text.encoded
     }
 
     /// Gives the statements of a bucket's policy from MinIO the ids under which they keep their meaning.

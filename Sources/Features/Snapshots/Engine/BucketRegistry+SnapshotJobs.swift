@@ -36,6 +36,7 @@ extension BucketRegistry {
                 settings[kind] = source.settings[kind] ?? settings[kind]
             }
             settings[.policy] = policy(fork, source.settings)
+            if self.metadata.clusterFormat >= .fourth { settings.origins = source.settings.origins.forking(name) }
             var record = BucketRecord(
                 state: .filling,
                 id: job.targetBucket,

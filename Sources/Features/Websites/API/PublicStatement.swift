@@ -9,7 +9,7 @@ import StoreModel
 ///
 /// It is an ordinary statement, so the bucket's owner can see and remove it. All other statements stay as they are.
 struct PublicStatement {
-    static let sid = "TrioletWebsite"
+    static let sid = PolicyText.idOfWebsite
 
     private let bucket: BucketSummary
     /// Nil if the bucket's policy cannot be read.

@@ -42,8 +42,11 @@ extension WebsitesFeature {
 
     static let unpublish = Endpoint<EmptyBody, WebsiteReport>(
         .DELETE, "/v1/buckets/{bucket}/website/publication", access: .token,
-        .init("unpublishWebsite", "Serve the bucket's present objects again.")
-    ) { feature, call in try await feature.unpublish(call.names[0]) }
+        .init("unpublishWebsite", "Serve the bucket's present objects again.", query: [.confirm])
+    ) { feature, call in
+        try await call.confirm { try await feature.exposureOfDrafts(in: call.names[0]) }
+        return try await feature.unpublish(call.names[0])
+    }
 
     static let addDomain = Endpoint<DomainDocument, EmptyBody>(
         .POST, "/v1/domains", access: .token,

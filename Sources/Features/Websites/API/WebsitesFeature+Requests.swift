@@ -65,7 +65,8 @@ extension WebsitesFeature {
         if report.awaitsPublication { report.warnings.append("the site is offline until the next publish") }
         if self.settings.port == nil { report.warnings.append("this node serves no web sites: set website.listen") }
         if !report.isPublic, report.redirectsTo == nil {
-            report.warnings.append("no policy makes the bucket public: visitors get only the objects with a public ACL")
+            let served = bucket.heedsPublicACLs ? "only the objects with a public ACL" : "nothing (enable --public)"
+            report.warnings.append("no policy makes the bucket public: visitors get \(served)")
         }
         return report
     }
@@ -204,6 +205,13 @@ extension WebsitesFeature {
         let name = ObjectName(BucketReference(bucket.name, id: bucket.id), key, snapshot: snapshot.generation)
         do throws(ClusterError) { _ = try await self.store.open(name) } catch { return error.code == .objectNotFound }
         return false
+    }
+
+    /// Says that the end of a publication would make drafts public; nil if it would not.
+    func exposureOfDrafts(in name: String) async throws -> String? {
+        let bucket = try await self.bucket(name)
+        guard bucket.settings.publication != nil, bucket.isPublic else { return nil }
+        return "all present objects of \(name) become public, also drafts (to take the site offline: website disable)"
     }
 
     func unpublish(_ name: String) async throws -> WebsiteReport {

@@ -167,7 +167,11 @@ export async function bucketWebsite(page, bucket) {
         row(
             site.is_enabled && button("Publish", () => publish(page, site), { label: "Publish web site" }),
             (site.snapshot || site.awaits_publication) &&
-                end("Unpublish", "The site then serves the present objects. Snapshots stay.", publication),
+                end(
+                    "Unpublish",
+                    "The site then serves the present objects, and its drafts become public. Snapshots stay.",
+                    (bucketName) => `${publication(bucketName)}?confirm=true`,
+                ),
             site.is_enabled &&
                 end("Disable", "This deletes its configuration, and undoes “Make all objects public”.", at),
         ),

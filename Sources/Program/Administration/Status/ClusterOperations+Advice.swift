@@ -37,7 +37,8 @@ extension ClusterOperations {
             StatusWarning(
                 advice: "buckets with public ACLs",
                 about: buckets.filter { $0.settings.access.isPublic || found.contains($0.id.number) }.map(\.name.text),
-                cure: "unless that is meant, set IgnorePublicAcls with aws s3api put-public-access-block"
+                cure:
+                    "unless that is meant, set BlockPublicAcls and IgnorePublicAcls: aws s3api put-public-access-block"
             ),
             StatusWarning(
                 advice: "buckets that are still being searched for public ACLs",

@@ -103,7 +103,8 @@ struct SettingsCommand: AsyncParsableCommand {
             let rows = plan.changes.map { change in
                 [
                     Terminal.printable(change.entry), change.isSelected ? "apply" : "skip",
-                    change.fields.isEmpty ? "missing here" : change.fields.joined(separator: ", "),
+                    (change.fields.isEmpty ? "missing here" : change.fields.joined(separator: ", "))
+                        + (change.becomesPublic ? "; BECOMES PUBLIC" : ""),
                 ]
             }
             return TextTable.lines([["entry", "plan", "differs"]] + rows)

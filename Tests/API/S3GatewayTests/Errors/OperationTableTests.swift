@@ -18,7 +18,7 @@ struct OperationTableTests {
         #expect(
             (BucketDocumentType.all.map(\.kind) + [
                 .objectLock, .encryption, .snapshotSchedule, .code, .upstream, .notification, .replication, .resync,
-                .acceptedSource, .pointTarget, .rounds, .website, .publication,
+                .acceptedSource, .pointTarget, .rounds, .website, .publication, .origins,
             ]).map(\.rawValue).sorted() == BucketDocument.Kind.allCases.map(\.rawValue).sorted()
         )
     }

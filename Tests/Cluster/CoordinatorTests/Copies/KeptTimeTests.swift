@@ -91,14 +91,14 @@ struct KeptTimeTests {
         #expect(rule.expiry(of: version, object("k").key, day)?.microseconds == 110)
     }
 
-    @Test("With object lock only a key without versions gets an earlier time")
+    @Test("With object lock no key gets an earlier time")
     func locked() throws {
         try TestCluster.runWithSnapshots { cluster in
             try await cluster.enableObjectLock()
             try await cluster.put(["b/covered": 1, "a/covered": 2, "a/new": 3])
             let last = try await Self.time(of: "a/new", in: cluster)
             try await Self.move(cluster)
-            #expect(try await Self.time(of: "b/new", in: cluster) == last)
+            #expect(try await Self.time(of: "b/new", in: cluster) > last)
             #expect(try await Self.time(of: "b/covered", in: cluster) > last)
         }
     }

@@ -145,7 +145,8 @@ package final class SecurityTokenService: Sendable {
             } else if call.isMeantForRole(besides: !roles.isEmpty) {
                 // A mistyped or deleted role must not give the session all rights of its key.
                 throw .denied(
-                    "The role does not exist. For a session with the rights of its key, send no RoleArn, or \(STSRequest.placeholder)."
+                    "The role does not exist. For a session with the rights of its key,"
+                        + " send no RoleArn, or \(STSRequest.placeholder)."
                 )
             }
         }

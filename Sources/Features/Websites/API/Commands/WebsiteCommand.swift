@@ -81,10 +81,12 @@ struct WebsiteCommand: AsyncParsableCommand {
         )
 
         @Argument(help: "The bucket.", transform: BucketArgument.name) var bucket: String
+        @Flag(help: "Confirm that the drafts in a public bucket become public.") var yes = false
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            let report = try await self.port.call(WebsitesFeature.unpublish, of: self.bucket)
+            let query = self.port.query(confirming: self.yes)
+            let report = try await self.port.call(WebsitesFeature.unpublish, of: self.bucket, query: query)
             let served =
                 "the site now serves the present objects (take it offline with: triolet website disable \(self.bucket))"
             try self.port.print(report, saying: [report.isEnabled ? served : "no snapshot is published"])
