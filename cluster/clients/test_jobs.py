@@ -309,15 +309,14 @@ def test_the_commands_use_tls(tmp_path):
         assert "AWS_CA_BUNDLE" in Commands(cluster, **endpoint)("job list", exits=2)
 
 
-def test_a_kept_time_is_shown_and_compared_but_ages_nothing(cluster, bucket):
+def test_a_kept_time_is_shown_and_compared_but_not_under_object_lock(cluster, bucket):
     s3, run = cluster.s3(2), Commands(cluster)
     s3.put_object(Bucket=bucket, Key="old/key", Body=b"content")
     kept = s3.head_object(Bucket=bucket, Key="old/key")["LastModified"]
     wait_until(lambda: time.time() > kept.timestamp() + 3, "time passes")
     vault = f"{bucket}-vault"
-    s3.create_bucket(Bucket=vault, ObjectLockEnabledForBucket=True)
-    lock = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}}
-    s3.put_object_lock_configuration(Bucket=vault, ObjectLockConfiguration=lock)
+    s3.create_bucket(Bucket=vault)
+    s3.put_bucket_versioning(Bucket=vault, VersioningConfiguration={"Status": "Enabled"})
     for command, folder in ("cp", "copied"), ("cp --preserve", "preserved"), ("mv", "moved"):
         assert "warning" not in run(f"{command} -r s3://{bucket}/old s3://{vault}/{folder}")
     s3.copy_object(Bucket=vault, Key="single", CopySource=f"{vault}/moved/key")
@@ -326,9 +325,16 @@ def test_a_kept_time_is_shown_and_compared_but_ages_nothing(cluster, bucket):
 
     name = {"Bucket": vault, "Key": "moved/key"}
     assert code(s3.get_object, **name, IfModifiedSince=kept) == "304"
-    assert (s3.head_object(**name)["ObjectLockRetainUntilDate"] - kept).total_seconds() >= 86_402
     s3.delete_object(**name, IfMatchLastModifiedTime=kept)
     assert "a new Last-Modified" in run(f"mv -r s3://{vault}/preserved s3://{vault}/moved")
+
+    # Under object lock no key chooses the time of a version.
+    s3.put_object(Bucket=bucket, Key="old/key", Body=b"content")
+    kept = s3.head_object(Bucket=bucket, Key="old/key")["LastModified"]
+    wait_until(lambda: time.time() > kept.timestamp() + 2, "time passes")
+    s3.put_object_lock_configuration(Bucket=vault, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+    assert "a new Last-Modified" in run(f"mv -r s3://{bucket}/old s3://{vault}/locked")
+    assert s3.head_object(Bucket=vault, Key="locked/key")["LastModified"] > kept
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from world import CONTENT
 def test_098_read_on_the_source_and_write_on_the_target(world):
     """A copy needs read access to the source and write access to the target"""
     world.bob.copy(world.o, world.D, "c").fails(403, "AccessDenied")
+    world.enable_acls()
     world.put_o(x_amz_grant_read='id="b0b"')
     assert world.bob.get(world.S, "o").succeeds().body == CONTENT
     world.bob.copy(world.o, world.D, "c").fails(403, "AccessDenied")

@@ -22,6 +22,7 @@ def exchange(world, data, timeout=60):
 
 def test_s06_version_that_is_judged_is_the_one_that_is_copied(world):
     """Read access to the current version does not allow copying an older one"""
+    world.enable_acls()
     world.keep_versions(world.S)
     secret = world.writer.put(world.S, "v", b"secret").succeeds().headers["x-amz-version-id"]
     world.writer.put(world.S, "v", b"shown", x_amz_grant_read='id="b0b"').succeeds()

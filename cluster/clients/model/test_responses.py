@@ -7,7 +7,7 @@ import json
 
 import botocore
 import pytest
-from lib.cluster import code, new_key, started
+from lib.cluster import code, create_bucket_with_acls, new_key, started
 from lib.moves import add_remote
 from lib.sites import accept
 from service_model import ServiceModel, read_table
@@ -162,7 +162,8 @@ def visit_replication(node, s3):
 
 
 def visit_buckets(s3):
-    s3.create_bucket(**BUCKET, ACL="public-read")
+    create_bucket_with_acls(s3, BUCKET["Bucket"])
+    s3.put_bucket_acl(**BUCKET, ACL="public-read")
     s3.create_bucket(Bucket="tour-2")
     for setting, documents in SETTINGS.items():
         for document in documents:

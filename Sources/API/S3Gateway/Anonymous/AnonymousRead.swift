@@ -41,7 +41,7 @@ package struct AnonymousRead: Sendable {
     /// Opens the object, and finishes the authorization.
     ///
     /// - Throws: `AccessDenied`; `NoSuchKey` if the sender may learn that; `NoSuchBucket` also if the snapshot is
-    ///   deleted.
+    ///   deleted; `InvalidRequest` for an object that needs the key of a client (SSE-C).
     package func open() async throws(S3Error) -> any ObjectHandle {
         let authorization = self.request.authorization
         let present = self.request.object
@@ -54,19 +54,20 @@ package struct AnonymousRead: Sendable {
             // A sender that may read any object of this key could tell from a refusal, too, that there is none.
             throw authorization.dependsOnObject ? authorization.redacted(absence) : absence
         }
-        try await self.check(object.summary)
+        try await self.check(object.summary, by: self.request, isFresh: true)
+        _ = try self.request.customerKey(toRead: object.summary.encryption, S3Settings())
         return object
     }
 
     /// Finishes the authorization for an object that an earlier read of the same key and snapshot has opened.
     ///
-    /// - Throws: `AccessDenied`; `InvalidRequest` for an object that needs the key of a client (SSE-C).
+    /// - Throws: `AccessDenied`.
     package func check(_ object: ObjectSummary) async throws(S3Error) {
-        try await self.check(object, by: self.request, isCached: true)
-        _ = try self.request.customerKey(toRead: object.encryption, S3Settings())
+        try await self.check(object, by: self.request)
     }
 
-    private func check(_ object: ObjectSummary, by request: GatewayRequest, isCached: Bool = false)
+    /// `isFresh` says that the object has just been read.
+    private func check(_ object: ObjectSummary, by request: GatewayRequest, isFresh: Bool = false)
         async throws(S3Error)
     {
         let authorization = request.authorization
@@ -77,7 +78,7 @@ package struct AnonymousRead: Sendable {
         } else if authorization.deferred != nil {
             // The last tags of the deleted object are not known.
             throw S3Error(.accessDenied)
-        } else if isCached {
+        } else if !isFresh {
             // With the deletion the snapshot has lost the grants that the last object lacked.
             _ = try await self.open()
         }

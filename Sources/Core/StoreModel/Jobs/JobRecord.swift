@@ -83,8 +83,8 @@ package struct JobRecord: Hashable, Sendable, BinaryRecord {
     /// What the sender has to know, although no key fails for it.
     package var warnings: [String] {
         let times =
-            "Some objects have a new Last-Modified, since their targets had versions or a later"
-            + " time. Time travel in tables may be wrong. See docs/reference/tables.md."
+            "Some objects have a new Last-Modified, since their targets had versions, a later time or object"
+            + " lock. Time travel in tables may be wrong. See docs/reference/tables.md."
         return self.formats.compactMap { $0.warning(about: self.definition.operation) }
             + (self.hasRenewedTimes ? [times] : [])
     }
