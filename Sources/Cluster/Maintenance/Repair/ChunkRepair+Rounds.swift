@@ -404,12 +404,14 @@ extension ChunkRepair {
         if pass.purpose == .repair { pass.summary.silent = [] }
         let up = pass.redundancy.up.subtracting(pass.summary.silent)
         let before = pass.summary
-        var found = RepairBacklog.Scope()
+        var incomplete = await self.repair(batch, up: up, into: &pass.summary)
+        guard pass.purpose != .repair else { return }
+        var found = RepairBacklog.Scope(partitions: Set(incomplete.map(\.chunk.manifest.partition)))
+        incomplete = await self.confirmingLosses(among: incomplete, of: batch, up: up, into: &pass.summary)
         var isOpen: [RegisterKey: Bool] = [:]
-        for entry in await self.repair(batch, up: up, into: &pass.summary) {
+        for entry in incomplete {
             let first = entry.chunk
             let row = rows[first.manifest]?.first { $0.runs.contains { $0.contains(first) } }
-            found.partitions.insert(first.manifest.partition)
             if let row, case .part = row.key {
                 found.hasParts = true
                 // A part that cannot be read again counts as open.

@@ -44,6 +44,18 @@ package struct RepairBatch: Sendable {
         self.chunks.values.contains { $0.count + 3 > Limit.chunkNames }
     }
 
+    /// A batch that only counts some of these chunks; a stripe goes by its first chunk.
+    func survey(of chunks: Set<ChunkName>) -> RepairBatch {
+        var batch = RepairBatch(.survey)
+        for entry in self.entries where chunks.contains(entry.chunk) {
+            batch.add(entry.chunk, as: entry.storageClass, isShort: entry.isShort, entry.primaryReplicas)
+        }
+        for (sized, locations, chunkBytes) in self.stripes where chunks.contains(sized.stripe.first) {
+            batch.add(sized, at: locations, chunkBytes: chunkBytes)
+        }
+        return batch
+    }
+
     package mutating func add(_ sized: SizedStripe, at locations: [NodeID], chunkBytes: Int = Limit.chunkBytes) {
         self.stripes.append((sized, locations, chunkBytes))
         for place in sized.places {

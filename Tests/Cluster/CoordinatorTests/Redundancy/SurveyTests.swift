@@ -130,6 +130,23 @@ struct SurveyTests {
         }
     }
 
+    @Test("A write whose chunks are not stored yet is no loss")
+    func unfinishedWrite() throws {
+        try Self.run(zones: "ABCD") { cluster in
+            for disk in cluster.nodes.flatMap(\.machine.dataDisks) { disk.hang(for: .seconds(1)) }
+            let writer = cluster[3]
+            cluster.nodes[3].machine.environment.background.run {
+                _ = try? await writer.put(object("a"), content(100 << 10))
+            }
+            await cluster.wait(.milliseconds(100))
+            var manifests = 0
+            for node in cluster.nodes { manifests += await node.coordinator.maintenance.repair.runRound().manifests }
+            #expect(manifests == 1)
+            #expect(cluster.nodes.allSatisfy { $0.storage.chunkStatistics.chunks == 0 })
+            #expect(await cluster[0].maintenance.redundancy.check()?.deficit == Deficit())
+        }
+    }
+
     @Test("Other nodes take the chunks for which a node has no room", arguments: ["ABC", "ABCD"])
     func noRoom(zones: String) throws {
         try Self.run(zones: zones) { cluster in
