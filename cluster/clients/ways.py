@@ -55,7 +55,7 @@ class Scene:
         if self.holder == "bucket":
             self.set_bucket_policy(document)
         elif self.holder == "user":
-            self.node.command("policy", "set", self.policy, policy_file(self.node, *own))
+            new_policy(self.node, *own, name=self.policy)
         elif self.holder == "key":
             self.bob = Key.create(self.node, "bob", "--policy-file", policy_file(self.node, *own))
         else:

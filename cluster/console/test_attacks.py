@@ -19,12 +19,7 @@ MARK = "localStorage.setItem('ran', 'yes')"
 
 
 def grant(cluster, key, bucket, **permissions):
-    assert (
-        request(f"http://127.0.0.1:{cluster.base_port + 1}/v1/keys/{key[0]}/grants/{bucket}", "PUT", body=permissions)[
-            0
-        ]
-        == 200
-    )
+    cluster.set_up("PUT", f"/keys/{key[0]}/grants/{bucket}", permissions)
 
 
 def test_a_limited_key_sees_no_other_bucket_and_no_page_of_the_cluster(tabs, cluster):

@@ -168,10 +168,7 @@ def test_settings_keep_rules_of_other_clients_and_explain_errors(admin, cluster)
 
     # A grant that was made after the page was loaded is not overwritten.
     key = new_key(cluster, "webmaster")
-    assert (
-        request(f"http://127.0.0.1:{cluster.base_port + 1}/v1/keys/{key[0]}/grants/site", "PUT", body={"read": True})[0]
-        == 200
-    )
+    cluster.set_up("PUT", f"/keys/{key[0]}/grants/site", {"read": True})
     admin.click("Save policy")
     admin.sees("changed elsewhere")
     admin.click("Buckets")

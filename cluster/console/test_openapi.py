@@ -6,13 +6,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from lib.browser import address, request, root_key, sign_in
 from lib.cluster import REPOSITORY
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
 
 
-def fuzz(document, directory, *options):
+def fuzz(document, examples, directory, *options):
     command = [
         Path(sys.executable).parent / "schemathesis",
         "run",
@@ -22,7 +23,7 @@ def fuzz(document, directory, *options):
         "--checks",
         CHECKS,
         "--max-examples",
-        "25",
+        str(examples),
     ]
     result = subprocess.run(
         [*command, "--phases", "coverage,fuzzing", "--no-color", *options],
@@ -35,7 +36,8 @@ def fuzz(document, directory, *options):
     assert result.returncode == 0 and int(re.search(r"(\d+) generated", result.stdout)[1]) > 100
 
 
-def test_schemathesis_finds_no_server_error_and_no_undocumented_answer(fresh_cluster, tmp_path):
+@pytest.mark.parametrize("examples", [5, pytest.param(25, marks=pytest.mark.soak)])
+def test_schemathesis_finds_no_server_error_and_no_undocumented_answer(fresh_cluster, tmp_path, examples):
     cluster, s3 = fresh_cluster, fresh_cluster.s3(1)
     s3.create_bucket(Bucket="photos")
     s3.put_object(Bucket="photos", Key="a", Body=bytes(100_000))
@@ -48,10 +50,12 @@ def test_schemathesis_finds_no_server_error_and_no_undocumented_answer(fresh_clu
             for name, values in names.items()
         )
     )
-    fuzz(f"http://127.0.0.1:{cluster.base_port + 1}/v1/openapi.json", tmp_path, "-H", "Content-Type: application/json")
+    headers = [f"--header={name}: {value}" for name, value in cluster.admin_headers().items()]
+    fuzz(f"http://127.0.0.1:{cluster.base_port + 1}/v1/openapi.json", examples, tmp_path, *headers)
     token = sign_in(address(cluster), root_key(cluster))[1]
     fuzz(
         address(cluster) + "/api/openapi.json",
+        examples,
         tmp_path,
         "-H",
         f"Authorization: Bearer {token}",

@@ -62,7 +62,7 @@ class Cluster:
         # Further variables by node; only `serve` passes them.
         self.node_environment = {}
         # The results of `triolet env` by client and node, for which a test may ask hundreds of times.
-        # Any other command discards them, since it may change keys or addresses.
+        # A command that may change the root key or an address discards them.
         self.client_settings = {}
 
     # Processes
@@ -72,7 +72,7 @@ class Cluster:
         return own | self.environment
 
     def run(self, *arguments, check=True, timeout=150):
-        if arguments[:1] != ("env",):
+        if "secret" in arguments or not {"env", "--admin"} & set(arguments):
             self.client_settings = {}
         result = subprocess.run(
             [self.binary, *arguments],
@@ -212,6 +212,12 @@ class Cluster:
         with urllib.request.urlopen(request, timeout=60) as answer:
             return answer.read().decode()
 
+    def set_up(self, method, path, body):
+        """Changes something by the admin API, and returns the decoded answer. A command costs far more."""
+        status, answer, _ = call(self, method, path, body)
+        assert status < 300, answer
+        return answer
+
     def readiness(self, node):
         """ "ready", why a node is not, or None if it does not answer."""
         try:
@@ -238,22 +244,20 @@ class Cluster:
 
     # Metrics
 
-    def metrics(self, nodes=None):
-        """A list of (name, labels, value) of all nodes, or of some."""
+    def metrics(self, nodes=None, prefix=""):
+        """A list of (name, labels, value) of all nodes, or of some; only of the names that begin with `prefix`."""
         samples = []
         for node in nodes or range(1, self.nodes + 1):
             for line in self.admin(node, "/metrics").splitlines():
-                match = SAMPLE.match(line)
-                if match:
+                if match := line.startswith(prefix) and SAMPLE.match(line):
                     labels = dict(LABEL.findall(match[2] or ""))
                     samples.append((match[1], labels, float(match[3])))
         return samples
 
     def total(self, name, /, nodes=None, **labels):
         """The sum over all nodes, or some, of all series with these labels."""
-        return sum(
-            value for found, those, value in self.metrics(nodes) if found == name and labels.items() <= those.items()
-        )
+        samples = self.metrics(nodes, prefix=name)
+        return sum(value for found, those, value in samples if found == name and labels.items() <= those.items())
 
     def node_total(self, node, name, /, **labels):
         return self.total(name, [node], **labels)
@@ -323,7 +327,7 @@ class Cluster:
 
     def user(self, name, node=1):
         """Creates a user without any grant; returns its client, which does not retry, and its id."""
-        new = json.loads(self.command("key", "create", "--user", name, "--json").stdout)
+        new = self.set_up("POST", "/keys", {"user": name})
         return self.s3(node, 1, new["key"]["id"], new["secret_key"]), new["key"]["user"]["id"]
 
 

@@ -9,6 +9,7 @@ import sys
 import uuid
 from functools import cached_property
 from pathlib import Path
+from urllib.parse import quote
 
 import boto3
 import urllib3
@@ -47,10 +48,10 @@ def policy_file(cluster, *statements):
     return str(path)
 
 
-def new_policy(cluster, *statements):
-    """Stores a policy, and returns its name."""
-    name = unique("policy")
-    cluster.command("policy", "set", name, policy_file(cluster, *statements))
+def new_policy(cluster, *statements, name=None):
+    """Stores a policy, or replaces the one with this name; returns the name."""
+    name = name or unique("policy")
+    cluster.set_up("PUT", "/identities", {"policies": [{"name": name, "document": policy(*statements)}]})
     return name
 
 
@@ -74,9 +75,12 @@ class Key:
     def create(cls, cluster, user=None, *options, policies=()):
         """Creates a key, by default of a new user; `name` and `id` of the result are those of the user."""
         user = user or unique("user")
-        new = json.loads(cluster.command("key", "create", "--user", user, "--json", *options).stdout)
+        if options:
+            new = json.loads(cluster.command("key", "create", "--user", user, "--json", *options).stdout)
+        else:
+            new = cluster.set_up("POST", "/keys", {"user": user})
         if policies:
-            cluster.command("policy", "attach", *policies, "--user", user)
+            cluster.set_up("PATCH", f"/identities/users/{quote(user, safe='')}", {"attach": list(policies)})
         key = cls(cluster, new["key"]["id"], new["secret_key"])
         key.name, key.id = user, new["key"]["user"]["id"]
         return key

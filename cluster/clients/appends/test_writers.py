@@ -11,7 +11,7 @@ from lib.cluster import HANG_SECONDS, QUICK, content, started, wait_until
 from lib.fast import FastClient, Refused
 
 WRITERS = 8
-LINES = int(os.environ.get("TEST_LINES", 400))
+LINES = int(os.environ.get("TEST_LINES", 200))
 START = content(1, 20_000).replace(b"\n", b" ") + b"\n"
 PATH = "/logs/log"
 

@@ -163,7 +163,7 @@ def test_neither_a_schedule_nor_a_new_consent_takes_the_place_of_points(pair, se
     pair.start(*ON_REQUEST)
     wait(pair)
     for _ in range(100):
-        second.command("snapshot", "create", pair.bucket)
+        second.set_up("POST", f"/buckets/{pair.bucket}/snapshots", {})
     second.command("replication", "revoke", pair.bucket)
     accept(second, pair.bucket, "--user", pair.user)
     pair.link.is_cut = True

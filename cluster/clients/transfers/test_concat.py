@@ -141,19 +141,20 @@ def test_only_the_header_lifts_the_minimum_size_of_parts(cluster, s3, bucket):
     assert read(s3, bucket, "key") == b"xx"
 
 
-def test_a_hundred_objects_of_16_mib_behind_a_header_store_less_than_1_mib(triolet, tmp_path):
+@pytest.mark.parametrize("count", [10, pytest.param(100, marks=pytest.mark.soak)])
+def test_objects_of_16_mib_behind_a_header_store_less_than_1_mib(triolet, tmp_path, count):
     for node in started(tmp_path / "node", nodes=1, environment=QUIET):
         s3, triolet.variables = node.s3(1), triolet.variables | node.keys()
         s3.create_bucket(Bucket="logs")
         sources = put(s3, "logs", header=b"h" * 100)
-        for number in range(100):
+        for number in range(count):
             sources += put(s3, "logs", **{f"{number}": b"%04d" % number * (4 * MIB)})
         before = node.total("triolet_chunks_stored_bytes"), node.total("triolet_chunks_stored")
         triolet("concat", *sources, "s3://logs/all")
         stored = node.total("triolet_chunks_stored_bytes") - before[0]
         print(f"stored {stored:.0f} bytes")
         assert stored < MIB and node.total("triolet_chunks_stored") == before[1] + 1
-        for number in range(100):
+        for number in range(count):
             end = 100 + number * 16 * MIB
             found = s3.get_object(Bucket="logs", Key="all", Range=f"bytes={end - 4}-{end + 3}")["Body"].read()
             assert found == (b"%04d" % (number - 1) if number else b"hhhh") + b"%04d" % number
