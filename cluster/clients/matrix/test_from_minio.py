@@ -143,7 +143,8 @@ def test_keys_and_a_suspended_bucket_of_each_minio_arrive(store, program, start_
         ]:
             subprocess.run([program("minio-client"), *line.split()], env=variables, cwd=tmp_path, check=True)
         remote = add_remote(store.cluster, origin, ("admin", "password"))
-        store.cluster.command("import", f"{remote}/{bucket}", "--users", "--live", "--yes")
+        # The policy `readwrite` reaches the buckets of other tests.
+        store.cluster.command("import", f"{remote}/{bucket}", "--users", "--accept-wider-rights", "--live", "--yes")
         store.cluster.command("import", "finish", bucket, "--trust-lists")
     stranger, private = Key(store.cluster).s3, {"Bucket": bucket, "Key": "private"}
     assert code(stranger.get_object, Bucket=bucket, Key="index") is None
