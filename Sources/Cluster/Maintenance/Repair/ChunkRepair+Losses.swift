@@ -1,18 +1,63 @@
+import ChunkClient
 import Content
 import Logging
+import Manifests
 import MetadataClient
 import Placement
 import Register
 import Runtime
 import StoreModel
 
-/// Tells lost content from content that is not written yet (rule F9 of docs/protocol/redundancy.md).
+/// What a survey counts as incomplete or lost.
+///
+/// Content that is not written yet is no loss (rule F9 of docs/protocol/redundancy.md).
 extension ChunkRepair {
+    /// Repairs the batch, and adds what stays incomplete to the survey.
+    func finishBatch(of pass: inout Pass) async {
+        let batch = pass.batch
+        let rows = pass.rows
+        pass.batch = RepairBatch(batch.mode)
+        pass.rows = [:]
+        guard !self.isOver(pass.round) else { return }
+        // Only a survey needs the same nodes throughout; a repair of days asks each one again.
+        if pass.purpose == .repair { pass.summary.silent = [] }
+        let up = pass.redundancy.up.subtracting(pass.summary.silent)
+        let before = pass.summary
+        var incomplete = await self.repair(batch, up: up, into: &pass.summary)
+        guard pass.purpose != .repair else { return }
+        var found = RepairBacklog.Scope(partitions: Set(incomplete.map(\.chunk.manifest.partition)))
+        incomplete = await self.confirmingLosses(among: incomplete, of: batch, up: up, into: &pass.summary)
+        var isOpen: [RegisterKey: Bool] = [:]
+        for entry in incomplete {
+            let first = entry.chunk
+            let row = rows[first.manifest]?.first { $0.runs.contains { $0.contains(first) } }
+            if let row, case .part = row.key {
+                found.hasParts = true
+                // A part that cannot be read again counts as open.
+                if isOpen[row.key] == nil {
+                    isOpen[row.key] = (try? await self.isOpen(row.runs, ofPart: row.key)) ?? true
+                }
+                guard isOpen[row.key] == true else { continue }
+            }
+            pass.survey.deficit.add(entry, in: row?.runs ?? [], up: up)
+            #if INJECTED_BUGS
+            if self.manifests.chunks.settings.injects(.copysetsIgnored) {
+                pass.survey.deficit = Deficit()
+            }
+            #endif
+        }
+        let copies = pass.summary.deferred - before.deferred
+        guard pass.purpose == .count, copies > 0 else { return }
+        self.state.update { $0.repair.copiesFound += copies }
+        found.partitions.formIntersection(pass.round.share)
+        pass.round.backlog.add(found, isUrgent: pass.summary.urgent > before.urgent)
+    }
+
     /// The incomplete chunks and stripes of a batch, without the unreadable ones that are no loss.
     ///
     /// A write may seal its manifest before its last chunks are stored, and commits its version afterwards. So the
     /// owners are read first, and then the nodes are asked again for the content that has one.
-    func confirmingLosses(
+    private func confirmingLosses(
         among incomplete: [UnderReplicatedChunk],
         of batch: RepairBatch,
         up: Set<NodeID>,
@@ -44,5 +89,19 @@ extension ChunkRepair {
             return false
         }
         return isOwned ?? true
+    }
+}
+
+extension Deficit {
+    /// Counts an incomplete chunk or stripe; `runs` include those that list it.
+    fileprivate mutating func add(_ entry: UnderReplicatedChunk, in runs: [SegmentRun], up: Set<NodeID>) {
+        self.missingCopies += entry.missing
+        guard !entry.copyset.isReadable(on: up) else { return self.insert(entry.copyset) }
+        self.lostChunks += 1
+        self.insert(lost: entry.chunk.manifest)
+        for chunk in entry.stripe.map({ Array($0.chunks.prefix($0.dataChunks)) }) ?? [entry.chunk] {
+            guard let run = runs.first(where: { $0.contains(chunk) }) else { continue }
+            self.lostBytes += UInt64(run.bytes(ofChunk: Int(chunk.index - run.first)))
+        }
     }
 }

@@ -19,7 +19,7 @@ import StoreModel
 /// Source: docs/protocol/background-work.md.
 extension ChunkRepair {
     /// What the passes of one round share.
-    private struct Round: Sendable {
+    struct Round: Sendable {
         let redundancy: Redundancy
         /// The ``ChunkReplicas/placementEpoch`` of the round; a later one ends it.
         let epoch: UInt64
@@ -34,7 +34,7 @@ extension ChunkRepair {
     }
 
     /// One pass in progress.
-    private struct Pass {
+    struct Pass {
         enum Purpose { case count, repair, last }
 
         let round: Round
@@ -198,7 +198,7 @@ extension ChunkRepair {
     var newestSurvey: Survey? { self.redundancy.lastSurvey ?? self.local.repairRow.record.fullSurvey }
 
     /// Whether the task is cancelled, or a new layout or a lost disk calls for another round.
-    private func isOver(_ round: Round) -> Bool {
+    func isOver(_ round: Round) -> Bool {
         Task.isCancelled || self.manifests.chunks.placementEpoch != round.epoch
             || self.metadata.layouts.epoch != round.redundancy.layout.epoch
     }
@@ -390,61 +390,6 @@ extension ChunkRepair {
             let primaryReplicas = layout.primaryReplicas(of: chunk, as: storageClass)
             pass.batch.add(chunk, as: storageClass, isShort: isShort, primaryReplicas)
             await finishBatchIfFull()
-        }
-    }
-
-    /// Repairs the batch, and adds what stays incomplete to the survey.
-    private func finishBatch(of pass: inout Pass) async {
-        let batch = pass.batch
-        let rows = pass.rows
-        pass.batch = RepairBatch(batch.mode)
-        pass.rows = [:]
-        guard !self.isOver(pass.round) else { return }
-        // Only a survey needs the same nodes throughout; a repair of days asks each one again.
-        if pass.purpose == .repair { pass.summary.silent = [] }
-        let up = pass.redundancy.up.subtracting(pass.summary.silent)
-        let before = pass.summary
-        var incomplete = await self.repair(batch, up: up, into: &pass.summary)
-        guard pass.purpose != .repair else { return }
-        var found = RepairBacklog.Scope(partitions: Set(incomplete.map(\.chunk.manifest.partition)))
-        incomplete = await self.confirmingLosses(among: incomplete, of: batch, up: up, into: &pass.summary)
-        var isOpen: [RegisterKey: Bool] = [:]
-        for entry in incomplete {
-            let first = entry.chunk
-            let row = rows[first.manifest]?.first { $0.runs.contains { $0.contains(first) } }
-            if let row, case .part = row.key {
-                found.hasParts = true
-                // A part that cannot be read again counts as open.
-                if isOpen[row.key] == nil {
-                    isOpen[row.key] = (try? await self.isOpen(row.runs, ofPart: row.key)) ?? true
-                }
-                guard isOpen[row.key] == true else { continue }
-            }
-            pass.survey.deficit.add(entry, in: row?.runs ?? [], up: up)
-            #if INJECTED_BUGS
-            if self.manifests.chunks.settings.injects(.copysetsIgnored) {
-                pass.survey.deficit = Deficit()
-            }
-            #endif
-        }
-        let copies = pass.summary.deferred - before.deferred
-        guard pass.purpose == .count, copies > 0 else { return }
-        self.state.update { $0.repair.copiesFound += copies }
-        found.partitions.formIntersection(pass.round.share)
-        pass.round.backlog.add(found, isUrgent: pass.summary.urgent > before.urgent)
-    }
-}
-
-extension Deficit {
-    /// Counts an incomplete chunk or stripe; `runs` include those that list it.
-    fileprivate mutating func add(_ entry: UnderReplicatedChunk, in runs: [SegmentRun], up: Set<NodeID>) {
-        self.missingCopies += entry.missing
-        guard !entry.copyset.isReadable(on: up) else { return self.insert(entry.copyset) }
-        self.lostChunks += 1
-        self.insert(lost: entry.chunk.manifest)
-        for chunk in entry.stripe.map({ Array($0.chunks.prefix($0.dataChunks)) }) ?? [entry.chunk] {
-            guard let run = runs.first(where: { $0.contains(chunk) }) else { continue }
-            self.lostBytes += UInt64(run.bytes(ofChunk: Int(chunk.index - run.first)))
         }
     }
 }
