@@ -93,10 +93,10 @@ def rename_by_pyarrow(cluster, old, new, checks_limits):
 
 
 def check(cluster, prepare, name):
-    # Node 1 is never paused; the others refuse writes for a second after the pause of an earlier test.
-    s3 = cluster.s3(1, attempts=3)
+    s3 = cluster.s3(2, attempts=3)
     old, new = f"{name}-old", f"{name}-new"
-    s3.put_object(Bucket=BUCKET, Key=old, Body=SOURCE)
+    # Node 1 is never paused; the others refuse writes for a second after the pause of an earlier test.
+    cluster.s3(1, attempts=3).put_object(Bucket=BUCKET, Key=old, Body=SOURCE)
     rename = prepare(cluster, old, new)
     with paused(cluster, 2, 3):
         assert not rename()
