@@ -3,7 +3,8 @@
 import shutil
 
 import pytest
-from lib.cluster import call, content, started, wait_until
+from lib.admin import call
+from lib.cluster import content, started, wait_until
 from lib.disks import start_again
 from lib.identities import Key
 from lib.moves import add_remote

@@ -2,7 +2,8 @@
 
 import json
 
-from lib.cluster import call, content, wait_until
+from lib.admin import call
+from lib.cluster import content, wait_until
 
 
 def test_keys_grants_and_buckets(cluster):

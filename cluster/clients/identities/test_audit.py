@@ -3,7 +3,8 @@
 import json
 
 import pytest
-from lib.cluster import call, started
+from lib.admin import call
+from lib.cluster import started
 from lib.identities import NO_ROLE, Key, allow, policy, role_arn
 
 

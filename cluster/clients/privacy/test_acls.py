@@ -1,7 +1,8 @@
 """New buckets have no ACLs, and in others a right to write is none to publish. No restriction is ignored."""
 
 import pytest
-from lib.cluster import call, code, wait_until
+from lib.admin import call
+from lib.cluster import code, wait_until
 from lib.identities import Key, allow, deny, policy, policy_file, unique
 
 pytestmark = pytest.mark.quick

@@ -4,7 +4,8 @@ import json
 import time
 
 import pytest
-from lib.cluster import call, code
+from lib.admin import call
+from lib.cluster import code
 from lib.identities import NO_ROLE, Key, allow, deny, new_policy, policy, role_arn, unique
 
 pytestmark = pytest.mark.quick
