@@ -158,6 +158,17 @@ class Triolet(Store):
             )
         return subprocess.run(command, check=True, env=environment, stdout=subprocess.PIPE, text=True, timeout=150)
 
+    def command(self, *arguments: str | Path) -> dict:
+        """Runs a command of the administrator, and returns its decoded output."""
+        return json.loads(subprocess.check_output([self.binary, *arguments, "--json", "--directory", self.directory]))
+
+    def granted_key(self, bucket: str) -> tuple[str, str]:
+        """Creates a bucket, and a key that has only a grant to read and write in it."""
+        new = self.command("key", "create", "--user", bucket)
+        self.command("bucket", "create", bucket)
+        self.command("key", "grant", new["key"]["id"], bucket, "--read", "--write")
+        return new["key"]["id"], new["secret_key"]
+
     def start(self):
         self.run("up", "--nodes", str(self.nodes), "--base-port", str(self.base_port), *self.options)
 
