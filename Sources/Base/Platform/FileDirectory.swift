@@ -20,11 +20,16 @@ package final class FileDirectory: Disk {
     private let health = DiskHealth()
     private let path: String
     package let device: UInt64?
+    package let geometry: DiskGeometry
 
     private init(path: String, descriptor: FileDescriptor, lock: FileDescriptor, threads: FileThreads) {
         self.path = path
         var status = stat()
         self.device = unsafe fstat(descriptor.number, &status) == 0 ? UInt64(status.st_dev) : nil
+        var (blockBytes, isBtrfs) = (DiskGeometry().blockBytes, Int32(0))
+        // After an error both keep their defaults.
+        _ = unsafe cplatform_geometry(descriptor.number, &blockBytes, &isBtrfs)
+        self.geometry = DiskGeometry(blockBytes: blockBytes, freesWholeExtents: isBtrfs != 0)
         self.descriptor = descriptor
         self.files = DescriptorCache(directory: descriptor, countMax: Self.openFilesMax)
         self.lock = lock

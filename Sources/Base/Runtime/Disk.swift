@@ -23,10 +23,25 @@ package protocol Disk: Sendable {
 
     /// Equal for directories on one file system; nil, the default, if that is not known.
     var device: UInt64? { get }
+    var geometry: DiskGeometry { get }
 }
 
 extension Disk {
     package var device: UInt64? { nil }
+    package var geometry: DiskGeometry { DiskGeometry() }
+}
+
+/// How a file system frees space; the default is that of ext4 and XFS.
+package struct DiskGeometry: Hashable, Sendable {
+    /// A hole frees only the blocks that it covers entirely.
+    package var blockBytes: UInt64
+    /// Whether space that was allocated in one call is freed only as a whole, as by btrfs.
+    package var freesWholeExtents: Bool
+
+    package init(blockBytes: UInt64 = 4 << 10, freesWholeExtents: Bool = false) {
+        self.blockBytes = blockBytes
+        self.freesWholeExtents = freesWholeExtents
+    }
 }
 
 /// Page cache hint for bytes of a file that are written or read.

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #ifdef __GLIBC__
 #include <malloc.h>
 // Counts beyond 2 GiB.
@@ -18,6 +19,7 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <time.h>
@@ -204,6 +206,17 @@ int cplatform_space(int descriptor, uint64_t *free_bytes, uint64_t *size_bytes)
     if (result < 0) return errno;
     *free_bytes = (uint64_t)status.f_bavail * status.f_frsize;
     *size_bytes = (uint64_t)status.f_blocks * status.f_frsize;
+    return 0;
+}
+
+int cplatform_geometry(int descriptor, uint64_t *block_bytes, int *is_btrfs)
+{
+    struct statfs status;
+    int result;
+    RETRYING(result, fstatfs(descriptor, &status));
+    if (result < 0) return errno;
+    *block_bytes = (uint64_t)status.f_bsize;
+    *is_btrfs = (uint32_t)status.f_type == BTRFS_SUPER_MAGIC;
     return 0;
 }
 

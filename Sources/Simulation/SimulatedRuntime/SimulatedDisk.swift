@@ -12,6 +12,8 @@ package final class SimulatedDisk: Disk {
         package var readMicroseconds = 10...200
         package var writeMicroseconds = 10...300
         package var syncMicroseconds = 100...5_000
+        /// What the disk says of itself; it frees each sector all the same.
+        package var geometry = DiskGeometry()
 
         package init() {}
 
@@ -83,6 +85,8 @@ package final class SimulatedDisk: Disk {
         }
         throw .failed(operation: "after the end of the run", errno: 0)
     }
+
+    package var geometry: DiskGeometry { self.state.withLock { $0.settings.geometry } }
 
     package func open(_ name: String) async throws(DiskError) -> any DiskFile {
         try await self.wait(.write, nil)

@@ -47,7 +47,7 @@ final class Cluster: Sendable {
         self.joined = Mutex(
             (1...scenario.nodes).map { number in
                 Member(
-                    simulator.machine("\(prefix)\(number)"),
+                    simulator.machine("\(prefix)\(number)", disk: Self.disk(of: number, seed: simulator.seed)),
                     zone: "z\(number % (scenario.zones ?? .max))",
                     disks: scenario.dataDisks
                 )
@@ -96,6 +96,14 @@ final class Cluster: Sendable {
         for member in self.all {
             delays?.install(on: member) ?? member.machine.setFailpointHandler(nil)
         }
+    }
+
+    /// In every fourth run the machines have large blocks or btrfs, in turn.
+    private static func disk(of number: Int, seed: UInt64) -> SimulatedDisk.Settings {
+        var settings = SimulatedDisk.Settings()
+        guard seed % 4 == 3 else { return settings }
+        settings.geometry = number % 2 == 0 ? DiskGeometry(freesWholeExtents: true) : DiskGeometry(blockBytes: 64 << 10)
+        return settings
     }
 
     /// Starts a machine that is not a member of the layout yet.

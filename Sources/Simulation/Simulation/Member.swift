@@ -72,7 +72,7 @@ final class Member: Sendable {
     /// The disk of its chunks that faults affect: the first further one, if it has any.
     var faultyDisk: SimulatedDisk { self.machine.dataDisks.first ?? self.machine.disk }
 
-    /// Leaves the first data disk unmounted at the next start.
+    /// Leaves the first data disk unmounted at the next start, or mounts it late.
     func missDiskOnce() { self.state.withLock { $0.missesDisk = true } }
 
     /// Whether a bit flips in each reply with coded blocks, after the node has verified them.
@@ -227,9 +227,13 @@ final class Member: Sendable {
             defer { state.missesDisk = false }
             return state.missesDisk
         }
+        // The mount of a missing disk comes during the start, after it, or never.
+        settings.chunks.diskWait = .milliseconds(500)
+        let delay = missesDisk ? [300, 1_500, 86_400_000][Int(environment.random.next() % 3)] : 0
+        let mount = environment.time.now.advanced(by: .milliseconds(delay))
         let further = self.machine.dataDisks.enumerated().map { index, disk in
             DiskLocation(path: "/disk\(index + 1)") { _ throws(DiskError) in
-                guard index > 0 || !missesDisk else { throw .notFound("the mount") }
+                guard index > 0 || environment.time.now >= mount else { throw .notFound("the mount") }
                 return disk
             }
         }

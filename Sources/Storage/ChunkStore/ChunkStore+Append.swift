@@ -208,8 +208,8 @@ extension ChunkStore {
             var active = self.state.withLock { state in disk.active.flatMap { state.volumes[$0] } }
             if let volume = active, volume.reservedEnd + bytes > disk.volumeBytes { active = nil }
             let volume: Volume
-            if let active { volume = active } else { volume = try await self.addVolume(on: disk) }
-            try await self.preallocate(volume.reservedEnd + bytes, in: volume)
+            if let active { volume = active } else { volume = try await self.addVolume(on: disk, priority) }
+            try await self.preallocate(bytes, in: volume, priority)
             let isShort = priority == .client && records.allSatisfy(\.isCoalesced)
             if disk.number > 0 { await self.zeroAhead(of: bytes, in: volume, isShort: isShort) }
             // The disk may have failed meanwhile.
@@ -250,16 +250,18 @@ extension ChunkStore {
         try? await volume.file.write(zeroes, at: start, .kept)
     }
 
-    /// Preallocates the file up to `needed` at least, and further while the disk has space.
-    private func preallocate(_ needed: UInt64, in volume: Volume) async throws(ChunkStoreError) {
-        let present = volume.preallocated
+    /// Preallocates the space of further records of `bytes`, and more while the disk has space.
+    private func preallocate(_ bytes: UInt64, in volume: Volume, _ priority: IOPriority) async throws(ChunkStoreError) {
+        let (needed, present) = (volume.reservedEnd + bytes, volume.preallocated)
         guard needed > present else { return }
-        let ahead = min(max(needed, present + self.settings.preallocationBytes), volume.disk.volumeBytes)
+        let plenty = self.settings.preallocationBytes
+        let step = volume.disk.holes.preallocation(for: bytes, priority: priority, insteadOf: plenty)
+        let ahead = min(max(needed, present + step), volume.disk.volumeBytes)
         let space = try await volume.disk.space()
         // The metadata rows need free space too, and cannot use what a volume has preallocated.
         let hasPlenty = space.freeBytes >= self.settings.reserveBytes + 2 * (ahead - present)
         let size = hasPlenty ? ahead : needed
-        try volume.disk.checkSpace(space, for: size - present)
+        try volume.disk.checkSpace(space, for: size - present, priority)
         try await volume.disk.run { _ throws(DiskError) in
             try await volume.file.preallocate(to: size)
         }
@@ -269,9 +271,9 @@ extension ChunkStore {
     /// Creates the next volume and makes it the active one.
     ///
     /// Its header is durable before any record is.
-    private func addVolume(on disk: VolumeDisk) async throws(ChunkStoreError) -> Volume {
+    private func addVolume(on disk: VolumeDisk, _ priority: IOPriority) async throws(ChunkStoreError) -> Volume {
         let smallest = UInt64(VolumeHeader.byteCount)
-        try disk.checkSpace(try await disk.space(), for: smallest)
+        try disk.checkSpace(try await disk.space(), for: smallest, priority)
         let number = disk.state.withLock { state in
             defer { state.nextNumber &+= 1 }
             return state.nextNumber

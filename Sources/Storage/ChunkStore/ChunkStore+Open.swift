@@ -11,7 +11,7 @@ extension ChunkStore {
     ///
     /// - Parameters:
     ///   - disk: the directory of the volumes, on the disk of the engine.
-    ///   - further: data disks; one that is missing or fails is left out.
+    ///   - further: data disks; one that stays missing or fails is left out.
     ///   - engine: only the chunk store uses its column family `chunks`, and keys from 0x80 on in `node`.
     ///   - incarnation: grows with each opening; it numbers the losses of chunks.
     ///   - environment: clock, randomness, background tasks and workers.
@@ -52,8 +52,10 @@ extension ChunkStore {
             logger: logger,
             replay: replay
         )
-        let state = State(recovery, environment.background) { file in
-            GroupCommit(file, onSync: onSync)
+        var state = State()
+        state.statistics = recovery.statistics
+        for (_, volume) in recovery.volumes.sorted(by: { $0.key < $1.key }) {
+            state.add(volume, environment.background, onSync: onSync)
         }
         let store = ChunkStore(
             diskSet: disks,
@@ -80,32 +82,33 @@ extension ChunkStore {
 }
 
 extension ChunkStore.State {
-    fileprivate init(_ recovery: Recovery, _ background: any Background, sync: (any DiskFile) -> GroupCommit) {
-        self.init()
-        self.statistics = recovery.statistics
-        for number in recovery.volumes.keys.sorted() {
-            guard let recovered = recovery.volumes[number] else { continue }
-            let volume = Volume(
-                header: recovered.header,
-                on: recovered.disk,
-                sync: sync(recovered.file),
-                end: recovered.end,
-                preallocated: recovered.size,
-                background: background
-            )
-            volume.restore(records: recovered.liveRecords, bytes: recovered.liveBytes)
-            if recovered.isScanning { volume.scanPosition = recovered.checkpoint }
-            self.volumes[number] = volume
-            // The last volume of a disk stays active while it has space for a small record.
-            let hasSpace = recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
-            recovered.disk.state.withLock { disk in
-                disk.nextNumber = number + 1
-                disk.shrunk.insert(number)
-                disk.active = hasSpace && !recovered.isScanning ? number : nil
-                if recovered.isScanning { disk.unscanned.append(number) }
-                disk.chunks += recovered.liveRecords
-                disk.recordBytes += recovered.liveBytes
-            }
+    /// Adds a volume; those of one disk come in the order of their numbers.
+    mutating func add(
+        _ recovered: Recovery.RecoveredVolume,
+        _ background: any Background,
+        onSync: @escaping @Sendable (Int) -> Void
+    ) {
+        let number = recovered.header.number
+        let volume = Volume(
+            header: recovered.header,
+            on: recovered.disk,
+            sync: GroupCommit(recovered.file, onSync: onSync),
+            end: recovered.end,
+            preallocated: recovered.size,
+            background: background
+        )
+        volume.restore(records: recovered.liveRecords, bytes: recovered.liveBytes)
+        if recovered.isScanning { volume.scanPosition = recovered.checkpoint }
+        self.volumes[number] = volume
+        // The last volume of a disk stays active while it has space for a small record.
+        let hasSpace = recovered.end + UInt64(RecordShape.pageBytes) <= recovered.disk.volumeBytes
+        recovered.disk.state.withLock { disk in
+            disk.nextNumber = number + 1
+            disk.shrunk.insert(number)
+            disk.active = hasSpace && !recovered.isScanning ? number : nil
+            if recovered.isScanning { disk.unscanned.append(number) }
+            disk.chunks += recovered.liveRecords
+            disk.recordBytes += recovered.liveBytes
         }
     }
 }

@@ -32,8 +32,8 @@ package final class ChunkStore: Sendable {
     let environment: Environment
     let settings: ChunkStoreSettings
     let index: ChunkIndex
-    /// The disks that had unscanned volumes at the opening.
-    let scannedDisks: [VolumeDisk]
+    /// The disks that had unscanned volumes at the opening, or when they joined.
+    let scannedDisks: Mutex<[VolumeDisk]>
     let logger: Logger
     let damageLog: LogLimiter
     let repairLog: LogLimiter
@@ -69,7 +69,7 @@ package final class ChunkStore: Sendable {
         self.repairLog = LogLimiter(environment.time)
         self.readErrorLog = LogLimiter(environment.time)
         self.onSync = onSync
-        self.scannedDisks = diskSet.inService.filter(\.isScanning)
+        self.scannedDisks = Mutex(diskSet.inService.filter(\.isScanning))
         self.state = Mutex(state)
     }
 
@@ -96,8 +96,8 @@ package final class ChunkStore: Sendable {
 
     /// Whether some volumes are not scanned yet, so that the index may lack chunks of the store.
     ///
-    /// It only ever turns false, and ``losses`` has a new number before it does.
-    package var isScanning: Bool { self.scannedDisks.contains(where: \.isScanning) }
+    /// It turns true only when a disk joins. ``losses`` has a new number before it turns false.
+    package var isScanning: Bool { self.scannedDisks.withLock { $0 }.contains(where: \.isScanning) }
 
     /// Writes a chunk; it is durable on return.
     ///

@@ -26,6 +26,8 @@ package struct ChunkStoreSettings: Hashable, Sendable {
     ///
     /// It is half a rotation of a spinning disk.
     package var slowSyncTime = Duration.milliseconds(4)
+    /// How long the opening waits for a data disk that was there the last time.
+    package var diskWait = Duration.zero
     /// The dropped records that a disk queues for their holes; it finds further ones in the index.
     package var unpunchedMax = 100_000
     /// A store with fewer chunks reads its whole index at each start, which takes 3 µs for each.

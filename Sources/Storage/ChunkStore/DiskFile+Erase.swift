@@ -14,6 +14,22 @@ extension DiskFile {
         try await self.punchHole(at: start, count: end - start)
     }
 
+    /// Like ``erase(_:)``, and also frees each larger block that has only zeroes left.
+    ///
+    /// It leaves the bytes from `writtenEnd` on, whose zeroes a record may replace at any moment.
+    func erase(_ extent: Volume.Extent, blockBytes: UInt64, before writtenEnd: UInt64) async throws(DiskError) {
+        try await self.erase(extent)
+        guard blockBytes > RecordShape.pageBytes else { return }
+        for block in Set([extent.lowerBound / blockBytes, (extent.upperBound - 1) / blockBytes]).sorted() {
+            let start = block * blockBytes
+            guard start + blockBytes <= writtenEnd,
+                !(start >= extent.lowerBound && start + blockBytes <= extent.upperBound),
+                (try? await self.read(Int(blockBytes), at: start))?.isBlank == true
+            else { continue }
+            try await self.punchHole(at: start, count: blockBytes)
+        }
+    }
+
     /// Whether the rest of a page has nothing to keep: zeroes, or a bad sector.
     ///
     /// A file system could not zero a part of a page that it cannot read.

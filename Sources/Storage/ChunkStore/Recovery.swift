@@ -32,6 +32,12 @@ struct Recovery {
         var row: VolumeRow {
             VolumeRow(nonce: self.header.nonce, checkpoint: self.checkpoint, isScanning: self.isScanning)
         }
+
+        mutating func leaveToScan() {
+            self.isScanning = true
+            // Later records begin behind whatever the file has.
+            self.end = RecordShape.wholePages(self.size)
+        }
     }
 
     private static let pageRows = 1_000
@@ -143,14 +149,14 @@ struct Recovery {
         var rows = try await self.volumeRows()
         for disk in self.disks {
             self.current = disk
-            for name in try await disk.run({ disk throws(DiskError) in try await disk.list() }) {
-                guard let number = VolumeHeader.number(ofFile: name), VolumeDisk.number(ofVolume: number) == disk.number
-                else { continue }
-                self.volumes[number] = try await self.open(
+            for (name, number) in try await disk.volumeFiles() {
+                let row = rows.removeValue(forKey: number)
+                self.volumes[number] = try await Self.open(
                     name,
                     number: number,
                     on: disk,
-                    row: rows.removeValue(forKey: number)
+                    row: row,
+                    logger: self.logger
                 )
             }
         }
@@ -192,11 +198,12 @@ struct Recovery {
     }
 
     /// - Returns: nil if the creation of the volume was not finished; its file is removed.
-    private func open(
+    static func open(
         _ name: String,
         number: UInt32,
         on disk: VolumeDisk,
-        row: VolumeRow?
+        row: VolumeRow?,
+        logger: Logger
     ) async throws(ChunkStoreError) -> RecoveredVolume? {
         let (file, size, bytes) = try await disk.run { disk throws(DiskError) in
             let file = try await disk.open(name)
@@ -224,7 +231,7 @@ struct Recovery {
             return opened(header, row: row?.nonce == header.nonce ? row : nil)
         }
         if let row {
-            self.logger.warning(
+            logger.warning(
                 "damaged volume header restored from the index: check the disk's health",
                 metadata: ["volume.file": "\(name)"]
             )
@@ -473,9 +480,7 @@ struct Recovery {
         guard var volume = self.volumes[number] else { return }
         self.current = volume.disk
         guard !volume.isScanning, let scan = try await Self.scanEnd(of: volume) else {
-            volume.isScanning = true
-            // Later records begin behind whatever the file has.
-            volume.end = RecordShape.wholePages(volume.size)
+            volume.leaveToScan()
             self.volumes[number] = volume
             return self.changes.put(number, volume.row)
         }

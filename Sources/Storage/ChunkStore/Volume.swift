@@ -107,16 +107,22 @@ final class Volume: Sendable {
         set { self.state.withLock { $0.zeroedEnd = newValue } }
     }
 
-    /// Whether compaction is worthwhile.
-    ///
-    /// That is so if less than 1 / `divisor` of the volume is live, no record is being written, and the last compaction
-    /// did not fail on the same records. A divisor of 0 accepts any share.
-    func isSparse(divisor: UInt64) -> Bool {
+    /// The offset before which every record is written completely.
+    var writtenEnd: UInt64 { self.state.withLock { $0.inFlight.first ?? $0.end } }
+
+    /// Whether it has live records, none is being written, and the last compaction did not fail on the same ones.
+    var isMovable: Bool {
         self.state.withLock { state in
             state.liveRecords > 0 && !state.isWriting && state.scanPosition == nil
                 && state.recordsAfterCompaction != state.liveRecords
-                && UInt64(max(0, state.liveBytes)) * divisor < state.end
         }
+    }
+
+    /// Whether compaction is possible and worthwhile.
+    var isSparse: Bool {
+        let live = self.live
+        return self.isMovable
+            && self.disk.holes.isSparse(liveRecords: live.records, liveBytes: live.bytes, end: self.end)
     }
 
     /// Records the end of a compaction.

@@ -33,6 +33,8 @@ final class DiskReserve: Disk {
         self.bytes = bytes
     }
 
+    var geometry: DiskGeometry { self.disk.geometry }
+
     func open(_ name: String) async throws(DiskError) -> any DiskFile {
         try await self.disk.open(name)
     }

@@ -69,13 +69,14 @@ package struct DiskService: Sendable {
 
     /// The scan of each disk that needs one, the freeing of space, and the jobs for data disks.
     package var workers: [any Worker] {
-        var workers: [any Worker] = self.store.unscanned.map {
+        var workers: [any Worker] = (self.store.unscanned + self.store.absent).map {
             DiskScanWorker(disk: $0, disks: self.store)
         }
         workers.append(PeriodicWorker("free-space", every: .seconds(1)) { try await self.store.freeSpace() })
         guard self.store.areConfigured else { return workers }
         return workers + [
             PeriodicWorker("check-disks", every: .seconds(5)) { self.store.check() },
+            PeriodicWorker("join-disks", every: .seconds(2)) { try await self.store.joinLate() },
             PeriodicWorker("drain-disks", every: .seconds(1)) {
                 try await self.store.moveDrained()
             },
@@ -102,6 +103,7 @@ private struct DiskScanWorker: Worker {
     var firstPause: Duration { .milliseconds(500) }
 
     func step() async throws -> NextStep {
-        try await self.disks.scan(self.disk) ? .after(.zero) : .never
+        guard !self.disks.absent.contains(self.disk) else { return .after(.seconds(1)) }
+        return try await self.disks.scan(self.disk) ? .after(.zero) : .never
     }
 }

@@ -34,6 +34,8 @@ int cplatform_sync_data(int descriptor);
 int cplatform_sync_directory(int descriptor);
 int cplatform_size(int descriptor, int64_t *size);
 int cplatform_remove_at(int directory, const char *name);
+// The size of the file system's blocks, and whether it is btrfs.
+int cplatform_geometry(int descriptor, uint64_t *block_bytes, int *is_btrfs);
 int cplatform_space(int descriptor, uint64_t *free_bytes, uint64_t *size_bytes);
 // Whether the name in a directory is a plain file.
 int cplatform_is_file(int directory, const char *name, int *is_file);

@@ -32,8 +32,11 @@ final class DiskSet: Sendable {
         fileprivate var placed: [ChunkName: UInt8] = [:]
     }
 
-    /// The reason that reports give for a disk that has hung during the start.
-    static let hangReason = "it did not answer for a minute at the start"
+    /// The reason that reports give for a disk that has hung before it was in service.
+    static let hangReason = "it did not answer for a minute when it was opened"
+    static let absenceReason = "it is not mounted, or was never added"
+    /// The reason for a disk that has failed in this process.
+    static let returnReason = "it has returned: restart the node to read it"
 
     let first: VolumeDisk
     let further: DataDisks
@@ -76,13 +79,47 @@ final class DiskSet: Sendable {
     // MARK: Opening
 
     /// Reads the rows of disks, and finds the disks by their marks, wherever they are mounted.
+    ///
+    /// It waits for a disk that was there before, since one that is late has to be scanned (rule DISK-10).
     func open() async throws(ChunkStoreError) {
         try await self.readRows()
         try await self.losses.open()
-        for location in self.further.locations {
-            guard let reason = try await self.open(location) else { continue }
-            self.state.withLock { $0.unused[location.path] = reason }
+        let time = self.environment.time
+        let end = time.now.advanced(by: self.settings.diskWait)
+        var locations = self.further.locations
+        for attempt in 0... {
+            for location in locations {
+                if let disk = try await self.find(at: location) { await self.attach(disk) }
+            }
+            locations = locations.filter { location in
+                self.state.withLock { $0.unused[location.path] == Self.absenceReason }
+            }
+            guard !locations.isEmpty, time.now < end, try await self.lacksDiskWithVolumes() else { return }
+            if attempt == 0 {
+                self.logger.info(
+                    "waiting for disks to be mounted",
+                    metadata: ["disk.paths": "\(locations.map(\.path))"]
+                )
+            }
+            await time.sleep(for: .milliseconds(250))
         }
+    }
+
+    /// A start without a disk deletes the rows of its volumes, so no later start waits for it.
+    private func lacksDiskWithVolumes() async throws(ChunkStoreError) -> Bool {
+        for number in self.awaited {
+            let first = UInt32(number) << 24
+            let rows = try await onEngine { () async throws(EngineError) in
+                try await self.index.engine.scan(
+                    .node,
+                    from: ChunkKey.volume(first),
+                    to: ChunkKey.volume(first | 0xFF_FFFF),
+                    limit: 1
+                )
+            }
+            if !rows.isEmpty { return true }
+        }
+        return false
     }
 
     private func readRows() async throws(ChunkStoreError) {
@@ -98,8 +135,12 @@ final class DiskSet: Sendable {
         self.first.state.withLock { $0.isDraining = isDraining }
     }
 
-    /// - Returns: nil if the location has a disk of this node; otherwise the reason.
-    private func open(_ location: DiskLocation) async throws(ChunkStoreError) -> String? {
+    /// Returns the disk of this node at a location, not attached yet; or notes why there is none.
+    func find(at location: DiskLocation) async throws(ChunkStoreError) -> VolumeDisk? {
+        func unused(_ reason: String) -> VolumeDisk? {
+            self.state.withLock { $0.unused[location.path] = reason }
+            return nil
+        }
         let (directory, found): (MonitoredDisk, DiskMark?)
         do throws(DiskError) {
             directory = try await MonitoredDisk(
@@ -110,22 +151,20 @@ final class DiskSet: Sendable {
             )
             found = try await DiskMark(in: directory)
         } catch {
-            if case .notFound = error { return "it is not mounted, or was never added" }
-            if error == DiskMonitor.failure { return Self.hangReason }
-            return "it cannot be read (\(error.text))"
+            if case .notFound = error { return unused(Self.absenceReason) }
+            return unused(error == DiskMonitor.failure ? Self.hangReason : "it cannot be read (\(error.text))")
         }
-        guard let mark = found else { return "it has no intact file \(DiskLocation.markName)" }
-        guard mark.node == self.further.node else { return "it belongs to node \(mark.node.short)" }
-        guard var row = self.row(of: mark) else {
-            return "it was forgotten; triolet disk add takes it back"
+        guard let mark = found else { return unused("it has no intact file \(DiskLocation.markName)") }
+        guard mark.node == self.further.node else { return unused("it belongs to node \(mark.node.short)") }
+        guard var row = self.row(of: mark) else { return unused("it was forgotten; triolet disk add takes it back") }
+        if let other = self[mark.number] {
+            return unused(other.isInService ? "it is a copy of disk \(mark.number)" : Self.returnReason)
         }
-        guard self[mark.number] == nil else { return "it is a copy of disk \(mark.number)" }
         if row.path != location.path {
             row.path = location.path
             try await self.store(row, as: mark.number)
         }
-        await self.attach(directory, as: mark.number, row)
-        return nil
+        return self.disk(in: directory, as: mark.number, row)
     }
 
     /// The row of the disk that has a mark of this node, if the disk was forgotten.
@@ -140,7 +179,7 @@ final class DiskSet: Sendable {
         return mark.number > 0 && row?.nonce == mark.nonce && row?.state != .forgotten ? row : nil
     }
 
-    func attach(_ directory: MonitoredDisk, as number: UInt8, _ row: DiskRow) async {
+    func disk(in directory: MonitoredDisk, as number: UInt8, _ row: DiskRow) -> VolumeDisk {
         let disk = VolumeDisk(
             directory,
             number: number,
@@ -150,11 +189,16 @@ final class DiskSet: Sendable {
             logger: self.logger
         ) { [weak self] in self?.inService.count(where: \.isStalled) ?? 1 }
         disk.state.withLock { $0.isDraining = row.state == .draining }
+        return disk
+    }
+
+    /// Puts a disk into service.
+    func attach(_ disk: VolumeDisk) async {
         // A failure takes the disk out of service.
         _ = try? await disk.space()
         self.state.withLock {
-            $0.disks[number] = disk
-            $0.unused[row.path] = nil
+            $0.disks[disk.number] = disk
+            $0.unused[disk.path] = nil
         }
     }
 
@@ -171,6 +215,13 @@ final class DiskSet: Sendable {
 
     subscript(number: UInt8) -> VolumeDisk? {
         number == 0 ? self.first : self.state.withLock { $0.disks[number] }
+    }
+
+    /// The data disks that were added, are not forgotten, and were not found since the start; sorted.
+    var awaited: [UInt8] {
+        self.state.withLock { state in
+            state.rows.filter { $0 > 0 && $1.state != .forgotten && state.disks[$0] == nil }.keys.sorted()
+        }
     }
 
     /// All disks that are in service, by number.

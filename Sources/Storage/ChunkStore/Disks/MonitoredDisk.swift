@@ -28,6 +28,7 @@ struct MonitoredDisk: Disk {
     }
 
     var device: UInt64? { self.directory.device }
+    var geometry: DiskGeometry { self.directory.geometry }
 
     func open(_ name: String) async throws(DiskError) -> any DiskFile {
         let file = try await self.monitor.run { () async throws(DiskError) in

@@ -11,7 +11,7 @@ extension ChunkStore {
 ///
 ///     unused ── add ──► in service ── drain ──► draining ── forget ──► unused
 ///                         │    ▲
-///                 failure ▼    │ start
+///                 failure ▼    │ start, or a late mount
 ///                     out of service ── forget ──► unused
 ///
 /// Source: docs/operate/disks.md.
@@ -29,8 +29,6 @@ package struct NodeDisks: Sendable {
     private static let probeInterval = Duration.milliseconds(200)
 
     fileprivate let store: ChunkStore
-
-    private static let returnReason = "it has returned: restart the node to read it"
 
     private var all: DiskSet { self.store.diskSet }
 
@@ -51,7 +49,7 @@ package struct NodeDisks: Sendable {
         }
         let added = known.map { number, row in
             // A disk that has failed in this process has an older reason than its return.
-            (unused[row.path] == Self.returnReason ? nil : self.all[number]).map(self.status(of:))
+            (unused[row.path] == DiskSet.returnReason ? nil : self.all[number]).map(self.status(of:))
                 ?? DiskStatus(
                     number: number,
                     path: row.path,
@@ -147,7 +145,7 @@ package struct NodeDisks: Sendable {
     /// Marks an empty location as a disk of this node, which gets new chunks from now on.
     ///
     /// If a disk is in service there, only its drain is cancelled. A disk that was forgotten there becomes one of the
-    /// node again, which reads it after its next start. An addition that `isAutomatic` does neither, since it must not
+    /// node again, and joins like a late one. An addition that `isAutomatic` does neither, since it must not
     /// undo what an operator has decided.
     package func add(_ path: String, isAutomatic: Bool = false) async throws(DiskRefusal) {
         let locations = self.all.further.locations
@@ -182,7 +180,7 @@ package struct NodeDisks: Sendable {
             try await mark.write(to: directory)
             let row = DiskRow(nonce: mark.nonce, path: path)
             try await self.all.store(row, as: mark.number)
-            await self.all.attach(directory, as: mark.number, row)
+            await self.all.attach(self.all.disk(in: directory, as: mark.number, row))
             self.store.logger.info("disk added", metadata: ["disk.path": "\(path)"])
         }
     }
@@ -199,7 +197,8 @@ package struct NodeDisks: Sendable {
         row.state = .active
         row.path = path
         try await self.all.store(row, as: mark.number)
-        self.all.state.withLock { $0.unused[path] = Self.returnReason }
+        let reason = self.all[mark.number] == nil ? "it has returned, and joins in a moment" : DiskSet.returnReason
+        self.all.state.withLock { $0.unused[path] = reason }
         self.store.logger.info("disk taken back", metadata: ["disk.path": "\(path)"])
         return true
     }
@@ -346,7 +345,15 @@ package struct NodeDisks: Sendable {
     }
 
     /// The disks that have volumes which are not scanned yet.
-    package var unscanned: [UInt8] { self.store.scannedDisks.filter(\.isScanning).map(\.number) }
+    package var unscanned: [UInt8] { self.store.scannedDisks.withLock { $0 }.filter(\.isScanning).map(\.number) }
+
+    /// The disks that this node has had, and has not found since its start; they may still join.
+    package var absent: [UInt8] {
+        self.all.state.withLock { state in state.rows.keys.filter { $0 > 0 && state.disks[$0] == nil }.sorted() }
+    }
+
+    /// Puts the disks into service that have appeared since the start; they are unscanned.
+    package func joinLate() async throws(ChunkStoreError) { try await self.store.joinLateDisks() }
 
     /// Reads a part of a disk's unscanned volumes into the index; one call for a disk at a time.
     ///
@@ -366,9 +373,7 @@ package struct NodeDisks: Sendable {
     package func moveDrained() async throws(ChunkStoreError) {
         let draining = self.all.inService.filter { $0.isDraining && !$0.isStalled }
         guard !draining.isEmpty, self.all.hasFurther else { return }
-        for disk in draining {
-            await disk.allocation.run { disk.state.withLock { $0.active = nil } }
-        }
+        for disk in draining { await disk.sealActiveVolume() }
         _ = try await self.store.compactSparseVolumes(within: Self.drainTime)
         try await self.store.freeSpace()
     }

@@ -46,6 +46,7 @@ final class VolumeDisk: Sendable {
     let path: String
     /// Identifies its file system, if that is known.
     let device: UInt64?
+    let holes: HoleRules
     /// Serializes allocation, and changes of the disk's set of volumes.
     let allocation = AsyncMutex()
     /// Serializes the punching of holes, since packed records share pages.
@@ -76,6 +77,7 @@ final class VolumeDisk: Sendable {
         self.number = number
         self.path = path
         self.device = directory.device
+        self.holes = HoleRules(directory.geometry)
         let bytes = number == 0 ? settings.waitingBytesMax : settings.waitingBytesMax / 2
         self.monitor = directory.monitor
         self.scheduler = DiskScheduler(time: directory.monitor.environment.time)
@@ -132,12 +134,22 @@ final class VolumeDisk: Sendable {
         return max(self.settings.volumeBytes, RecordShape.wholePages(share))
     }
 
+    /// Has the next record begin a new volume.
+    func sealActiveVolume() async { await self.allocation.run { self.state.withLock { $0.active = nil } } }
+
     // MARK: Failures
 
     /// Calls the directory or one of its files, and maps errors as ``error(_:)`` does.
     func run<Value>(_ body: (any Disk) async throws(DiskError) -> Value) async throws(ChunkStoreError) -> Value {
         guard let directory = self.state.withLock({ $0.directory }) else { throw .full }
         do throws(DiskError) { return try await body(directory) } catch { throw self.error(error) }
+    }
+
+    /// The files of this disk's volumes, by number.
+    func volumeFiles() async throws(ChunkStoreError) -> [(name: String, number: UInt32)] {
+        let names = try await self.run { disk throws(DiskError) in try await disk.list() }
+        return names.compactMap { name in VolumeHeader.number(ofFile: name).map { (name: name, number: $0) } }
+            .filter { Self.number(ofVolume: $0.number) == self.number }.sorted { $0.number < $1.number }
     }
 
     /// Takes a data disk out of service unless it is full or the process lacks resources (E30).
@@ -206,11 +218,15 @@ final class VolumeDisk: Sendable {
         return space
     }
 
-    /// - Throws: ``ChunkStoreError/full`` if `bytes` more would take from the reserve.
-    func checkSpace(_ space: DiskSpaceMonitor.Space, for bytes: UInt64) throws(ChunkStoreError) {
-        let isRefused = space.freeBytes < self.settings.reserveBytes + bytes
-        self.report(space, isRefused: isRefused)
-        if isRefused { throw .full }
+    /// Throws ``ChunkStoreError/full`` if `bytes` more would take from the reserve.
+    ///
+    /// Where only compaction frees space, it may borrow an eighth of the reserve, or a full disk would stay full.
+    func checkSpace(_ space: DiskSpaceMonitor.Space, for bytes: UInt64, _ priority: IOPriority) throws(ChunkStoreError)
+    {
+        let needed = self.settings.reserveBytes + bytes
+        self.report(space, isRefused: space.freeBytes < needed)
+        let loan = priority == .upkeep && self.holes.isCoarse ? self.settings.reserveBytes / 8 : 0
+        if space.freeBytes + loan < needed { throw .full }
     }
 
     /// Logs a change between enough, little and no free space.

@@ -13,8 +13,8 @@ import Wire
 /// So a crash at any point leaves each chunk readable, and nothing behind.
 /// Source: docs/protocol/background-work.md.
 extension ChunkStore {
-    /// A volume is sparse if less than 1 / this of it is live.
-    static let sparseDivisor: UInt64 = 4
+    /// The dead bytes from which an active volume is sealed, so that it can be compacted.
+    private static let deadBytesMin: UInt64 = 8 << 20
     /// A batch ends with the step of the reader that reaches these bytes of the volume, or records.
     private static let batchBytes: UInt64 = 16 << 20
     private static let batchRecords = 1_024
@@ -23,7 +23,7 @@ extension ChunkStore {
 
     /// Whether ``compactSparseVolumes(within:)`` has work.
     package var hasSparseVolume: Bool {
-        self.diskSet.inService.contains { self.nextSparse(on: $0) != nil }
+        self.diskSet.inService.contains { self.nextSparse(on: $0) != nil || self.trapsSpace(inActiveVolumeOf: $0) }
     }
 
     /// Moves live chunks out of sparse volumes, and removes their files; on all disks at once.
@@ -37,11 +37,13 @@ extension ChunkStore {
         let time = self.environment.time
         let end = limit.map(time.now.advanced(by:))
         let disks = self.diskSet.inService.filter { disk in
-            self.nextSparse(on: disk) != nil || disk.state.withLock { !$0.withUnseenRecords.isEmpty }
+            self.nextSparse(on: disk) != nil || self.trapsSpace(inActiveVolumeOf: disk)
+                || disk.state.withLock { !$0.withUnseenRecords.isEmpty }
         }
         return try await self.onEach(of: disks) { disk throws(ChunkStoreError) in
             guard disk.compacting.tryAcquire() else { return 0 }
             defer { disk.compacting.release() }
+            if self.trapsSpace(inActiveVolumeOf: disk) { await disk.sealActiveVolume() }
             var compacted = 0
             while end.map({ time.now < $0 }) ?? true, let number = self.nextSparse(on: disk),
                 let volume = self.acquire(number)
@@ -64,14 +66,16 @@ extension ChunkStore {
     /// The first volume of a disk that is sparse; on a draining disk any with a live record.
     private func nextSparse(on disk: VolumeDisk) -> UInt32? {
         guard disk.isInService, !disk.isStalled else { return nil }
-        guard disk.isDraining else {
-            return self.shrunkVolumes(on: disk).first {
-                $0.isSparse(divisor: Self.sparseDivisor)
-            }?.number
-        }
-        return self.volumes(on: disk).first {
-            $0.number != disk.active && $0.isSparse(divisor: 0)
-        }?.number
+        guard disk.isDraining else { return self.shrunkVolumes(on: disk).first(where: \.isSparse)?.number }
+        return self.volumes(on: disk).first { $0.number != disk.active && $0.isMovable }?.number
+    }
+
+    /// Whether a disk's active volume has space that its holes may not have freed; it may never fill up.
+    private func trapsSpace(inActiveVolumeOf disk: VolumeDisk) -> Bool {
+        guard disk.holes.isCoarse, !disk.isStalled,
+            let volume = self.state.withLock({ state in disk.active.flatMap { state.volumes[$0] } })
+        else { return false }
+        return volume.isSparse && volume.live.bytes + min(Self.deadBytesMin, disk.volumeBytes / 4) <= volume.end
     }
 
     /// Moves all live records, found by their headers: the index has another order.

@@ -175,7 +175,11 @@ extension ChunkStore {
             do throws(ChunkStoreError) {
                 for extent in Self.joined(extents) {
                     try await volume.disk.run { _ throws(DiskError) in
-                        try await volume.file.erase(extent)
+                        try await volume.file.erase(
+                            extent,
+                            blockBytes: volume.disk.holes.blockBytes,
+                            before: volume.writtenEnd
+                        )
                     }
                 }
                 punched.append((volume, extents))
@@ -214,8 +218,7 @@ extension ChunkStore {
             disk.state.withLock { disk in
                 disk.shrunk = disk.shrunk.filter { number in
                     guard let volume = store.volumes[number] else { return false }
-                    return number == disk.active || !volume.isSettled || volume.isEmpty
-                        || volume.isSparse(divisor: Self.sparseDivisor)
+                    return number == disk.active || !volume.isSettled || volume.isEmpty || volume.isSparse
                 }
                 return disk.shrunk.filter { $0 != disk.active }.sorted()
             }.compactMap { store.volumes[$0] }
