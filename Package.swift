@@ -111,7 +111,9 @@ let package = Package(
         ),
         .target(
             name: "Peering",
-            dependencies: ["Cryptography", "Runtime", "StoreModel", "Wire", .nioCore, .nioPosix, .logging, .metrics],
+            dependencies: [
+                "Cryptography", "Platform", "Runtime", "StoreModel", "Wire", .nioCore, .nioPosix, .logging, .metrics,
+            ],
             path: "Sources/Peer/Peering"
         ),
         .target(
@@ -621,7 +623,7 @@ let package = Package(
             cSettings: [.unsafeFlags(["-O2"], .when(traits: ["OptimizedCore"]))]
         ),
         .target(name: "CPlatform", path: "Sources/C/CPlatform"),
-        .target(name: "CRocksReads", path: "Sources/C/CRocksReads", linkerSettings: [.linkedLibrary("rocksdb")]),
+        .target(name: "CRocksReads", path: "Sources/C/CRocksReads", linkerSettings: LinkerSetting.rocksDB),
         .systemLibrary(name: "CZlib", path: "Sources/C/CZlib", pkgConfig: "zlib", providers: [.apt(["libz-dev"])]),
         .systemLibrary(
             name: "CLibcrypto",
@@ -748,6 +750,13 @@ extension Target.Dependency {
 }
 
 extension LinkerSetting {
+    /// Links RocksDB into a release build: each release of Debian and Ubuntu has a shared library of another name.
+    static let rocksDB =
+        [linkedLibrary("rocksdb", .when(configuration: .debug))]
+        + [":librocksdb.a", "bz2", "lz4", "snappy", "z", "zstd"].map {
+            linkedLibrary($0, .when(configuration: .release))
+        }
+
     /// Links the Swift runtime into a release build, which then runs without a Swift installation.
     ///
     /// The option `--static-swift-stdlib` would compile every package once more.

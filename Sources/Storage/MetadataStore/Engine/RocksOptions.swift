@@ -54,7 +54,9 @@ import Runtime
             Int32(rocksdb_block_based_table_index_type_two_level_index_search)
         )
         unsafe rocksdb_block_based_options_set_partition_filters(table, 1)
+        // RocksDB 9 would write version 6, which the 7.8 of Debian 12 cannot read; both have XXH3, the checksum 4.
         unsafe rocksdb_block_based_options_set_format_version(table, 5)
+        unsafe rocksdb_block_based_options_set_checksum(table, 4)
         // 10 bits a key: 1 % false positives. The table owns the filter.
         unsafe rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom_full(10))
         unsafe rocksdb_options_set_block_based_table_factory(self.options, table)
