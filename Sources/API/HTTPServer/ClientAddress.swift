@@ -17,6 +17,9 @@ package final class ClientAddress: Sendable {
     package let limitKey: String
 
     init(_ socket: SocketAddress?) {
+        // A listener for both versions of IP shows 192.0.2.7 as ::ffff:192.0.2.7.
+        let mapped = socket?.ipAddress.flatMap { $0.hasPrefix("::ffff:") ? $0[...] : nil }
+        let socket = mapped.flatMap { SocketAddress(numericHost: $0, port: UInt16(socket?.port ?? 0)) } ?? socket
         self.socket = socket
         self.host = socket?.ipAddress ?? ""
         self.limitKey = ConnectionLimiter.client(socket)

@@ -1,6 +1,7 @@
 package import Logging
 package import NIOCore
 import NIOPosix
+import Platform
 import ServiceLifecycle
 import Synchronization
 
@@ -60,7 +61,7 @@ package struct HTTPListener: Sendable {
         ).serverChannelOption(.socketOption(.so_reuseaddr), value: 1).childChannelOption(
             .allowRemoteHalfClosure,
             value: true
-        ).bind(host: self.host, port: self.port) { child in
+        ).bind(host: HostNames.listening(on: self.host), port: self.port) { child in
             let connection = channel.configure(child)
             connection.whenSuccess { _ in unserved.insert(child) }
             connection.whenFailure { error in

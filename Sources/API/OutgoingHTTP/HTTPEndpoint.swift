@@ -4,6 +4,7 @@ package import NIOCore
 package import NIOHTTP1
 import NIOPosix
 import NIOSSL
+import Platform
 import Synchronization
 
 /// A server to which async-http-client sends requests, under the rules of all outgoing HTTP.
@@ -26,6 +27,8 @@ package struct HTTPEndpoint: Sendable {
 
     /// The longest head of a request (60 KiB), which may repeat tokens and ids of the server.
     static let headBytesMax = 60 << 10
+
+    private static let connectTimeout = TimeAmount.seconds(5)
 
     /// The library sets these per client, so each combination in the code has one, for good.
     private static let clients = Mutex<[ClientSettings: HTTPClient]>([:])
@@ -94,6 +97,7 @@ package struct HTTPEndpoint: Sendable {
             }
             request.body = .stream(parts, length: .known(Int64(bytes)))
         }
+        try await self.checkName()
         do {
             let response = try await self.client.execute(request, deadline: deadline)
             guard response.status.code >= 300 || unsentBytes.load(ordering: .acquiring) <= 0 else {
@@ -102,7 +106,7 @@ package struct HTTPEndpoint: Sendable {
             let body = HTTPResponseBody(origin: self.origin, parts: response.body.makeAsyncIterator())
             let head = HTTPResponseHead(version: response.version, status: response.status, headers: response.headers)
             return (head, body)
-        } catch { throw self.origin.failure(of: error) ?? error }
+        } catch { throw self.failure(after: error) }
     }
 
     /// Sends a request whose response is a text of at most `bytesMax`.
@@ -129,6 +133,7 @@ package struct HTTPEndpoint: Sendable {
         within timeout: TimeAmount
     ) async throws -> UInt {
         let reader = StatusReader()
+        try await self.checkName()
         do {
             let request = try HTTPClient.Request(
                 url: self.url(of: target, headers: headers),
@@ -139,9 +144,26 @@ package struct HTTPEndpoint: Sendable {
             )
             try await self.client.execute(request: request, delegate: reader, deadline: .now() + timeout).get()
         } catch {
-            if reader.status == 0 { throw self.origin.failure(of: error) ?? error }
+            if reader.status == 0 { throw self.failure(after: error) }
         }
         return reader.status
+    }
+
+    /// Keeps a name that hangs out of the library's queue of look-ups, in which it would delay all other names.
+    private func checkName() async throws {
+        guard HostNames.shared.hasTrouble(self.origin.host) else { return }
+        let lookUp = HostNames.shared.resolve(self.origin.host, on: MultiThreadedEventLoopGroup.singleton.any())
+        guard try await lookUp.orEmpty(after: Self.connectTimeout).get().isEmpty else { return }
+        throw HTTPFailure.notConnected(self.origin, "the host name is unknown, or the name server does not answer")
+    }
+
+    /// Words an error of the library; after a timeout it has the name examined, for ``checkName()``.
+    private func failure(after error: any Error) -> any Error {
+        let isTimeout = [.connectTimeout, .deadlineExceeded].contains(error as? HTTPClientError)
+        if isTimeout, (try? SocketAddress(ipAddress: self.origin.host, port: 0)) == nil {
+            _ = HostNames.shared.resolve(self.origin.host, on: MultiThreadedEventLoopGroup.singleton.any())
+        }
+        return self.origin.failure(of: error) ?? error
     }
 
     /// - Throws: if the head of the request exceeds ``headBytesMax``.
@@ -161,7 +183,7 @@ package struct HTTPEndpoint: Sendable {
             let key = ClientSettings(idleTimeout: self.idleTimeout, reusesConnections: self.reusesConnections)
             if let client = clients[key] { return client }
             var settings = HTTPClient.Configuration(redirectConfiguration: .disallow)
-            settings.timeout = .init(connect: .seconds(5), read: self.idleTimeout, write: self.idleTimeout)
+            settings.timeout = .init(connect: Self.connectTimeout, read: self.idleTimeout, write: self.idleTimeout)
             settings.httpVersion = .http1Only
             settings.maximumUsesPerConnection = self.reusesConnections ? nil : 1
             // Servers close idle connections after five seconds or more.

@@ -2,6 +2,7 @@ import Cryptography
 import Logging
 import NIOCore
 import NIOPosix
+import Platform
 import Runtime
 import StoreModel
 import Synchronization
@@ -62,6 +63,7 @@ final class PeerDialer: Sendable {
         accept: @escaping @Sendable (AuthenticatedPeer, any Channel) throws -> Void
     ) -> EventLoopFuture<NodeID> {
         let dialed = loop.makePromise(of: NodeID.self)
+        let resolver = PeerResolver(address, names: .shared, on: loop)
         ClientBootstrap(group: loop).connectTimeout(TimeAmount(self.settings.connectTimeout)).channelOption(
             .tcpOption(.tcp_nodelay),
             value: 1
@@ -107,7 +109,7 @@ final class PeerDialer: Sendable {
                 }
                 try channel.pipeline.syncOperations.addHandler(handler)
             }
-        }.connect(host: address.host, port: address.port).whenFailure { error in
+        }.resolver(resolver).connect(host: address.host, port: address.port).whenFailure { error in
             if expected == nil { self.reportSilence(of: address, error: error) }
             dialed.fail(error)
         }

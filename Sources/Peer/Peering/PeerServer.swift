@@ -2,6 +2,7 @@ import Cryptography
 package import Logging
 package import NIOCore
 import NIOPosix
+import Platform
 package import Runtime
 package import StoreModel
 import Synchronization
@@ -92,7 +93,8 @@ package final class PeerServer: Sendable {
             }
         let channel: any Channel
         do {
-            channel = try await bootstrap.bind(host: settings.listen.host, port: settings.listen.port).get()
+            let host = HostNames.listening(on: settings.listen.host)
+            channel = try await bootstrap.bind(host: host, port: settings.listen.port).get()
         } catch {
             started.fail(error)
             throw error

@@ -23,7 +23,7 @@ package struct PeeringSettings: Sendable {
     /// Nil if connections are not encrypted.
     package var tls: PeerTLS?
 
-    /// Longest wait for a connection, name look-up included.
+    /// Longest wait for a connection, name look-up included; a slower look-up serves the next attempt.
     package var connectTimeout: Duration = .seconds(1)
     /// Longest time from a connection to the end of the handshake.
     package var handshakeTimeout: Duration = .seconds(2)

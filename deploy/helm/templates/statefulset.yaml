@@ -94,19 +94,23 @@ spec:
             {{- if ne .Values.code "none" }}
             - { name: TRIOLET_CODE, value: {{ quote .Values.code }} }
             {{- end }}
+            # [::] stands for the addresses of both versions of IP, whichever the pod has.
+            {{- range $section, $port := dict "s3" 7330 "peer" 7332 }}
+            - { name: TRIOLET_{{ upper $section }}_LISTEN, value: {{ dig $section "listen" (printf "[::]:%d" $port) $.Values.settings | quote }} }
+            {{- end }}
             - { name: TRIOLET_PEER_ADVERTISE, value: "$(TRIOLET_NODE_NAME):7332" }
             - { name: TRIOLET_PEER_SEEDS, valueFrom: { configMapKeyRef: { name: {{ $name }}, key: seeds } } }
             - { name: TRIOLET_PEER_SECRET_FILE, value: /secrets/peer-secret }
             - { name: TRIOLET_MEMBERSHIP_AUTOMATIC, value: {{ .Values.membership.automatic | quote }} }
             - { name: TRIOLET_ROOT_ACCESS_KEY, valueFrom: { secretKeyRef: { name: {{ include "triolet.secret" . }}, key: root-access-key } } }
             - { name: TRIOLET_ROOT_SECRET_KEY_FILE, value: /secrets/root-secret-key }
-            - { name: TRIOLET_ADMIN_LISTEN, value: "0.0.0.0:7331" }
+            - { name: TRIOLET_ADMIN_LISTEN, value: "[::]:7331" }
             - { name: TRIOLET_ADMIN_TOKEN_FILE, value: /secrets/admin-token }
             - name: TRIOLET_ADMIN_HOSTS
               value: {{ concat (list "$(TRIOLET_NODE_NAME)" (printf "%s-admin" $name) (printf "%s-admin.%s.svc" $name .Release.Namespace)) (dig "admin" "hosts" list .Values.settings | toStrings) | join "," | quote }}
-            - { name: TRIOLET_CONSOLE_LISTEN, value: {{ .Values.console.enabled | ternary "0.0.0.0:7333" "none" | quote }} }
+            - { name: TRIOLET_CONSOLE_LISTEN, value: {{ .Values.console.enabled | ternary "[::]:7333" "none" | quote }} }
             {{- if (.Values.website).enabled }}
-            - { name: TRIOLET_WEBSITE_LISTEN, value: "0.0.0.0:7334" }
+            - { name: TRIOLET_WEBSITE_LISTEN, value: "[::]:7334" }
             {{- with .Values.website.domains }}
             - { name: TRIOLET_WEBSITE_DOMAINS, value: {{ join "," . | quote }} }
             {{- end }}

@@ -70,6 +70,7 @@ final class NodeMonitor: Sendable {
         status.failingWorkers = self.admin.clusterNode.runner.statuses.filter(\.keepsFailing).map {
             StoreStatus.FailingWorker(name: $0.name, error: $0.error ?? "")
         }
+        status.troubledNames = HostNames.shared.troubled
         if let skew = coordinator.membership.clocks.skew, skew.level >= .skewed {
             status.clockSkew = skew.seconds
         }

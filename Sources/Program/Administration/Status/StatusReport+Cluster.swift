@@ -57,6 +57,7 @@ extension StatusReport {
         self.warnings = [
             StatusWarning(status?.notReady ?? "no layout yet", cure: "start all nodes of peer.seeds, with one secret")
         ]
+        self.warnings += Self.nameWarnings(of: node.name, status)
     }
 
     /// The most advanced of the nodes that execute the layout change.
@@ -125,7 +126,7 @@ extension StatusReport {
             if disk.state == .failed {
                 add(
                     "has lost the disk \(disk.path): \(reason)",
-                    "mount it and restart the node; if it is broken: triolet disk forget \(command)"
+                    "mount it; restart the node unless it joins; if it is broken: triolet disk forget \(command)"
                 )
             } else {
                 add(
@@ -135,6 +136,7 @@ extension StatusReport {
             }
         }
         warnings += (status.disks ?? []).flatMap(Self.warnings(ofDiskInService:))
+        warnings += Self.nameWarnings(of: name, status)
         if let seconds = status.metadataSyncSeconds {
             var warning = StatusWarning(
                 "\(name) needs \(Int(seconds * 1_000)) ms for each sync of its metadata",
@@ -149,6 +151,16 @@ extension StatusReport {
             warnings.append(warning)
         }
         return warnings
+    }
+
+    /// It is advice, since a peer or a receiver that cannot be reached has a warning of its own.
+    private static func nameWarnings(of node: String, _ status: NodeStatus?) -> [StatusWarning] {
+        let advice = StatusWarning(
+            advice: "\(node) gets no address from its name server (DNS), or only slowly, for",
+            about: status?.troubledNames ?? [],
+            cure: "check these names and /etc/resolv.conf on \(node); it reaches peers at their last addresses"
+        )
+        return advice.map { [$0] } ?? []
     }
 
     private static func warnings(ofDiskInService disk: DiskReport) -> [StatusWarning] {

@@ -139,6 +139,8 @@ package struct StoreStatus: Hashable, Sendable, Codable {
     package var undecodableRecords: [String]?
     /// Null from a node of an older release.
     package var failingWorkers: [FailingWorker]?
+    /// Host names whose look-up has lately failed or was slow; null from a node of an older release.
+    package var troubledNames: [String]?
     /// The stripes of that share; null if there are none, or while they are being checked.
     package var stripes: StripeReport?
     /// Null unless the node has data disks.
