@@ -113,6 +113,7 @@ class Cluster(AdminPort):
         if self.binary == BINARY:
             # The console would take its default port, which the demo needs. Release 0.2.0 has no console.
             variables.setdefault("TRIOLET_CONSOLE_LISTEN", "none")
+            variables.setdefault("TRIOLET_NODE_DISK_WAIT", "0s")
         if node in self.disks:
             variables["TRIOLET_NODE_DISKS"] = ",".join(map(str, self.disks[node]))
         with open(self.directory / f"n{node}" / "log", "ab") as log:

@@ -76,7 +76,8 @@ private struct PolicyDocument {
         let value: JSONValue
         do throws(JSONReader.SyntaxError) { value = try JSONReader.value(of: bytes) } catch {
             throw .malformedPolicy(
-                "This policy contains invalid Json: at byte \(error.offset), where " + "\(error.expected) is expected"
+                "This policy contains invalid Json: in line \(error.line), at byte \(error.offset), where "
+                    + "\(error.expected) is expected"
             )
         }
         var dialect = PolicyDialect(hasVariables: true)

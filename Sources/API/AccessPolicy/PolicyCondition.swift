@@ -202,16 +202,9 @@ extension PolicyCondition {
         return Double(text)
     }
 
-    /// Parses a date in ISO 8601 and UTC, or in seconds since 1970; with `allowsOffset` also one like `…+02:00`.
-    fileprivate static func date(_ text: String, allowsOffset: Bool = false) -> CalendarTime? {
+    /// Parses a date in ISO 8601, or in seconds since 1970.
+    fileprivate static func date(_ text: String) -> CalendarTime? {
         guard text.isASCII else { return nil }
-        let zone = text.suffix(6).split(separator: ":")
-        if allowsOffset, text.contains("T"), zone.count == 2, let sign = zone[0].first, "+-".contains(sign),
-            let hours = UInt8(zone[0].dropFirst()), let minutes = UInt8(zone[1])
-        {
-            let offset = (sign == "+" ? 60 : -60) * (60 * Int64(hours) + Int64(minutes))
-            return CalendarTime(iso8601: text.dropLast(6) + "Z").map { CalendarTime(seconds: $0.seconds - offset) }
-        }
         return CalendarTime(iso8601: text) ?? Int64(text).map(CalendarTime.init(seconds:))
     }
 }
@@ -243,7 +236,7 @@ extension PolicyCondition.Value {
         case .date:
             valid = "a date such as 2026-01-31T12:00:00Z, or seconds since 1970"
             // Release 0.2.0 reads the policies of buckets, and knows no offsets.
-            value = PolicyCondition.date(text, allowsOffset: dialect.isOfIdentity || dialect.isOfMinIO).map(Self.date)
+            value = PolicyCondition.date(text).map(Self.date)
         case .bool, .null:
             valid = "true, false"
             value = Bool(text.lowercased()).map(Self.bool)

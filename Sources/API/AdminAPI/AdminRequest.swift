@@ -1,4 +1,3 @@
-import FoundationEssentials
 package import HTTPServer
 import NIOCore
 package import NIOHTTP1
@@ -65,7 +64,7 @@ package struct AdminRequest: Sendable {
     /// Whether the client runs on this machine.
     var isLocal: Bool {
         guard let address = self.client.socket?.ipAddress else { return false }
-        return address.hasPrefix("127.") || address == "::1" || address.hasPrefix("::ffff:127.")
+        return address.hasPrefix("127.") || address == "::1"
     }
 
     /// Decodes the JSON body.
@@ -73,7 +72,7 @@ package struct AdminRequest: Sendable {
     /// - Throws: ``AdminError`` if it is larger than `bytesMax` or does not decode, ``HTTPConnectionError`` if the
     ///   connection ends first.
     package func decode<Value: Decodable>(_ type: Value.Type, bytesMax: Int = Self.bodyBytesMax) async throws -> Value {
-        var bytes = Data()
+        var bytes: [UInt8] = []
         while let part = try await self.body.next() {
             bytes.append(contentsOf: part.readableBytesView)
             guard bytes.count <= bytesMax else {
@@ -82,25 +81,21 @@ package struct AdminRequest: Sendable {
             }
         }
         if self.age >= Self.authorizationLifetime { try await self.authorizeAgain() }
-        try AdminJSON.checkText(Array(bytes))
-        do { return try AdminJSON.decode(type, from: bytes) } catch let error as DecodingError {
-            throw AdminError(.invalid, Self.text(error))
-        }
+        if bytes.isEmpty, let none = EmptyBody() as? Value { return none }
+        try AdminJSON.checkText(bytes)
+        return try AdminJSON.decode(type, input: bytes)
     }
 
-    private static func text(_ error: DecodingError) -> String {
-        func name(_ path: [any CodingKey]) -> String {
-            AdminJSON.name(of: path.map(\.stringValue).joined(separator: "."))
-        }
-        return switch error {
-        case .keyNotFound(let key, let context):
-            "missing field \"\(name(context.codingPath + [key]))\""
-        case .valueNotFound(_, let context):
-            "invalid field \"\(name(context.codingPath))\": null"
-        case .typeMismatch(let type, let context):
-            "invalid field \"\(name(context.codingPath))\" (expected: \(type))"
-        case .dataCorrupted(let context): "invalid body: \(context.debugDescription)"
-        @unknown default: "invalid body"
+    /// Throws for a parameter of the query that the operation does not have, or that is repeated.
+    func checkQuery(among known: [OperationDescription.Parameter]) throws(AdminError) {
+        var unused = known.map(\.name)
+        for item in self.target.query {
+            guard let index = unused.firstIndex(of: item.name) else {
+                // The name is not shown: it may be a token in the wrong place.
+                let valid = known.isEmpty ? "none" : known.map(\.name).joined(separator: ", ")
+                throw AdminError(.invalid, "a parameter of the query is unknown or repeated (valid: \(valid))")
+            }
+            unused.remove(at: index)
         }
     }
 }

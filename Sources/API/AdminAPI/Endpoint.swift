@@ -84,8 +84,9 @@ package struct Endpoint<Owner: Sendable, Body: Codable & Sendable, Response: Cod
 
     package func route(to owner: Owner) -> AdminRoute {
         AdminRoute(self.method, self.path, access: self.access, description: self.description) { request in
+            try request.checkQuery(among: self.description.query)
             let body =
-                if let none = EmptyBody() as? Body { none } else {
+                if request.method == .GET, let none = EmptyBody() as? Body { none } else {
                     try await request.decode(Body.self, bytesMax: self.bodyBytesMax)
                 }
             if !(body is EmptyBody) { request.audit.record(body: body) }

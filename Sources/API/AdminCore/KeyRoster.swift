@@ -102,7 +102,7 @@ package struct KeyRoster {
 
     /// Validates a new key; `generated` is the default of its id and secret.
     ///
-    /// With `isOfMinIO` the key may belong to root, and may have the names and secrets that MinIO takes.
+    /// With `isOfMinIO` the key may belong to root, and its user may have any name that MinIO takes.
     package func newKey(
         _ request: KeyRequest,
         generated: (accessKey: String, secretKey: Secret),
@@ -113,17 +113,10 @@ package struct KeyRoster {
         }
         let id = request.accessKey ?? generated.accessKey
         let secret = request.secretKey ?? generated.secretKey.text
-        guard !isOfMinIO || AccessKey.isID(id) && AccessKey.isSecret(secret) else {
+        guard AccessKey.isID(id), AccessKey.isSecret(secret) else {
             throw AdminError(
                 .invalid,
                 "invalid key (access key: 3 to 128 printable bytes without a comma; secret key: 8 to 128)"
-            )
-        }
-        guard isOfMinIO || AccessKey.isPlainID(id) && AccessKey.isPlainSecret(secret) else {
-            throw AdminError(
-                .invalid,
-                "invalid key (access key: 3 to 128 letters, digits, dots, hyphens and underscores;"
-                    + " secret key: 8 to 128 printable characters)"
             )
         }
         guard AccessKey.isLabel(request.name ?? "") else {
@@ -157,7 +150,7 @@ package struct KeyRoster {
         guard request.user != nil || !self.hasUser(named: name) else {
             throw AdminError(.conflict, "the user \(name) already exists (pass user for a further key of this user)")
         }
-        return try self.user(named: name, isOfMinIO: isOfMinIO)
+        return try self.user(named: name, isOfMinIO: isOfMinIO || name == id)
     }
 
     package func hasUser(named name: String) -> Bool { self.users.contains { $0.name == name } }

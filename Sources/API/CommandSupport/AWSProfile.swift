@@ -1,4 +1,3 @@
-import FoundationEssentials
 import Platform
 
 /// A profile in the files `~/.aws/config` and `~/.aws/credentials`.
@@ -25,16 +24,21 @@ struct AWSProfile {
 
     /// Reads a profile from the files that the environment names.
     ///
-    /// A missing file counts as empty.
-    init?(named name: String, environment: [String: String]) {
-        func text(of file: String, variable: String) -> String {
-            let path = environment[variable] ?? environment["HOME"].map { "\($0)/.aws/\(file)" }
-            return path.flatMap { try? String(contentsOfFile: $0, encoding: .utf8) } ?? ""
+    /// A file that cannot be opened counts as empty, as in the AWS CLI.
+    init?(named name: String, environment: [String: String]) throws(Failure) {
+        func text(of file: String, variable: String) throws(Failure) -> String {
+            guard let path = environment[variable] ?? environment["HOME"].map({ "\($0)/.aws/\(file)" }) else {
+                return ""
+            }
+            do { return try TextFile.read(path) } catch {
+                guard error.system != nil else { throw Failure("\(error)", .usage) }
+                return ""
+            }
         }
         self.init(
             named: name,
-            config: text(of: "config", variable: "AWS_CONFIG_FILE"),
-            credentials: text(of: "credentials", variable: "AWS_SHARED_CREDENTIALS_FILE")
+            config: try text(of: "config", variable: "AWS_CONFIG_FILE"),
+            credentials: try text(of: "credentials", variable: "AWS_SHARED_CREDENTIALS_FILE")
         )
     }
 
@@ -61,7 +65,9 @@ struct AWSProfile {
                 sections[title] = sections[title] ?? [:]
                 parent = nil
             }
-            guard content.first?.isLetter == true, let equals = content.firstIndex(of: "=") else { continue }
+            guard content.first?.isLetter == true, let equals = content.firstIndex(where: "=:".contains) else {
+                continue
+            }
             let name = String(content[..<equals]).trimmed().lowercased()
             let value = String(content[equals...].dropFirst()).trimmed()
             if let parent, indent > parent.indent {

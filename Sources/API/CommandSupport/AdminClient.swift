@@ -36,10 +36,10 @@ package struct AdminClient {
     package init(_ admin: String, tokenFile: String?) throws(Failure) {
         self.url = try AdminURL(admin)
         guard let tokenFile else { return }
-        guard let text = try? String(contentsOfFile: tokenFile, encoding: .utf8) else {
-            throw Failure("cannot read the token file \(tokenFile)", .usage)
+        let text = try ArgumentFile.text(tokenFile)
+        do { self.givenToken = try SecretFile.firstLine(of: text, in: tokenFile).text } catch {
+            throw Failure("\(error)", .usage)
         }
-        self.givenToken = String(text.prefix { $0 != "\n" })
     }
 
     /// The given token, a node's generated one, or that of this machine's settings; or why it cannot be read.

@@ -26,7 +26,7 @@ extension S3Client {
             names.compactMap { environment[$0] }.first { !$0.isEmpty }
         }
         let profileName = given ?? variable("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
-        let profile = AWSProfile(named: profileName ?? "default", environment: environment)
+        let profile = try AWSProfile(named: profileName ?? "default", environment: environment)
         if let profileName, profile == nil {
             throw Failure("no profile \(profileName) in ~/.aws/config or ~/.aws/credentials", .usage)
         }
@@ -71,9 +71,8 @@ extension S3Client {
         guard isSecure else { return }
 
         let bundle = variable("AWS_CA_BUNDLE") ?? profile?["ca_bundle"]
-        do {
-            try self.http.useTLS(trusting: bundle.map { Array(try Data(contentsOf: URL(filePath: $0))) })
-        } catch {
+        let certificates = try bundle.map(ArgumentFile.text)
+        do { try self.http.useTLS(trusting: certificates.map { Array($0.utf8) }) } catch {
             throw Failure("cannot read the certificates of \(bundle ?? "the system")", .usage)
         }
     }

@@ -8,6 +8,11 @@ package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugS
 
     package init(_ text: String) { self.text = text }
 
+    /// Takes the value of a setting without the line break at its end, which a YAML block or `echo` leaves there.
+    package init(value: String) {
+        self.init(String(value.reversed().drop(while: \.isNewline).reversed()))
+    }
+
     package var description: String { "(secret)" }
     package var debugDescription: String { self.description }
 }
@@ -22,14 +27,20 @@ package enum SecretFile {
         }
     }
 
-    /// Reads the first line of a file, without surrounding blanks.
+    /// Reads the first line of a file that is not blank, without surrounding blanks.
     ///
     /// - Throws: if the file cannot be read, is empty, or is readable by all users.
     package static func read(_ path: String) throws(Refused) -> Secret {
-        let text = try Self.wholeText(path)
-        let line = text.split(separator: "\n", maxSplits: 1).first ?? ""
-        let secret = line.trimmed()
+        try Self.firstLine(of: try Self.wholeText(path), in: path)
+    }
+
+    /// Returns the secret in the text of a file.
+    static func firstLine(of text: String, in path: String) throws(Refused) -> Secret {
+        let secret = text.drop(while: \.isWhitespace).prefix { $0 != "\n" }.trimmed()
         guard !secret.isEmpty else { throw Refused(description: "\(path) is empty") }
+        guard !secret.hasControlCharacter else {
+            throw Refused(description: "the first line of \(path) has a control character (end it with LF or CRLF)")
+        }
         return Secret(secret)
     }
 
@@ -37,20 +48,15 @@ package enum SecretFile {
     ///
     /// - Throws: if the file cannot be read, or is readable by all users.
     package static func wholeText(_ path: String) throws(Refused) -> String {
-        do {
-            let file = try PlainFile(path, O_RDONLY)
-            guard try file.status().mode & 0o007 == 0 else {
-                let cure =
-                    Kubernetes.isPresent
-                    ? "mount it with defaultMode: 0440, and set the pod's fsGroup" : "run: chmod 600 \(path)"
-                throw Refused(description: "\(path) is readable by all users (\(cure))")
-            }
-            return try file.text()
-        } catch let refused as Refused {
-            throw refused
-        } catch {
-            throw Refused(description: "cannot read \(path): \(error)")
+        let text: String
+        do { text = try TextFile.read(path) } catch { throw Refused(description: "\(error)") }
+        guard let mode = try? PlainFile.status(of: path).mode, mode & 0o007 == 0 else {
+            let cure =
+                Kubernetes.isPresent
+                ? "mount it with defaultMode: 0440, and set the pod's fsGroup" : "run: chmod 600 \(path)"
+            throw Refused(description: "\(path) is readable by all users (\(cure))")
         }
+        return text
     }
 
     /// Creates or replaces a file that only its owner can read, from its first byte on.

@@ -46,7 +46,16 @@ package struct S3Error: Error, Hashable, Sendable {
 
     /// A body that is read completely exceeds its limit.
     package static func tooLong(bytesMax: Int) -> S3Error {
-        S3Error(.maxMessageLengthExceeded, nil, [Element("MaxMessageLengthBytes", String(bytesMax))])
+        S3Error(
+            .maxMessageLengthExceeded,
+            "Your request was too big (at most \(bytesMax) bytes).",
+            [Element("MaxMessageLengthBytes", String(bytesMax))]
+        )
+    }
+
+    /// A document exceeds a limit of its schema, for which S3 has only the code of any invalid document.
+    package static func tooMany(_ things: String, atMost limit: Int, code: Code = .malformedXML) -> S3Error {
+        S3Error(code, "Too many \(things) (at most \(limit)).")
     }
 
     /// The requested part number exceeds the number of parts.

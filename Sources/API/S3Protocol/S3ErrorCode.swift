@@ -1,3 +1,5 @@
+import StoreModel
+
 extension S3Error {
     /// The error codes of S3 that this server uses; raw values are those of responses.
     package enum Code: String, Hashable, Sendable, CaseIterable {
@@ -84,6 +86,7 @@ extension S3Error {
         case signatureDoesNotMatch = "SignatureDoesNotMatch"
         case slowDown = "SlowDown"
         case tooManyBuckets = "TooManyBuckets"
+        case tooManyParts = "TooManyParts"
         case unexpectedContent = "UnexpectedContent"
         case unresolvableGrantByEmailAddress = "UnresolvableGrantByEmailAddress"
         case contentSHA256Mismatch = "XAmzContentSHA256Mismatch"
@@ -120,6 +123,7 @@ extension S3Error {
             switch self {
             case .accessDenied: "Access Denied"
             case .tooManyBuckets: "You have attempted to create more buckets than allowed."
+            case .tooManyParts: "You have attempted to add more parts than the maximum."
             case .accessForbidden: "Access Forbidden"
             case .rollbackInProgress: "A rollback is restoring this key."
             case .quotaExceeded: "The quota of the bucket or of its owner is exceeded."
@@ -179,7 +183,7 @@ extension S3Error {
             case .invalidStorageClass: "The storage class you specified is not valid"
             case .invalidTag: "The TagKey you have provided is invalid"
             case .invalidURI: "Couldn't parse the specified URI."
-            case .keyTooLong: "Your key is too long"
+            case .keyTooLong: "Your key is too long (at most \(Limit.keyBytes) bytes)"
             case .malformedACLError:
                 "The XML you provided was not well-formed or did not validate against our " + "published schema"
             case .malformedPolicy: "Policies must be valid JSON and the first byte must be '{'"
@@ -194,7 +198,7 @@ extension S3Error {
             case .maxPostPreDataLengthExceeded:
                 "Your POST request fields preceding the upload file were too large."
             case .metadataTooLarge:
-                "Your metadata headers exceed the maximum allowed metadata size"
+                "Your metadata headers exceed the maximum allowed metadata size (\(Limit.userMetadataBytes) bytes)"
             case .methodNotAllowed: "The specified method is not allowed against this resource."
             case .missingContentLength: "You must provide the Content-Length HTTP header."
             case .missingRequestBody: "Request body is empty."

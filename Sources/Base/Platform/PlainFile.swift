@@ -89,13 +89,6 @@ package final class PlainFile: Sendable {
         try self.createDirectory(String(path[..<end]))
         guard unsafe mkdir(path, mode) == 0 || errno == EEXIST else { throw SystemError() }
     }
-
-    /// The whole text of a file; invalid UTF-8 is replaced.
-    package func text() throws(SystemError) -> String {
-        var bytes: [UInt8] = []
-        while case let part = try self.read(upTo: 64 << 10), !part.isEmpty { bytes += part }
-        return String(decoding: bytes, as: UTF8.self)
-    }
 }
 
 extension PlainFile.Status {
@@ -105,6 +98,9 @@ extension PlainFile.Status {
 }
 
 extension StringProtocol {
+    /// Whether the text has a line break or another control character of ASCII, other than a tab.
+    package var hasControlCharacter: Bool { self.utf8.contains { $0 < 0x20 && $0 != 0x09 || $0 == 0x7F } }
+
     /// Without blanks and line breaks at both ends.
     package func trimmed() -> String {
         let start = self.drop(while: \.isWhitespace)

@@ -4,10 +4,12 @@ package import NIOCore
 ///
 /// `fetch` and Python send `é` as the one byte E9, for which NIO's decoder has only U+FFFD. This handler stands before
 /// that decoder. The handler behind it calls ``values(restoring:)`` for each head, and ``messageDidEnd()`` at each end.
+/// It also percent-encodes a path in raw UTF-8, as some clients send it, which that decoder refuses.
 ///
 /// Source: RFC 9110, section 5.5.
 package final class RawHead: ChannelInboundHandler {
     package typealias InboundIn = ByteBuffer
+    package typealias InboundOut = ByteBuffer
 
     private let bytesMax: Int
     /// The reads of a head that is not complete yet.
@@ -20,12 +22,27 @@ package final class RawHead: ChannelInboundHandler {
     package init(bytesMax: Int) { self.bytesMax = bytesMax }
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        self.present = Self.unwrapInboundIn(data)
-        context.fireChannelRead(data)
+        var bytes = Self.unwrapInboundIn(data)
+        if self.expectsHead, self.earlier.isEmpty { self.encodeTarget(in: &bytes) }
+        self.present = bytes
+        context.fireChannelRead(Self.wrapInboundOut(bytes))
         if self.expectsHead, let present = self.present, self.earlier.count < self.bytesMax {
             self.earlier += present.readableBytesView.prefix(self.bytesMax)
         }
         self.present = nil
+    }
+
+    /// Percent-encodes the bytes beyond ASCII in a request line at the start of `buffer`.
+    private func encodeTarget(in buffer: inout ByteBuffer) {
+        let line = buffer.readableBytesView.prefix(self.bytesMax).prefix { $0 != UInt8(ascii: "\n") }
+        guard line.contains(where: { $0 >= 0x80 }),
+            line.drop(while: { (0x41...0x5A).contains($0) }).starts(with: " /".utf8)
+        else { return }
+        var encoded = ByteBuffer(
+            bytes: line.flatMap { $0 < 0x80 ? [$0] : Array("%\(String($0, radix: 16, uppercase: true))".utf8) }
+        )
+        encoded.writeBytes(buffer.readableBytesView[line.endIndex...])
+        buffer = encoded
     }
 
     /// What follows is a head; if it begins in the read that has ended the message, its bytes there are lost.

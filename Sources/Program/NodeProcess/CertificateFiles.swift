@@ -1,10 +1,10 @@
-import CommandSupport
+package import CommandSupport
 import FoundationEssentials
 import HTTPServer
 import Logging
 import Metrics
 import NIOSSL
-import NodeSettings
+package import NodeSettings
 import Platform
 import Runtime
 import Synchronization
@@ -32,10 +32,7 @@ final class CertificateFiles: Sendable {
 
     /// - Throws: if the files are not a certificate and its key.
     init(_ settings: NodeConfiguration.TLS) throws(Failure) {
-        let pair: Pair
-        do { pair = try Self.read(settings) } catch {
-            throw Failure("cannot use tls.cert and tls.key: \(error.reason)")
-        }
+        let pair = try Self.first(settings)
         self.settings = settings
         self.current = Mutex(pair)
         self.loaded(pair)
@@ -96,12 +93,22 @@ final class CertificateFiles: Sendable {
 
     private struct Unusable: Error { let reason: String }
 
+    /// Throws what would stop the start of a node.
+    static func check(_ settings: NodeConfiguration.TLS) throws(Failure) { _ = try self.first(settings) }
+
+    private static func first(_ settings: NodeConfiguration.TLS) throws(Failure) -> Pair {
+        do { return try self.read(settings) } catch {
+            throw Failure("cannot use tls.cert and tls.key: \(error.reason)", .usage)
+        }
+    }
+
     private static func read(_ settings: NodeConfiguration.TLS) throws(Unusable) -> Pair {
         let certificate = settings.certificate
         let key = settings.key
         let chain = try self.parse(certificate, kind: "PEM certificate") {
             try NIOSSLCertificate.fromPEMBytes($0)
         }
+        guard !chain.isEmpty else { throw Unusable(reason: "\(certificate) has no PEM certificate") }
         let privateKey = try self.parse(key, kind: "PEM private key without a passphrase") {
             try NIOSSLPrivateKey(bytes: $0, format: .pem)
         }
@@ -126,13 +133,17 @@ final class CertificateFiles: Sendable {
         kind: String,
         _ parse: ([UInt8]) throws -> Value
     ) throws(Unusable) -> Value {
-        guard let bytes = FileManager.default.contents(atPath: path) else {
-            throw Unusable(reason: "cannot read \(path)")
-        }
-        do { return try parse(Array(bytes)) } catch {
+        let text: String
+        do { text = try TextFile.read(path) } catch { throw Unusable(reason: "\(error)") }
+        do { return try parse(Array(text.utf8)) } catch {
             throw Unusable(reason: "\(path) has no valid \(kind) (\(error))")
         }
     }
+}
+
+extension NodeConfiguration.TLS {
+    /// Throws unless the files are a certificate and its key.
+    package func check() throws(Failure) { try CertificateFiles.check(self) }
 }
 
 extension NIOSSLServerHandler: TLSVersionSource {

@@ -35,6 +35,7 @@ extension NodeConfiguration {
             address: self.peer.advertise.description
         )
         settings.chunks.reserveBytes = self.diskReserveBytes
+        settings.chunks.diskWait = self.node.diskWait
         settings.codec = self.codec
         settings.addsDisks = self.node.addsDisks
         if let bytes = self.memory?.relayBytes { settings.relayBytesMax = bytes }

@@ -100,6 +100,7 @@ package enum NodeProcess {
         let environment: Environment
         let engine: RocksEngine
         let node: StorageNode
+        let addresses: AddressFile
     }
 
     private static func openStorage(_ configuration: NodeConfiguration) async throws -> Storage {
@@ -123,7 +124,8 @@ package enum NodeProcess {
             background: background,
             environment: environment,
             engine: engine,
-            node: node
+            node: node,
+            addresses: AddressFile(in: directory)
         )
     }
 
@@ -282,6 +284,7 @@ package enum NodeProcess {
         let keyring = cluster.node.coordinator.metadata.keyring
         let workers: [(any Worker)?] = [
             MemoryTrimmer(engine: storage.engine),
+            storage.addresses.worker,
             DiskWatcher(
                 node: storage.node,
                 ballast: storage.directory.ballast,

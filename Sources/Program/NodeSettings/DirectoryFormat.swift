@@ -15,10 +15,8 @@ package enum DirectoryFormat {
     package static func check(_ directory: String) throws(Failure) {
         guard FileManager.default.fileExists(atPath: directory + "/rows/CURRENT") else { return }
         let text: String
-        do { text = try PlainFile(directory + "/format", O_RDONLY).text() } catch {
-            guard error.number == ENOENT else {
-                throw Failure("cannot read \(directory)/format: \(error)")
-            }
+        do { text = try TextFile.read(directory + "/format") } catch {
+            guard error.system?.number == ENOENT else { throw Failure("\(error)") }
             text = "0"
         }
         let first = ClusterFormat.first.number
@@ -52,7 +50,7 @@ package enum DirectoryFormat {
 
     /// The format in the file; nil if there is none.
     static func ofCreation(_ directory: String) -> ClusterFormat? {
-        let text = try? PlainFile(directory + "/format", O_RDONLY).text()
+        let text = try? TextFile.read(directory + "/format")
         return text.flatMap { UInt8($0.trimmed()) }.map { ClusterFormat($0) }
     }
 

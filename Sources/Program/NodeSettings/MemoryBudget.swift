@@ -56,7 +56,7 @@ package struct MemoryBudget: Hashable, Sendable {
     /// Within a container the group's own folder is mounted as the root, so that counts, too. Source: Linux, "Control
     /// Group v2", `memory.max`; "Memory Resource Controller" for version 1.
     package static func limitOfControlGroup(root: String = "") -> UInt64? {
-        func text(_ path: String) -> String { (try? PlainFile(root + path, O_RDONLY).text()) ?? "" }
+        func text(_ path: String) -> String { (try? TextFile.read(root + path)) ?? "" }
         var files: [String] = []
         for line in text("/proc/self/cgroup").split(separator: "\n") {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)

@@ -9,12 +9,19 @@ import StoreModel
 /// Options that would change what happens to data, or restrict access, are errors. Others without an equivalent are
 /// ignored with a warning.
 /// Source: `minio server --help` and the MinIO documentation, "Environment variables", 2025.
-package struct MinIOOptions: Hashable, Sendable {
+package struct MinIOOptions: Sendable {
     /// An option with another name here.
     package struct Alias: Hashable, Sendable {
         package let name: String
         /// The setting: "s3.listen".
         package let setting: String
+
+        /// Whether an error of the configuration names the setting, by its key, its flag or its variable.
+        package func isNamed(in error: String) -> Bool {
+            [self.setting, Setting.flag(of: self.setting), Setting.variable(of: self.setting)].contains {
+                error.contains($0)
+            }
+        }
     }
 
     /// Settings of the arguments.
@@ -24,6 +31,7 @@ package struct MinIOOptions: Hashable, Sendable {
     package private(set) var aliases: [Alias] = []
     package private(set) var ignored: [String] = []
     package private(set) var errors: [String] = []
+    package private(set) var warnings: [LogEntry] = []
     /// The variables of each webhook by its name: `ENABLE`, `ENDPOINT` and `AUTH_TOKEN`.
     private var webhookVariables: [String: [String: String]] = [:]
     private var directories: [String] = []
@@ -228,15 +236,15 @@ package struct MinIOOptions: Hashable, Sendable {
     /// The lines `NAME=value` and `export NAME="value"` of a file; as in MinIO it may be missing.
     private static func variables(inFile path: String, errors: inout [String]) -> [String: String] {
         let text: String
-        do { text = try PlainFile(path, O_RDONLY).text() } catch {
-            if FileManager.default.fileExists(atPath: path) { errors.append("cannot read \(path): \(error)") }
+        do { text = try TextFile.read(path) } catch {
+            if FileManager.default.fileExists(atPath: path) { errors.append("\(error)") }
             return [:]
         }
         var variables: [String: String] = [:]
-        let lines = text.trimmingPrefix("\u{FEFF}").split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         for (index, line) in lines.map({ $0.trimmed() }).enumerated() where !line.isEmpty && !line.hasPrefix("#") {
-            guard let (_, name, value) = line.wholeMatch(of: /(?:export\s+)?([\w.-]+)\s*=(.*)/)?.output else {
-                errors.append("invalid line \(index + 1) of \(path) (expected NAME=value, in UTF-8)")
+            guard let (_, name, value) = line.wholeMatch(of: /(?:export\s+)?([\w.-]+)\s*=\s*(.*)/)?.output else {
+                errors.append("invalid line \(index + 1) of \(path) (expected NAME=value)")
                 break
             }
             guard ["MINIO_", "TRIOLET_"].contains(where: name.hasPrefix) else { continue }
@@ -253,9 +261,10 @@ package struct MinIOOptions: Hashable, Sendable {
             if name != own {
                 // Secrets of containers are in a folder of their own, readable by all users.
                 let path = value.hasPrefix("/") ? value : "/run/secrets/" + value
-                do { text = try PlainFile(path, O_RDONLY).text().trimmed() } catch {
-                    return self.errors.append("\(name): cannot read \(path): \(error)")
+                do { text = try TextFile.read(path).trimmed() } catch {
+                    return self.errors.append("\(name): \(error)")
                 }
+                if ChangedSecrets.isAmong(path) { self.warnings.append(ChangedSecrets.warning(about: path)) }
             }
             if setting == "encryption.all" {
                 text = ["on": "true", "off": "false"][text.lowercased()] ?? text

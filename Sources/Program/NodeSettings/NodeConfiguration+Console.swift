@@ -16,13 +16,11 @@ extension NodeConfiguration {
         let given = reader.given("console.listen")
         let listen = SocketName(given ?? "127.0.0.1:7333")
         if let given, listen == nil, given != "none" {
-            reader.addError("invalid console.listen: \"\(given)\" (expected host:port, or none)")
+            reader.refuse(given, of: "console.listen", expected: "host:port, or none")
         }
         let url = reader.given("console.s3_url")
         if let url, url.wholeMatch(of: /https?:\/\/[A-Za-z0-9._:\[\]-]+\/?/) == nil {
-            reader.addError(
-                "invalid console.s3_url: \"\(url)\" (expected for example https://s3.example.com," + " without a path)"
-            )
+            reader.refuse(url, of: "console.s3_url", expected: "for example https://s3.example.com, without a path")
         }
         let token = reader.secret(inFile: "console.token_file")
         guard let lifetime = reader.duration("console.session_lifetime"), let listen else { return nil }

@@ -13,13 +13,11 @@ extension NodeConfiguration {
         let given = reader.text("website.listen")
         let listen = SocketName(given)
         if listen == nil, given != "none" {
-            reader.addError("invalid website.listen: \"\(given)\" (expected host:port, or none)")
+            reader.refuse(given, of: "website.listen", expected: "host:port, or none")
         }
         let texts = reader.list("website.domains")
         for text in texts where DomainName(text) == nil {
-            reader.addError(
-                "invalid website.domains: \"\(text)\" (expected for example sites.example.com, without a port)"
-            )
+            reader.refuse(text, of: "website.domains", expected: "for example sites.example.com, without a port")
         }
         return Website(listen: listen, domains: texts.compactMap(DomainName.init))
     }

@@ -28,6 +28,8 @@ package struct NodeConfiguration: Sendable {
         package var disks: [String]
         /// Whether a start adds those that are empty.
         package var addsDisks: Bool
+        /// How long a start waits for their mounts.
+        package var diskWait: Duration
     }
 
     package struct S3: Hashable, Sendable {
@@ -146,6 +148,7 @@ package struct NodeConfiguration: Sendable {
         var configuration = NodeConfiguration(&reader)
         configuration?.readEncryption(&reader)
         configuration?.warnOfShortDays()
+        configuration?.startupLog += reader.changedSecrets.map(ChangedSecrets.warning)
         if let limit = reader.size("node.memory") ?? memoryLimit {
             configuration?.fit(MemoryBudget(limitBytes: limit), except: reader.isGiven)
         }
@@ -176,7 +179,8 @@ package struct NodeConfiguration: Sendable {
             zone: reader.text("node.zone"),
             capacityBytes: reader.size("node.capacity"),
             disks: Self.disks(&reader),
-            addsDisks: reader.choice("node.add_disks") == "automatic"
+            addsDisks: reader.choice("node.add_disks") == "automatic",
+            diskWait: reader.duration("node.disk_wait") ?? .zero
         )
         let code = reader.choice("code")
         for (key, text) in [("node.name", identity.name), ("node.zone", identity.zone)]
@@ -245,6 +249,9 @@ package struct NodeConfiguration: Sendable {
         let minIOAdmin = reader.choice("s3.minio_admin")
         let drainDelay = reader.duration("s3.drain_delay")
         let stopTimeout = reader.duration("s3.stop_timeout")
+        for domain in reader.list("s3.domains") where domain.contains(where: ":/* ".contains) {
+            reader.refuse(domain, of: "s3.domains", expected: "for example s3.example.com, without a scheme or a port")
+        }
         guard let listen, let drainDelay, let stopTimeout, let connections, let requests, let copyLimit,
             let customerKeys, let retries
         else { return nil }
@@ -273,9 +280,10 @@ package struct NodeConfiguration: Sendable {
         for text in texts {
             // `10.0.0.9/8` is how `ip address` prints one host; clients could be in that range.
             if let range = AddressRange(text), range.isNetwork, range.bits > 0 { continue }
-            reader.addError(
-                "invalid s3.trusted_proxies: \"\(text)\" (expected an address such as 10.0.0.9, or "
-                    + "a range without clients such as 10.0.0.8/29)"
+            reader.refuse(
+                text,
+                of: "s3.trusted_proxies",
+                expected: "an address such as 10.0.0.9, or a range without clients such as 10.0.0.8/29"
             )
         }
         let header = reader.choice("s3.proxy_header").flatMap(TrustedProxies.Header.init) ?? .xForwardedFor
@@ -304,7 +312,7 @@ package struct NodeConfiguration: Sendable {
         let token = reader.secret("admin.token", file: "admin.token_file")
         let hosts = reader.list("admin.hosts")
         for host in hosts where host.contains(where: { ":/".contains($0) }) {
-            reader.addError("invalid admin.hosts: \"\(host)\" (expected names without a port)")
+            reader.refuse(host, of: "admin.hosts", expected: "names without a port")
         }
         let file = reader.secretFile("admin.token", file: "admin.token_file")
         return reader.address("admin.listen").map { Admin(listen: $0, token: token, tokenFile: file, hosts: hosts) }
@@ -321,7 +329,7 @@ package struct NodeConfiguration: Sendable {
             if let name = SocketName(seed), !name.isWildcard, name.port > 0 {
                 seeds.insert(name.description)
             } else {
-                reader.addError("invalid peer.seeds: \"\(seed)\" (expected host:port)")
+                reader.refuse(seed, of: "peer.seeds", expected: "host:port, for example 10.0.0.2:7332")
             }
         }
         let isAlone = seeds.isEmpty
@@ -385,9 +393,10 @@ package struct NodeConfiguration: Sendable {
             if let name = BucketName(text) {
                 if !buckets.contains(name) { buckets.append(name) }
             } else {
-                reader.addError(
-                    "invalid buckets: \"\(text)\" (expected names of 3 to 63 lowercase letters,"
-                        + " digits, dots and hyphens)"
+                reader.refuse(
+                    text,
+                    of: "buckets",
+                    expected: "names of 3 to 63 lowercase letters, digits, dots and hyphens"
                 )
             }
         }

@@ -1,6 +1,5 @@
 import CommandSupport
 import FoundationEssentials
-import Glibc
 import Logging
 import Platform
 import StoreModel
@@ -36,10 +35,8 @@ package enum RootKeyFile {
 
     package static func read(_ path: String) throws -> NodeConfiguration.RootKey {
         let text: String
-        do { text = try PlainFile(path, O_RDONLY).text() } catch {
-            throw Failure("cannot read the root key \(path): \(error)")
-        }
-        let lines = text.split(separator: "\n").map { $0.trimmed() }
+        do { text = try TextFile.read(path) } catch { throw Failure("no root key: \(error)") }
+        let lines = text.split(separator: "\n").map { $0.trimmed() }.filter { !$0.isEmpty }
         guard lines.count == 2 else {
             throw Failure("invalid \(path) (expected two lines: access key and secret key)")
         }

@@ -46,6 +46,13 @@ extension Setting {
                 + "a directory cannot lack its mount, as in Kubernetes."
         ),
         Setting(
+            "node.disk_wait",
+            .duration(.zero ... .seconds(600)),
+            "30s",
+            "How long a start waits for the mount of a disk that was there the last time. A later one joins, too, "
+                + "but is scanned."
+        ),
+        Setting(
             "node.zone",
             .text,
             "default",

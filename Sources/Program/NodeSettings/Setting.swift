@@ -72,6 +72,18 @@ struct Setting: Sendable {
         }
     }
 
+    /// A valid value; nil where ``values`` shows the form.
+    var example: String? {
+        switch self.kind {
+        case .size(let range), .limit(let range):
+            ["1.5TB", "512MiB"].first { ByteSize.bytes($0).map(range.contains) == true }
+        case .duration(let range):
+            ["1h30m", "90s"].first { DurationText.duration($0).map(range.contains) == true }
+        case .address: "127.0.0.1:7330 or [::1]:7330"
+        default: nil
+        }
+    }
+
     private static func text(_ range: ClosedRange<UInt64>) -> String {
         ByteSize.setting(bytes: range.lowerBound) + " to " + ByteSize.setting(bytes: range.upperBound)
     }

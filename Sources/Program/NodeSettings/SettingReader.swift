@@ -5,6 +5,8 @@ import Platform
 package struct SettingReader {
     private let values: [String: GivenValue]
     package private(set) var errors: [String]
+    /// The origins of the secrets that releases before 0.4.0 have read as another text.
+    private(set) var changedSecrets: [String] = []
 
     init(_ sources: SettingSources) {
         self.values = sources.values
@@ -12,6 +14,12 @@ package struct SettingReader {
     }
 
     mutating func addError(_ error: String) { self.errors.append(error) }
+
+    /// Adds an error about a value of a setting, or about an item of its list.
+    mutating func refuse(_ text: String, of key: String, expected: String) {
+        let origin = self.values[key]?.origin ?? key
+        self.addError(Terminal.printable("invalid \(origin): \"\(text)\" (expected \(expected))"))
+    }
 
     func isGiven(_ key: String) -> Bool { self.values[key] != nil }
 
@@ -64,8 +72,9 @@ package struct SettingReader {
 
     mutating func choice(_ key: String) -> String? {
         guard case .choice(let choices) = Self.setting(key).kind else { Self.wrongKind(key) }
+        // YAML also spells a Boolean `True` and `TRUE`.
         return self.value(key) {
-            $0
+            $0.lowercased()
         } isValid: {
             choices.contains($0)
         }
@@ -82,7 +91,9 @@ package struct SettingReader {
     /// A secret from its own setting, or from the file that another one names.
     package mutating func secret(_ key: String, file fileKey: String) -> Secret? {
         if let given = self.values[key] {
-            guard given.text.isEmpty else { return Secret(given.text) }
+            let secret = Secret(value: given.text)
+            if secret.text != given.text { self.changedSecrets.append(given.origin) }
+            guard secret.text.isEmpty else { return secret }
             // An unset variable of a template must not turn a protection off.
             if !self.isGiven(fileKey) { self.addError("\(given.origin) is empty (give a value, or remove it)") }
         }
@@ -92,6 +103,7 @@ package struct SettingReader {
     /// The secret in the file that a setting names.
     mutating func secret(inFile fileKey: String) -> Secret? {
         guard let file = self.values[fileKey] else { return nil }
+        self.changedSecrets += [file.text, file.text + ".previous"].filter(ChangedSecrets.isAmong)
         do throws(SecretFile.Refused) {
             return try SecretFile.read(file.text)
         } catch {
@@ -102,7 +114,7 @@ package struct SettingReader {
 
     /// The file that ``secret(_:file:)`` reads; nil if it reads none.
     package func secretFile(_ key: String, file fileKey: String) -> String? {
-        self.given(key)?.isEmpty == false ? nil : self.given(fileKey)
+        self.given(key).map(Secret.init(value:))?.text.isEmpty == false ? nil : self.given(fileKey)
     }
 
     /// - Returns: nil without a given value and a default, or after an error.
@@ -115,8 +127,12 @@ package struct SettingReader {
             }
             return value
         }
-        if let value = parse(given.text), isValid(value) { return value }
-        self.addError("invalid \(given.origin): \"\(given.text)\" (expected \(setting.values))")
+        if let value = parse(given.text.trimmed()), isValid(value) { return value }
+        self.refuse(
+            given.text,
+            of: key,
+            expected: setting.values + (setting.example.map { ", for example \($0)" } ?? "")
+        )
         return nil
     }
 

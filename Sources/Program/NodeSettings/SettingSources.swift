@@ -1,11 +1,10 @@
 import CommandSupport
-import Glibc
 import Platform
 
 /// The text of a setting and its origin.
 struct GivenValue: Hashable, Sendable {
     let text: String
-    /// "--peer-seeds", "TRIOLET_PEER_SEEDS" or "peer.seeds in triolet.yaml".
+    /// "--peer-seeds", "TRIOLET_PEER_SEEDS" or "peer.seeds in triolet.yaml, line 7".
     let origin: String
 }
 
@@ -48,13 +47,17 @@ struct SettingSources: Sendable {
         }
         for setting in Setting.all where setting.kind == .list { self.refuseBrackets(around: setting) }
         if let path = file ?? environment["TRIOLET_CONFIG"] { self.add(file: path) }
+        for setting in Setting.all where setting.kind == .text || setting.kind == .path {
+            self.refuseBreaks(in: setting)
+        }
     }
 
     /// Where names come from, which decides their form.
     private enum Source {
         case flags
         case environment
-        case file(String)
+        /// A path, and the line of each key.
+        case file(String, lines: [String: Int])
 
         func name(of key: String) -> String {
             switch self {
@@ -65,7 +68,7 @@ struct SettingSources: Sendable {
         }
 
         func origin(_ name: String) -> String {
-            if case .file(let path) = self { "\(name) in \(path)" } else { name }
+            if case .file(let path, let lines) = self { "\(name) in \(path), line \(lines[name] ?? 1)" } else { name }
         }
 
         var kind: String {
@@ -109,20 +112,32 @@ struct SettingSources: Sendable {
         self.values[list.key] = GivenValue(text: "", origin: given.origin)
     }
 
+    /// A carriage return from a script, or the end of a YAML block, would silently name another file or region.
+    private mutating func refuseBreaks(in setting: Setting) {
+        guard let given = self.values[setting.key], given.text.hasControlCharacter else { return }
+        self.errors.append(
+            "invalid \(given.origin): it has a line break or another control character (in YAML write |- for |)"
+        )
+    }
+
     private mutating func add(file path: String) {
         do {
-            guard let root = try YAMLNode.parse(PlainFile(path, O_RDONLY).text()) else { return }
-            guard let entries = root.entries else {
+            let root = try YAMLNode.parse(TextFile.read(path))
+            guard let entries = root.isNull ? [:] : root.entries else {
                 self.errors.append("\(path) has no settings (expected as in: node: { name: n1 })")
                 return
             }
-            self.add(self.leaves(of: entries, in: path), from: .file(path)) { node, setting in
+            // Null is no value: a setting keeps its default, and a section has only comments.
+            let leaves = self.leaves(of: entries, in: path).filter { key, node in
+                !node.isNull || !Setting.all.contains { $0.key == key || $0.key.hasPrefix(key + ".") }
+            }
+            self.add(leaves, from: .file(path, lines: leaves.mapValues(\.line))) { node, setting in
                 setting.kind == .list ? Self.list(node) : node.text
             }
         } catch let error as YAMLError {
-            self.errors.append("\(path): \(error)")
+            self.errors.append("\(path), \(error)")
         } catch {
-            self.errors.append("cannot read \(path): \(error)")
+            self.errors.append("\(error)")
         }
     }
 
@@ -133,14 +148,15 @@ struct SettingSources: Sendable {
         in path: String
     ) -> [String: YAMLNode] {
         var leaves: [String: YAMLNode] = [:]
-        for (name, value) in entries {
+        for (name, value) in entries.sorted(by: { ($0.value.line, $0.key) < ($1.value.line, $1.key) }) {
             let key = prefix + name
             var found = [key: value]
             if let inner = value.entries, !Setting.all.contains(where: { $0.key == key }) {
                 found = self.leaves(of: inner, under: key + ".", in: path)
             }
-            for (key, value) in found where leaves.updateValue(value, forKey: key) != nil {
-                self.errors.append("\(key) occurs twice in \(path)")
+            for (key, value) in found {
+                guard let first = leaves.updateValue(value, forKey: key) else { continue }
+                self.errors.append("\(key) occurs twice in \(path), lines \(first.line) and \(value.line)")
             }
         }
         return leaves

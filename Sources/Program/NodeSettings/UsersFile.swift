@@ -1,5 +1,6 @@
 package import CommandSupport
 import Cryptography
+import Platform
 package import S3Gateway
 import StoreModel
 
@@ -110,56 +111,67 @@ private struct UserEntry {
     let keys: [UsersFile.Key]
 
     static func all(in text: String) throws(Wrong) -> [UserEntry] {
-        let root: YAMLNode?
+        let root: YAMLNode
         do throws(YAMLError) { root = try YAMLNode.parse(text) } catch {
             throw Wrong(description: "no valid YAML, \(error)")
         }
-        let users = try self.items("users", of: root ?? .mapping([:]))
-        var entries: [UserEntry] = []
-        for user in users { entries.append(try UserEntry(user)) }
-        return entries
+        let file = try Fields(root, among: ["users"])
+        guard root.entries?["users"] != nil else { throw Wrong(description: "missing users") }
+        return try file.items("users").map(UserEntry.init)
     }
 
     private init(_ node: YAMLNode) throws(Wrong) {
-        self.name = try Self.text("name", of: node)
-        self.id = try Self.optionalText("id", of: node)
-        self.account = try Self.optionalText("account", of: node)
-        self.email = try Self.optionalText("email", of: node)
-        var keys: [UsersFile.Key] = []
-        for key in try Self.items("keys", of: node) {
-            keys.append(
-                UsersFile.Key(
-                    accessKey: try Self.text("access_key", of: key),
-                    secretKey: Secret(try Self.text("secret_key", of: key))
-                )
-            )
+        let user = try Fields(node, among: ["name", "id", "account", "email", "keys"])
+        self.name = try user.text("name")
+        self.id = try user.optionalText("id")
+        self.account = try user.optionalText("account")
+        self.email = try user.optionalText("email")
+        self.keys = try user.items("keys").map { node throws(Wrong) in
+            let key = try Fields(node, among: ["access_key", "secret_key"])
+            return UsersFile.Key(accessKey: try key.text("access_key"), secretKey: Secret(try key.text("secret_key")))
         }
-        self.keys = keys
+    }
+}
+
+/// A mapping of the users file; null counts as no value.
+private struct Fields {
+    typealias Wrong = UserEntry.Wrong
+
+    private let entries: [String: YAMLNode]
+    private let line: Int
+
+    /// Refuses any other field: one such as `disabled` would be ignored against its author's will.
+    init(_ node: YAMLNode, among names: [String]) throws(Wrong) {
+        let valid = names.joined(separator: ", ")
+        guard let entries = node.isNull ? [:] : node.entries else {
+            throw Wrong(description: "line \(node.line): expected a mapping with \(valid)")
+        }
+        // The name is not shown: a secret with a comma or a colon becomes a field.
+        if let line = entries.filter({ !names.contains($0.key) }).map(\.value.line).min() {
+            throw Wrong(description: "line \(line): unknown field (valid: \(valid))")
+        }
+        self.entries = entries.filter { !$0.value.isNull }
+        self.line = node.line
     }
 
-    private static func value(_ key: String, of node: YAMLNode) throws(Wrong) -> YAMLNode {
-        guard let value = node.entries?[key] else { throw Wrong(description: "missing \(key)") }
-        return value
-    }
-
-    private static func items(_ key: String, of node: YAMLNode) throws(Wrong) -> [YAMLNode] {
-        guard let items = try self.value(key, of: node).items else { throw self.wrongType(key) }
+    func items(_ name: String) throws(Wrong) -> [YAMLNode] {
+        guard let node = self.entries[name] else { return [] }
+        guard let items = node.items else { throw Wrong(description: "line \(node.line): \(name) is not a list") }
         return items
     }
 
-    private static func text(_ key: String, of node: YAMLNode) throws(Wrong) -> String {
-        guard let text = try self.value(key, of: node).text else { throw self.wrongType(key) }
+    func text(_ name: String) throws(Wrong) -> String {
+        guard let text = try self.optionalText(name) else {
+            throw Wrong(description: "line \(self.line): missing \(name)")
+        }
         return text
     }
 
-    /// Nil if the key is missing or its value is null.
-    private static func optionalText(_ key: String, of node: YAMLNode) throws(Wrong) -> String? {
-        guard let value = node.entries?[key] else { return nil }
-        guard let text = value.text else { throw self.wrongType(key) }
-        return ["", "~", "null"].contains(text) ? nil : text
-    }
-
-    private static func wrongType(_ key: String) -> Wrong {
-        Wrong(description: "wrong type of \(key)")
+    func optionalText(_ name: String) throws(Wrong) -> String? {
+        guard let node = self.entries[name] else { return nil }
+        guard let text = node.text, !text.hasControlCharacter else {
+            throw Wrong(description: "line \(node.line): \(name) is not one line of text (write |- for |)")
+        }
+        return text.isEmpty ? nil : text
     }
 }

@@ -2,16 +2,21 @@ import CYAML
 
 /// A YAML document as a tree, parsed by libyaml.
 ///
-/// Settings need neither tags nor anchors: scalars are text, and aliases are errors.
-indirect enum YAMLNode: Hashable, Sendable {
-    case scalar(String)
-    case sequence([YAMLNode])
-    case mapping([String: YAMLNode])
+/// Scalars are text, or null by the core schema of YAML 1.2. Aliases, and tags other than `!!str`, are errors.
+struct YAMLNode: Hashable, Sendable {
+    enum Value: Hashable, Sendable {
+        case null
+        case scalar(String)
+        case sequence([YAMLNode])
+        case mapping([String: YAMLNode])
+    }
 
-    /// Parses a document.
-    ///
-    /// - Returns: nil if it is empty.
-    static func parse(_ text: String) throws(YAMLError) -> YAMLNode? {
+    let value: Value
+    /// From 1; for a value of a mapping the line of its key.
+    fileprivate(set) var line: Int
+
+    /// Parses a document; an empty one is null.
+    static func parse(_ text: String) throws(YAMLError) -> YAMLNode {
         var text = text
         let result = text.withUTF8 { bytes in
             let parser = unsafe YAMLParser(bytes)
@@ -21,16 +26,18 @@ indirect enum YAMLNode: Hashable, Sendable {
         return try result.get()
     }
 
+    var isNull: Bool { self.value == .null }
+
     var text: String? {
-        if case .scalar(let text) = self { text } else { nil }
+        if case .scalar(let text) = self.value { text } else { nil }
     }
 
     var items: [YAMLNode]? {
-        if case .sequence(let items) = self { items } else { nil }
+        if case .sequence(let items) = self.value { items } else { nil }
     }
 
     var entries: [String: YAMLNode]? {
-        if case .mapping(let entries) = self { entries } else { nil }
+        if case .mapping(let entries) = self.value { entries } else { nil }
     }
 }
 
@@ -49,11 +56,14 @@ struct YAMLError: Error, Hashable, CustomStringConvertible {
     private static let depthMax = 32
 
     private enum Event: Equatable {
+        case null
         case scalar(String)
         case sequence
         case mapping
         case end
     }
+
+    private typealias Located = (event: Event, line: Int)
 
     /// On the heap, since the parser has a pointer to itself.
     private let parser: UnsafeMutablePointer<yaml_parser_t>
@@ -73,63 +83,83 @@ struct YAMLError: Error, Hashable, CustomStringConvertible {
         unsafe self.parser.deallocate()
     }
 
-    func document() throws(YAMLError) -> YAMLNode? {
-        let event = try self.next()
-        if event == .end { return nil }
-        let root = try self.node(event, depth: 1)
-        guard try self.next() == .end else { throw self.error("a second document") }
+    func document() throws(YAMLError) -> YAMLNode {
+        let first = try self.next()
+        if first.event == .end { return YAMLNode(value: .null, line: 1) }
+        let root = try self.node(first, depth: 1)
+        // A last line `---` begins a document that is null.
+        while case (let event, let line) = try self.next(), event != .end {
+            guard event == .null else { throw YAMLError(line: line, reason: "a second document") }
+        }
         return root
     }
 
-    private func node(_ event: Event, depth: Int) throws(YAMLError) -> YAMLNode {
-        guard depth <= Self.depthMax else { throw self.error("too many levels") }
-        switch event {
-        case .scalar(let text): return .scalar(text)
+    private func node(_ start: Located, depth: Int) throws(YAMLError) -> YAMLNode {
+        guard depth <= Self.depthMax else {
+            throw YAMLError(line: start.line, reason: "more than \(Self.depthMax) levels")
+        }
+        switch start.event {
+        case .null: return YAMLNode(value: .null, line: start.line)
+        case .scalar(let text): return YAMLNode(value: .scalar(text), line: start.line)
         case .sequence:
             var items: [YAMLNode] = []
-            while case let event = try self.next(), event != .end {
-                items.append(try self.node(event, depth: depth + 1))
+            while case let item = try self.next(), item.event != .end {
+                items.append(try self.node(item, depth: depth + 1))
             }
-            return .sequence(items)
+            return YAMLNode(value: .sequence(items), line: start.line)
         case .mapping:
             var entries: [String: YAMLNode] = [:]
-            while case let event = try self.next(), event != .end {
-                guard case .scalar(let key) = event else { throw self.error("a key is not text") }
-                let value = try self.node(try self.next(), depth: depth + 1)
-                guard entries.updateValue(value, forKey: key) == nil else {
-                    throw self.error("a key occurs twice")
+            while case (let event, let line) = try self.next(), event != .end {
+                guard case .scalar(let key) = event else { throw YAMLError(line: line, reason: "a key is not text") }
+                var value = try self.node(try self.next(), depth: depth + 1)
+                value.line = line
+                if let first = entries.updateValue(value, forKey: key) {
+                    throw YAMLError(line: line, reason: "the key of line \(first.line) occurs again")
                 }
             }
-            return .mapping(entries)
-        case .end: throw self.error("a value is missing")
+            return YAMLNode(value: .mapping(entries), line: start.line)
+        case .end: throw YAMLError(line: start.line, reason: "a value is missing")
         }
     }
 
     /// The next event with content, or the end of a collection or of the text.
-    private func next() throws(YAMLError) -> Event {
+    private func next() throws(YAMLError) -> Located {
         while true {
             var event = unsafe yaml_event_t()
             guard unsafe yaml_parser_parse(self.parser, &event) == 1 else {
                 let problem = unsafe self.parser.pointee.problem
-                throw self.error(unsafe problem.map { unsafe String(cString: $0) } ?? "invalid")
+                throw YAMLError(
+                    line: Int(unsafe self.parser.pointee.problem_mark.line) + 1,
+                    reason: unsafe problem.map { unsafe String(cString: $0) } ?? "invalid"
+                )
             }
             defer { unsafe yaml_event_delete(&event) }
+            let line = Int(unsafe event.start_mark.line) + 1
             switch unsafe event.type {
-            case YAML_SCALAR_EVENT:
-                let scalar = unsafe event.data.scalar
-                let bytes = unsafe UnsafeBufferPointer(start: scalar.value, count: scalar.length)
-                return .scalar(unsafe String(decoding: bytes, as: UTF8.self))
-            case YAML_SEQUENCE_START_EVENT: return .sequence
-            case YAML_MAPPING_START_EVENT: return .mapping
-            case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT, YAML_STREAM_END_EVENT: return .end
-            case YAML_ALIAS_EVENT: throw self.error("an alias (*name) is not supported")
+            case YAML_SCALAR_EVENT: return (try unsafe Self.scalar(of: event, line: line), line)
+            case YAML_SEQUENCE_START_EVENT: return (.sequence, line)
+            case YAML_MAPPING_START_EVENT: return (.mapping, line)
+            case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT, YAML_STREAM_END_EVENT: return (.end, line)
+            case YAML_ALIAS_EVENT: throw YAMLError(line: line, reason: "an alias (*name) is not supported")
             default: continue
             }
         }
     }
 
-    private func error(_ reason: String) -> YAMLError {
-        let mark = unsafe self.parser.pointee.mark
-        return YAMLError(line: Int(mark.line) + 1, reason: reason)
+    /// Source: YAML 1.2, section 10.3.2.
+    private static func scalar(of event: yaml_event_t, line: Int) throws(YAMLError) -> Event {
+        let scalar = unsafe event.data.scalar
+        let text = unsafe String(
+            decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length),
+            as: UTF8.self
+        )
+        guard let tag = unsafe scalar.tag else {
+            let isPlain = unsafe scalar.style == YAML_PLAIN_SCALAR_STYLE
+            return isPlain && ["", "~", "null", "Null", "NULL"].contains(text) ? .null : .scalar(text)
+        }
+        guard unsafe String(cString: tag) == "tag:yaml.org,2002:str" else {
+            throw YAMLError(line: line, reason: "a tag (!name) is not supported: put quotes around such a value")
+        }
+        return .scalar(text)
     }
 }

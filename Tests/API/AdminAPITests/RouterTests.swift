@@ -103,7 +103,9 @@ struct RouterTests {
                 (#"{"add":7}"#, #"invalid field \"add\""#),
                 (#"{"replace":{"new":"a"}}"#, #"missing field \"replace.old\""#),
                 (#"{"replace":{"old":null}}"#, #"invalid field \"replace.old\""#),
-                ("nonsense", "invalid body"),
+                ("nonsense", "invalid JSON in line 1"),
+                (#"{"replace":{"old":"a","neu":null}}"#, #"unknown field \"replace.neu\" (valid: "#),
+                (#"{"add":"a","add":"b"}"#, #"repeated field \"add\""#),
             ] {
                 let headers = "Content-Type: application/json\r\nContent-Length: \(body.utf8.count)\r\n"
                 let token = "Authorization: Bearer \(TestNode.token)\r\n"

@@ -19,12 +19,12 @@ struct ConditionTests {
 
     private func name(_ condition: String) -> String { "x-amz-copy-source-If-\(condition)" }
 
-    @Test("Case 59: if-match accepts quoted and unquoted tags, and *")
+    @Test("Case 59: if-match accepts quoted, unquoted and weak tags, and *")
     func ifMatch() {
-        for value in ["\"abc\"", "abc", "*", "\"x\", \"abc\""] {
+        for value in ["\"abc\"", "abc", "*", "\"x\", \"abc\"", "W/\"abc\""] {
             #expect(self.copying([("match", value)]) == .holds)
         }
-        for value in ["\"x\"", "", "W/\"abc\""] {
+        for value in ["\"x\"", "", "W/\"x\""] {
             #expect(self.copying([("match", value)]) == .failed(self.name("Match")))
         }
     }

@@ -118,9 +118,9 @@ struct FormDecoderTests {
     @Test("Number, length and total size of the fields are limited")
     func bounds() throws {
         let many = (0...FormDecoder.fieldsMax).map { Self.field("f\($0)", "") }
-        #expect(throws: S3Error(.maxPostPreDataLengthExceeded)) {
-            try Self.decode(Self.form(many))
-        }
+        let refusal = #expect(throws: S3Error.self) { try Self.decode(Self.form(many)) }
+        let error = try #require(refusal)
+        #expect(error.code == .maxPostPreDataLengthExceeded && error.message.contains("100 fields"))
         let most = Array(many.dropLast()) + [Self.part(Self.disposition, [])]
         #expect(try Self.decode(Self.form(most)).fields.count == FormDecoder.fieldsMax)
         let long = String(repeating: "x", count: FormDecoder.valueBytes)
@@ -128,9 +128,7 @@ struct FormDecoderTests {
         let file = [Self.part(Self.disposition, [])]
         #expect(try Self.decode(Self.form(some + file)).fields.count == 3)
         for parts in [[Self.field("a", long + "x")], some + [Self.field("d", long)]] {
-            #expect(throws: S3Error(.maxPostPreDataLengthExceeded)) {
-                try Self.decode(Self.form(parts + file))
-            }
+            #expect(throws: error) { try Self.decode(Self.form(parts + file)) }
         }
     }
 

@@ -50,11 +50,25 @@ struct XMLTests {
         #expect(root.children[0]["E"] == "")
     }
 
+    @Test("Comments and processing instructions are skipped, and CDATA is text")
+    func comments() throws {
+        let root = try self.read(
+            """
+
+            <?xml version="1.0"?>\r
+            <!-- <a> & --><?style a?>
+            <Delete><!----><Key>a<!-- b -->c<![CDATA[&amp;<d>]]]>&amp;</Key> <!-- e --> </Delete>
+            <!-- end -->
+            """
+        )
+        #expect(root.children.map(\.text) == ["ac&amp;<d>]&"])
+    }
+
     @Test(
         "Document types, entities and other malicious input are rejected",
         arguments: [
             "", "x", "<a>", "<a></b>", "<a/><b/>", "<a/>x", "</a>", "<a", "<a b></a>", "<a b=c/>", "<!DOCTYPE a><a/>",
-            "<a><!-- --></a>", "<a><![CDATA[x]]></a>", "<a><?php ?></a>",
+            "<a><!-- </a>", "<a><![CDATA[x</a>", "<![CDATA[x]]><a/>", "<a><?php </a>", "<!-- -->", "<a/><!-->",
             "<!DOCTYPE a [<!ENTITY x SYSTEM \"file:///etc/passwd\">]><a>&x;</a>", "<a>&x;</a>", "<a>&#0;</a>",
             "<a>&#xD800;</a>", "<a>&#x110000;</a>", "<a>&amp</a>", "<a>&#+65;</a>", "<a>\u{1}</a>", "<1a/>",
             "<a><b>x</b>y</a>", "<a b=\"<\"/>", "<?xml",

@@ -1,6 +1,7 @@
-import StoreModel
 import TestSupport
 import Testing
+
+@testable import StoreModel
 
 struct AccessKeyTests {
     private static let user = KeyUser(id: "id", name: "n", account: "123456789012")

@@ -16,7 +16,7 @@ struct ImportTests {
         "MetadataStore": ["CRocksDB", "CRocksReads", "NIOPosix"],
         "Peering": ["NIOPosix"],
         "PeerCertificates": ["NIOSSL"],
-        "Platform": ["CPlatform", "NIOPosix", "Glibc"],
+        "Platform": ["CPlatform", "Dispatch", "FoundationEssentials", "NIOPosix", "Glibc"],
         "HTTPServer": ["NIOHTTP1", "NIOPosix", "ServiceLifecycle", "Glibc"],
     ]
 

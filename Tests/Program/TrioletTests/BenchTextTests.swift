@@ -19,6 +19,6 @@ struct BenchTextTests {
     func sizes() {
         #expect(BenchWorkload("put:64KiB:4", bytes: ByteSize.bytes)?.size == 65_536)
         #expect(BenchWorkload("put:64:4", bytes: ByteSize.bytes)?.size == 64)
-        #expect(BenchWorkload("put:64K:4", bytes: ByteSize.bytes) == nil)
+        #expect(BenchWorkload("put:64X:4", bytes: ByteSize.bytes) == nil)
     }
 }

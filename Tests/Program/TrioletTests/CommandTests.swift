@@ -10,7 +10,7 @@ struct CommandTests {
     @Test("Invalid arguments are errors that name the valid ones")
     func messages() async throws {
         for (arguments, message) in [
-            (["demo", "--size", "5x"], "invalid size \"5x\" (expected a whole number of kB to TB, or KiB to TiB)"),
+            (["demo", "--size", "5x"], "invalid size \"5x\" (expected for example 64MiB or 1.5TB)"),
             (["bench", "steal:1KiB"], "invalid workload \"steal:1KiB\""),
             (["health", "--admin", "n1"], "invalid address \"n1\" (expected host:port, or http"),
             (["layout", "remove", "n2"], "add --yes"),

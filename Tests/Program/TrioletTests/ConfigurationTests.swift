@@ -72,7 +72,7 @@ struct ConfigurationTests {
     func ambiguousValues() throws {
         #expect(self.errors(environment: ["TRIOLET_ADMIN_TOKEN": ""]).first?.contains("is empty") == true)
         let file = try self.directory.file("twice.yaml", "node: { zone: a }\nnode.zone: b")
-        #expect(self.errors(file: file) == ["node.zone occurs twice in \(file)"])
+        #expect(self.errors(file: file) == ["node.zone occurs twice in \(file), lines 1 and 2"])
         #expect(self.errors(environment: ["TRIOLET_NODE_DATA": ""]).count == 1)
         let seeds = try self.directory.file("seeds.yaml", "peer: { seeds: [a:1] }")
         #expect(self.errors(environment: ["TRIOLET_PEER_SEEDS": ""], file: seeds).first?.contains("would hide") == true)
@@ -127,7 +127,7 @@ struct ConfigurationTests {
         #expect(try hosts("--peer-advertise", "n1.example:7332").contains("n1.example"))
         #expect(try hosts("--admin-hosts", "a.example,b") == ["a.example", "b"])
         let wrong = self.errors(flags: ["--admin-hosts", "a.example:7331"])
-        #expect(wrong == ["invalid admin.hosts: \"a.example:7331\" (expected names without a port)"])
+        #expect(wrong == ["invalid --admin-hosts: \"a.example:7331\" (expected names without a port)"])
     }
 
     @Test("Flags take precedence over the environment, the environment over the file")
@@ -186,10 +186,10 @@ struct ConfigurationTests {
             "unknown flag --peer-seds (did you mean --peer-seeds?)",
             "missing value of --log-format (expected auto, json, console)",
             "unknown environment variable TRIOLET_PEER_SECRT (did you mean TRIOLET_PEER_SECRET?)",
-            "unknown setting node.nam in \(file) (did you mean node.name?)",
-            "invalid value of s3.connections in \(file) (expected a single value)",
-            "invalid s3.listen in \(file): \"nope\" (expected host:port)",
-            "invalid node.capacity in \(file): \"5XB\" (expected 64MiB to 1024PiB)",
+            "unknown setting node.nam in \(file), line 1 (did you mean node.name?)",
+            "invalid value of s3.connections in \(file), line 2 (expected a single value)",
+            "invalid s3.listen in \(file), line 2: \"nope\" (expected host:port, for example 127.0.0.1:7330 or [::1]:7330)",
+            "invalid node.capacity in \(file), line 1: \"5XB\" (expected 64MiB to 1024PiB, for example 1.5TB)",
             "invalid --log-level: \"loud\"" + " (expected trace, debug, info, warning, error, critical)",
         ]
         #expect(Set(errors) == Set(expected))

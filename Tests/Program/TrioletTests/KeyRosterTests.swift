@@ -72,7 +72,7 @@ struct KeyRosterTests {
             (KeyRequest(user: "anonymous"), .invalid, "invalid user name"),
             (KeyRequest(name: "bob"), .conflict, "the user bob already exists"),
             (KeyRequest(accessKey: "AKIA1"), .invalid, "need each other"),
-            (KeyRequest(accessKey: "A/B/C", secretKey: "given-secret"), .invalid, "access key: 3"),
+            (KeyRequest(accessKey: "A,B,C", secretKey: "given-secret"), .invalid, "access key: 3"),
             (KeyRequest(accessKey: "AKIA1", secretKey: "s3cret"), .invalid, "secret key: 8"),
             (KeyRequest(accessKey: "ROOTKEY", secretKey: "given-secret"), .conflict, "root key"),
             (KeyRequest(accessKey: "FILE1", secretKey: "given-secret"), .conflict, "users file"),

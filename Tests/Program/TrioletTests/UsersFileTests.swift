@@ -40,9 +40,9 @@ struct UsersFileTests {
     @Test(
         "Errors name the problem and contain no secret",
         arguments: [
-            ("users: [{ name: a }]", "missing keys"), ("people: []", "missing users"),
+            ("users: [{ name: a }]", "no access key"), ("", "missing users"), ("people: []", "valid: users"),
             ("users: [{ name: a, keys: [] }]", "no access key"), (": [", "no valid YAML"),
-            ("users: [{ name: '', KEY }]", "1 to 64 bytes"),
+            ("users: [{ name: '', KEY }]", "line 1: missing name"),
             ("users: [{ name: a, account: '12', KEY }]", "12 digits"),
             ("users: [{ name: a, id: anonymous, KEY }]", "printable"),
             ("users: [{ name: a, keys: [{ access_key: AKIA, secret_key: secret }] }]", "at least 8"),

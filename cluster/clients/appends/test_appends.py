@@ -43,6 +43,12 @@ def test_boto3_aws_cli_and_minio_py_append(nodes, s3, log, tmp_path):
     assert read(s3, log) == START + b"boto3 aws-cli minio-py"
 
 
+def test_an_append_without_bytes_only_creates_an_object(s3, log):
+    s3.put_object(**log, Body=b"", WriteOffsetBytes=0)
+    with pytest.raises(s3.exceptions.ClientError, match="InvalidArgument.*: Request body cannot be empty"):
+        s3.put_object(**log, Body=b"", WriteOffsetBytes=0)
+
+
 def test_a_refused_append_changes_nothing(nodes, s3, log):
     assert code(s3.put_object, **log, Body=b"x", WriteOffsetBytes=1) == "NoSuchKey"
     etag = s3.put_object(**log, Body=START, Metadata={"a": "b"}, Tagging="k=v")["ETag"]

@@ -41,6 +41,15 @@ def test_old_versions_and_named_keys_that_stay_behind_keep_the_import_open(move,
     assert move.finish("--accept-loss").state == "done"
 
 
+def test_a_list_of_keys_may_have_a_bom_crlf_and_blank_lines(move, tmp_path):
+    move.put("a", "größe")
+    move.run()
+    (tmp_path / "keys").write_text("a\ngröße\n", encoding="cp1252")
+    assert "key 2 of" in move.command("finish", move.bucket, "--keys", tmp_path / "keys", status=2)
+    (tmp_path / "keys").write_text("a\ngröße\n\n", encoding="utf-8-sig", newline="\r\n")
+    assert move.finish("--keys", tmp_path / "keys").state == "done"
+
+
 def test_old_versions_that_cannot_be_listed_keep_the_import_open_until_that_is_accepted(move):
     move.keep_versions()
     move.put("a")

@@ -158,3 +158,13 @@ def test_objects_of_16_mib_behind_a_header_store_less_than_1_mib(triolet, tmp_pa
             end = 100 + number * 16 * MIB
             found = s3.get_object(Bucket="logs", Key="all", Range=f"bytes={end - 4}-{end + 3}")["Body"].read()
             assert found == (b"%04d" % (number - 1) if number else b"hhhh") + b"%04d" % number
+
+
+def test_compressed_and_plain_bytes_are_not_joined_and_no_redirect_is_inherited(triolet, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="packed", Body=b"a", ContentEncoding="gzip", WebsiteRedirectLocation="/other")
+    (plain, empty), packed = put(s3, bucket, plain=b"b", empty=b""), f"s3://{bucket}/packed"
+    assert "Content-Encoding gzip" in triolet("concat", packed, plain, f"s3://{bucket}/all", exits=2)
+    for sources in (packed, empty, packed), (empty, packed):
+        triolet("concat", *sources, f"s3://{bucket}/all", "--replace")
+        head = s3.head_object(Bucket=bucket, Key="all")
+        assert (head["ContentEncoding"], head.get("WebsiteRedirectLocation")) == ("gzip", None)

@@ -228,3 +228,28 @@ def test_two_keys_do_not_share_a_file_where_case_is_ignored(triolet, s3, bucket,
         s3.put_object(Bucket=bucket, Key=key, Body=key)
     assert "ignores case" in triolet("cp", "-r", f"s3://{bucket}", "down", "--existing", existing, exits=1)
     assert tree("down") in ({"README": b"README"}, {"readme": b"readme"})
+
+
+def test_a_file_gets_the_type_of_its_suffix_or_the_given_one(triolet, s3, bucket):
+    types = {"a.vtt": "text/vtt", "b.WOFF": "font/woff", "c.html/plain": "application/octet-stream"}
+    Path("up/c.html").mkdir(parents=True)
+    for name in types:
+        Path("up", name).write_bytes(b"1")
+    triolet("cp", "-r", "up", f"s3://{bucket}")
+    triolet("cp", "up/a.vtt", f"s3://{bucket}/no-suffix")
+    triolet("cp", "up/a.vtt", f"s3://{bucket}/given.vtt", "--content-type", "text/html; charset=utf-8")
+    types |= {"no-suffix": "text/vtt", "given.vtt": "text/html; charset=utf-8"}
+    assert {key: s3.head_object(Bucket=bucket, Key=key)["ContentType"] for key in keys(s3, bucket)} == types
+    assert "only to an upload" in triolet("cp", f"s3://{bucket}/a.vtt", ".", "--content-type", "a/b", exits=2)
+    assert "invalid --content-type" in triolet("cp", "up/a.vtt", f"s3://{bucket}", "--content-type", "a/b\n", exits=2)
+
+
+def test_an_object_with_the_name_of_a_folder_does_not_keep_its_keys_out(triolet, s3, bucket):
+    bodies = {"dir": b"", "dir.txt": b"", "dir/a": b"a", "dir/b": b"", "dir/b/c": b"c", "dir0": b""}
+    for key, body in bodies.items():
+        s3.put_object(Bucket=bucket, Key=key, Body=body)
+    triolet("cp", "-r", f"s3://{bucket}", "down")
+    assert tree("down") == bodies | {"dir": None, "dir/b": None}
+    s3.put_object(Bucket=bucket, Key="dir", Body=b"content")
+    assert "names a folder, but it has content" in triolet("cp", "-r", f"s3://{bucket}", "again", exits=1)
+    assert tree("again") == tree("down")

@@ -222,3 +222,11 @@ def test_a_stop_gives_visitors_and_clients_of_s3_one_timeout_together(tmp_path, 
         # If the S3 port waited for the other one, the download would have been cut by then.
         wait_until(lambda: is_closed(node.base_port), "the S3 port stays open")
         assert download.finish() == body
+
+
+def test_a_path_in_raw_utf8_names_its_key(site):
+    site.put("größe/index.html")
+    with socket.create_connection(("127.0.0.1", site.cluster.website_port(1)), timeout=60) as link:
+        link.sendall(f"GET /größe/ HTTP/1.1\r\nHost: {site.host}\r\nConnection: close\r\n\r\n".encode())
+        answer = link.makefile("rb").read().decode()
+    assert answer.startswith("HTTP/1.1 200") and answer.endswith("größe/index.html")

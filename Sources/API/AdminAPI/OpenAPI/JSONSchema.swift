@@ -14,6 +14,12 @@ final class JSONSchema {
     /// The schema of a type; for a structure a reference into ``components``.
     func schema(of type: any Decodable.Type) throws -> Object { try self.describe(type).schema }
 
+    /// The schemas of the fields of a structure, by name; nil for the schema of another type.
+    func fields(of schema: Object) -> [String: Object]? {
+        guard let name = (schema["$ref"] as? String)?.split(separator: "/").last else { return nil }
+        return self.components[String(name)]?["properties"] as? [String: Object]
+    }
+
     /// The schema of a type, and a placeholder value of it.
     fileprivate func describe<Value: Decodable>(_ type: Value.Type) throws -> (schema: Object, value: Value) {
         let schema: Object

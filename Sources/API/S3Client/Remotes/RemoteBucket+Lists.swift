@@ -273,7 +273,7 @@ struct ListDocument {
     private func entry(_ node: XMLNode) throws(RemoteError) -> Entry {
         let isMarker = node.name == "DeleteMarker"
         let id = node.name == "Contents" ? nil : node["VersionId"] ?? ""
-        guard let text = node["LastModified"], let time = CalendarTime(retainUntil: text),
+        guard let text = node["LastModified"], let time = CalendarTime(timestamp: text),
             let size = isMarker ? 0 : UInt64(node["Size"] ?? ""), size <= Limit.assembledBytes,
             id.map(RemoteVersion.isID) ?? true
         else { throw Self.invalid }

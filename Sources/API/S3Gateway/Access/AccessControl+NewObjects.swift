@@ -99,7 +99,9 @@ extension AccessControl {
 
     /// The ACL of single grants; full control of the owner becomes a flag of the list.
     func list(_ named: [AccessHeaders.Named], owner: String) async throws(S3Error) -> ACL {
-        guard named.count <= Limit.grants else { throw S3Error(.malformedACLError) }
+        guard named.count <= Limit.grants else {
+            throw .tooMany("grants", atMost: Limit.grants, code: .malformedACLError)
+        }
         let users = try await self.users(knowing: named)
         var list = ACL(owner: owner, isOwnerLimited: true)
         for grant in named {

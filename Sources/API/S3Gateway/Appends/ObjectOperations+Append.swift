@@ -33,9 +33,13 @@ extension ObjectOperations {
         guard request.headers.first(RemoteCopyHeader.name) == nil else {
             throw S3Error(.invalidRequest, "A replication does not append.")
         }
-        guard let bytes = body.announcedBytes, bytes > 0 || offset == 0 else {
-            throw .invalidArgument("An append needs at least one byte.", GatewayRequest.writeOffsetHeader, "\(offset)")
-        }
+        // Mountpoint recognizes the beginning of Amazon's message.
+        let empty = S3Error.invalidArgument(
+            "Request body cannot be empty when a write offset is given.",
+            GatewayRequest.writeOffsetHeader,
+            "\(offset)"
+        )
+        guard let bytes = body.announcedBytes, bytes > 0 || offset == 0 else { throw empty }
         let attributes = try await self.accessControl.newObjectAttributes(request)
         var append = AppendRequest(name: request.object, offset: offset, bytes: bytes, attributes: attributes)
         append.condition = WriteCondition(condition)
@@ -48,6 +52,7 @@ extension ObjectOperations {
             try AccessControl.checkInherited(object.access, settings)
             do throws(S3Error) {
                 try authorization.check(object)
+                guard bytes > 0 || object.size > 0 else { throw empty }
                 if object.size > 0 || object.encryption != nil { try customer.check(opens: object.encryption) }
             } catch { throw ClusterError(.notAuthorized, cause: error) }
         }
@@ -56,7 +61,12 @@ extension ObjectOperations {
         subject.condition = condition.header
         do throws(S3Error) {
             return try await self.withS3Errors(subject) { () throws(ClusterError) in
-                try await self.store.append(append, body: body)
+                do throws(ClusterError) { return try await self.store.append(append, body: body) } catch {
+                    guard error.code == .tooFragmented else { throw error }
+                    // After Amazon's code, clients such as Qdrant write the object anew.
+                    let message = S3Error(error, about: subject).message
+                    throw ClusterError(.tooFragmented, cause: S3Error(.tooManyParts, message))
+                }
             }
         } catch {
             throw offset == 0 ? error : try AppendAuthorization.reading(request).redacted(error)

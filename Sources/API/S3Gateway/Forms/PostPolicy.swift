@@ -30,7 +30,7 @@ struct PostPolicy: Sendable {
         guard let expiration = document.expiration else {
             throw Self.invalid("Policy missing expiration.")
         }
-        guard let time = Self.time(expiration) else {
+        guard let time = CalendarTime(timestamp: expiration) else {
             throw Self.invalid("Invalid 'expiration' value: '\(expiration)'")
         }
         guard let conditions = document.conditions else {
@@ -44,20 +44,6 @@ struct PostPolicy: Sendable {
 
     fileprivate static func invalid(_ why: String) -> S3Error {
         S3Error(.invalidPolicyDocument, "Invalid Policy: \(why)")
-    }
-
-    /// `2007-12-01T12:00:00.000Z`; fractions of seconds are ignored.
-    private static func time(_ text: String) -> CalendarTime? {
-        let bytes = Array(text.utf8)
-        guard (20...30).contains(bytes.count), bytes.last == 0x5A, bytes[4] == 0x2D, bytes[7] == 0x2D,
-            bytes[13] == 0x3A, bytes[16] == 0x3A
-        else { return nil }
-        let fraction = bytes[19...].dropLast()
-        guard fraction.isEmpty || fraction.first == 0x2E,
-            fraction.dropFirst().allSatisfy({ (0x30...0x39).contains($0) })
-        else { return nil }
-        let parts = [bytes[0..<4], bytes[5..<7], bytes[8..<13], bytes[14..<16], bytes[17..<19]]
-        return CalendarTime(basic: String(decoding: parts.joined(), as: UTF8.self) + "Z")
     }
 
     // MARK: - Evaluation

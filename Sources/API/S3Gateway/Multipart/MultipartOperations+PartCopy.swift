@@ -6,7 +6,6 @@ import StoreModel
 extension MultipartOperations {
     func uploadPartCopy(_ request: GatewayRequest, identity: ResponseIdentity) async throws(S3Error) -> GatewayResponse
     {
-        try RefusedCopyHeaders.checkPart(request.headers)
         let directives = try PartCopyDirectives(request.headers)
         request.record.update {
             $0.source = "\(directives.source.bucket)/\(directives.source.key)"

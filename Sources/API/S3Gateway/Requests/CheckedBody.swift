@@ -150,7 +150,7 @@ package final class CheckedBody: BodySource {
     private static func tooLarge(_ bytes: UInt64, bytesMax: UInt64) -> S3Error {
         S3Error(
             .entityTooLarge,
-            nil,
+            "Your proposed upload exceeds the maximum allowed size (\(bytesMax) bytes).",
             [.init("ProposedSize", String(bytes)), .init("MaxSizeAllowed", String(bytesMax))]
         )
     }

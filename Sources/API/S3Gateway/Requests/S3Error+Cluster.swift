@@ -168,8 +168,9 @@ extension S3Error {
         case .tooFragmented:
             (
                 .invalidRequest,
-                "The object would consist of too many pieces: each part of a source is one, and so is each append "
-                    + "of 1 MiB or more. Join fewer sources, upload some parts, or begin another object."
+                "The object would have more than \(Limit.segmentRuns) pieces (\(Limit.encryptedRuns) if encrypted): "
+                    + "each part of a source is one, and so is each append of 1 MiB or more. Join fewer sources, "
+                    + "upload some parts, or begin another object."
             )
         case .bodyInvalid: (.incompleteBody, nil)
         case .versionGone:

@@ -53,9 +53,8 @@ struct CORSRules: Hashable, Sendable {
 
     init(parsing document: [UInt8]) throws(S3Error) {
         let root = try XMLNode(parsing: document)
-        guard root.name == "CORSConfiguration", (1...Self.rulesMax).contains(root.children.count) else {
-            throw S3Error(.malformedXML)
-        }
+        guard root.name == "CORSConfiguration", !root.children.isEmpty else { throw S3Error(.malformedXML) }
+        guard root.children.count <= Self.rulesMax else { throw .tooMany("rules", atMost: Self.rulesMax) }
         for node in root.children { self.rules.append(try Self.rule(node)) }
     }
 
@@ -83,9 +82,8 @@ struct CORSRules: Hashable, Sendable {
             default: throw S3Error(.malformedXML)
             }
         }
-        guard !rule.origins.isEmpty, !rule.methods.isEmpty, (rule.id ?? "").count <= 255 else {
-            throw S3Error(.malformedXML)
-        }
+        guard !rule.origins.isEmpty, !rule.methods.isEmpty else { throw S3Error(.malformedXML) }
+        guard (rule.id ?? "").count <= 255 else { throw .tooMany("characters in an ID", atMost: 255) }
         return rule
     }
 

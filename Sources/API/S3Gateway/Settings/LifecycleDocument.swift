@@ -22,14 +22,13 @@ package enum LifecycleDocument {
         let root = try XMLNode(parsing: document)
         // MinIO's export has the time of the last change.
         let nodes = root.children.filter { $0.name != "ExpiryUpdatedAt" }
-        guard root.name == Self.root, (1...Limit.lifecycleRules).contains(nodes.count) else {
-            throw S3Error(.malformedXML)
-        }
+        guard root.name == Self.root, !nodes.isEmpty else { throw S3Error(.malformedXML) }
         return try Self.read(rules: nodes, headers: headers)
     }
 
-    /// Parses 1 to `Limit.lifecycleRules` elements.
+    /// Parses at least one element.
     package static func read(rules nodes: [XMLNode], headers: [HeaderField]) throws(S3Error) -> LifecycleRules {
+        guard nodes.count <= Limit.lifecycleRules else { throw .tooMany("rules", atMost: Limit.lifecycleRules) }
         var parsed: [ParsedLifecycleRule] = []
         for node in nodes { parsed.append(try ParsedLifecycleRule(node)) }
         // Release 0.2.0 refuses to decode two ids that are equal as strings.
@@ -293,15 +292,19 @@ extension LifecycleFilter {
     private mutating func read(_ term: XMLNode) throws(S3Error) {
         switch term.name {
         case "Prefix":
-            guard self.prefix == nil, term.children.isEmpty, term.text.utf8.count <= Limit.keyBytes else {
-                throw S3Error(.malformedXML)
+            guard self.prefix == nil, term.children.isEmpty else { throw S3Error(.malformedXML) }
+            guard term.text.utf8.count <= Limit.keyBytes else {
+                throw .tooMany("bytes in a prefix", atMost: Limit.keyBytes)
             }
             self.prefix = term.text
         case "Tag":
-            guard let key = term["Key"], let value = term["Value"], term.children.count == 2,
-                (1...Tag.keyCharacters).contains(key.count), key.utf8.count <= 4 * Tag.keyCharacters,
-                value.count <= Tag.valueCharacters, value.utf8.count <= 4 * Tag.valueCharacters
-            else { throw S3Error(.malformedXML) }
+            guard let key = term["Key"], let value = term["Value"], term.children.count == 2, !key.isEmpty else {
+                throw S3Error(.malformedXML)
+            }
+            for (text, part, limit) in [(key, "key", Tag.keyCharacters), (value, "value", Tag.valueCharacters)]
+            where text.count > limit || text.utf8.count > 4 * limit {
+                throw .tooMany("characters in the \(part) of a tag", atMost: limit)
+            }
             self.tags.append(Tag(key: key, value: value))
         case "ObjectSizeGreaterThan":
             guard self.sizeAbove == nil else { throw S3Error(.malformedXML) }
@@ -319,7 +322,7 @@ extension LifecycleFilter {
     }
 
     private func check() throws(S3Error) {
-        guard self.tags.count <= Limit.objectTags else { throw S3Error(.malformedXML) }
+        guard self.tags.count <= Limit.objectTags else { throw .tooMany("tags in a filter", atMost: Limit.objectTags) }
         guard Set(self.tags.map(\.key).map(ExactText.init)).count == self.tags.count else {
             throw S3Error(.invalidRequest, "Duplicate Tag Keys are not allowed.")
         }

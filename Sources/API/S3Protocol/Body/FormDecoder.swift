@@ -241,5 +241,11 @@ package struct FormDecoder: Sendable {
         guard valueBytes <= Self.valueBytes, self.bytes + valueBytes <= Self.fieldsBytes else { throw Self.tooLarge }
     }
 
-    private static var tooLarge: S3Error { S3Error(.maxPostPreDataLengthExceeded) }
+    private static var tooLarge: S3Error {
+        S3Error(
+            .maxPostPreDataLengthExceeded,
+            "Your POST request fields preceding the upload file were too large (at most \(Self.fieldsMax) fields, "
+                + "\(Self.valueBytes) bytes in one and \(Self.fieldsBytes) in all)."
+        )
+    }
 }

@@ -52,7 +52,8 @@ package struct ReadConditions: Hashable, Sendable {
 
     package func evaluate(etag: String, modified: CalendarTime, now: CalendarTime) -> Outcome {
         if let ifMatch {
-            if !ifMatch.matches(etag, strongly: true) { return .failed("\(self.prefix)If-Match") }
+            // As in S3, a weak tag matches: a proxy that compresses a response weakens its tag.
+            if !ifMatch.matches(etag, strongly: false) { return .failed("\(self.prefix)If-Match") }
         } else if let ifUnmodifiedSince, modified > ifUnmodifiedSince {
             return .failed("\(self.prefix)If-Unmodified-Since")
         }

@@ -6,6 +6,8 @@ package struct JSONReader {
     /// Position of a syntax error, and what is valid there.
     package struct SyntaxError: Error, Hashable {
         package let offset: Int
+        /// From 1.
+        package let line: Int
         package let expected: String
     }
 
@@ -26,7 +28,8 @@ package struct JSONReader {
     }
 
     private func error(_ expected: String) -> SyntaxError {
-        SyntaxError(offset: self.offset, expected: expected)
+        let line = 1 + self.bytes.prefix(self.offset).count { $0 == UInt8(ascii: "\n") }
+        return SyntaxError(offset: self.offset, line: line, expected: expected)
     }
 
     /// The next byte that is not whitespace, without consuming it.

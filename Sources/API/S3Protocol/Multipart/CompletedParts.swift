@@ -30,7 +30,7 @@ package struct CompletedParts: Hashable, Sendable {
         let root = try XMLNode(parsing: body)
         guard root.name == "CompleteMultipartUpload" else { throw S3Error(.malformedXML) }
         let nodes = root.children.filter { $0.name == "Part" }
-        guard nodes.count <= Limit.parts else { throw S3Error(.malformedXML) }
+        guard nodes.count <= Limit.parts else { throw .tooMany("parts", atMost: Limit.parts) }
         guard !nodes.isEmpty else { throw empty }
         var parts: [Part] = []
         parts.reserveCapacity(nodes.count)

@@ -34,7 +34,8 @@ package struct DeleteList: Hashable, Sendable {
             }
             entries.append(Entry(key: key, version: node["VersionId"], etag: node["ETag"], condition: condition))
         }
-        guard (1...Self.keysMax).contains(entries.count) else { throw S3Error(.malformedXML) }
+        guard !entries.isEmpty else { throw S3Error(.malformedXML) }
+        guard entries.count <= Self.keysMax else { throw .tooMany("keys", atMost: Self.keysMax) }
         self.entries = entries
         self.isQuiet = root["Quiet"] == "true"
     }

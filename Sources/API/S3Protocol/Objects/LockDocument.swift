@@ -30,7 +30,7 @@ package enum LockDocument {
         try Self.check(root, hasOnly: ["Mode", "RetainUntilDate"])
         guard !root.children.isEmpty else { return nil }
         guard let mode = Retention.Mode(name: root["Mode"]), let date = root["RetainUntilDate"],
-            CalendarTime(retainUntil: date) != nil
+            CalendarTime(timestamp: date) != nil
         else { throw S3Error(.malformedXML) }
         return try Retention(mode, until: date, named: "RetainUntilDate", at: now)
     }

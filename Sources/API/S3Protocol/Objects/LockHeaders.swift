@@ -57,7 +57,7 @@ extension Retention {
     ///
     /// - Throws: `InvalidArgument` unless the date is valid and after `now`.
     package init(_ mode: Mode, until text: String, named name: String, at now: CalendarTime) throws(S3Error) {
-        guard let date = CalendarTime(retainUntil: text) else {
+        guard let date = CalendarTime(timestamp: text) else {
             throw .invalidArgument("The retain until date must be provided in ISO 8601 format", name, text)
         }
         guard date > now, date.seconds > 0 else {
@@ -74,26 +74,5 @@ extension Retention.Mode {
     package init?(name: String?) {
         guard let mode = Self.allCases.first(where: { $0.name == name }) else { return nil }
         self = mode
-    }
-}
-
-extension CalendarTime {
-    /// Parses a time of RFC 3339, in UTC or with an offset.
-    ///
-    /// The fraction is dropped: boto3 sends it in XML and not in headers, and the same date must never count as a
-    /// shorter retention.
-    package init?(retainUntil text: String) {
-        let bytes = Array(text.utf8)
-        var utc = text
-        var offset = Int64(0)
-        let isAhead = bytes.dropLast(5).last == UInt8(ascii: "+")
-        if bytes.count > 19, isAhead || bytes.dropLast(5).last == UInt8(ascii: "-") {
-            let clock = String(decoding: bytes.suffix(5), as: UTF8.self)
-            guard let zone = CalendarTime(iso8601: "1970-01-01T\(clock):00Z") else { return nil }
-            utc = String(decoding: bytes.dropLast(6), as: UTF8.self) + "Z"
-            offset = isAhead ? zone.seconds : -zone.seconds
-        }
-        guard utc.contains("T"), let time = CalendarTime(iso8601: utc) else { return nil }
-        self.init(seconds: time.seconds - offset)
     }
 }

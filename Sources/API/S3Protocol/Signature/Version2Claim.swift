@@ -80,11 +80,9 @@ package struct Version2Claim: Sendable {
             self.accessKey = String(header[..<colon].dropFirst(4))
             self.signature = String(header[colon...].dropFirst())
             let date = request.headers.first("x-amz-date") ?? request.headers.first("date") ?? ""
-            guard
-                let signedAt = CalendarTime(
-                    httpDate: date.replacing("+0000", with: "GMT").replacing("-0000", with: "GMT")
-                )
-            else { throw S3Error(.accessDenied, "AWS authentication requires a valid Date or x-amz-date header") }
+            guard let signedAt = CalendarTime(httpDate: date) else {
+                throw S3Error(.accessDenied, "AWS authentication requires a valid Date or x-amz-date header")
+            }
             self.validity = .signed(signedAt, text: date)
             time = request.headers.first("x-amz-date") == nil ? date : ""
         } else {

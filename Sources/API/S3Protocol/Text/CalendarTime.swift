@@ -182,39 +182,72 @@ extension CalendarTime {
         self.init(year: year, month: month, day: day, hour: hour, minute: minute, second: second)
     }
 
-    /// Parses `2013-05-24`, `2013-05-24T00:00:00Z` and the same with a fraction, which is ignored.
+    /// Parses `2013-05-24`, or a time with a zone: `2013-05-24T00:00:00Z`, `2013-05-24T02:00+02:00`.
+    ///
+    /// A fraction is dropped: boto3 sends it in XML and not in headers, and the same date must never count as a
+    /// shorter retention. Source: W3C, "Date and Time Formats", a profile of ISO 8601.
     package init?(iso8601 text: String) {
         let halves = text.split(separator: "T", maxSplits: 1, omittingEmptySubsequences: false)
         let day = halves[0].split(separator: "-", omittingEmptySubsequences: false).map { Self.number($0) }
         guard day.count == 3, let year = day[0], let month = day[1], let date = day[2] else { return nil }
-        var clock: [Int?] = [0, 0, 0]
-        if halves.count == 2 {
-            guard halves[1].utf8.last == 0x5A else { return nil }
-            let parts = halves[1].dropLast().split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 1 || !parts[1].isEmpty && parts[1].hasOnlyDigits else { return nil }
-            clock = parts[0].split(separator: ":", omittingEmptySubsequences: false).map { Self.number($0) }
-        }
-        guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2] else { return nil }
-        self.init(year: year, month: month, day: date, hour: hour, minute: minute, second: second)
+        let time = halves.count == 2 ? halves[1] : "00:00Z"
+        let local = time.prefix { !"Z+-".contains($0) }
+        let parts = local.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+        let hasSeconds = parts[0].utf8.count { $0 == UInt8(ascii: ":") } == 2
+        guard parts.count == 1 || hasSeconds && !parts[1].isEmpty && parts[1].hasOnlyDigits else { return nil }
+        self.init(year: year, month: month, day: date, clock: parts[0], zone: time[local.endIndex...])
+    }
+
+    /// Like ``init(iso8601:)``, but a day without a time is refused, as in S3's retentions and POST policies.
+    package init?(timestamp text: String) {
+        guard text.contains("T") else { return nil }
+        self.init(iso8601: text)
     }
 
     /// Parses the three formats of an HTTP date: IMF-fixdate, RFC 850 and asctime.
     ///
-    /// A two-digit year is in 1970 to 2069. The weekday is not checked.
-    /// Source: RFC 9110, section 5.6.7.
+    /// Clients also send a day of one digit, and the zones `UTC` and `+0000`. A two-digit year is in 1970 to 2069. The
+    /// weekday is not checked. Source: RFC 9110, section 5.6.7.
     package init?(httpDate text: String) {
-        var words = text.split { $0 == " " || $0 == "," || $0 == "-" }.map(String.init)
-        // asctime: `Sun Nov  6 08:49:37 1994`.
-        if words.count == 5, Self.months.contains(words[1]) {
+        var words = text.split { $0 == " " || $0 == "," }
+        if words.count == 4 {
+            // RFC 850: `Sunday, 06-Nov-94 08:49:37 GMT`.
+            words.replaceSubrange(1...1, with: words[1].split(separator: "-"))
+        } else if words.count == 5 {
+            // asctime: `Sun Nov  6 08:49:37 1994`.
             words = [words[0], words[2], words[1], words[4], words[3], "GMT"]
         }
-        guard words.count == 6, words[5] == "GMT" || words[5] == "UTC", let day = Self.number(words[1]),
-            let month = Self.months.firstIndex(of: words[2]), var year = Self.number(words[3])
+        guard words.count == 6, let day = Self.number(words[1]),
+            let month = Self.months.firstIndex(of: String(words[2])), var year = Self.number(words[3])
         else { return nil }
         if words[3].utf8.count == 2 { year += year < 70 ? 2_000 : 1_900 }
-        let clock = words[4].split(separator: ":", omittingEmptySubsequences: false).map { Self.number($0) }
-        guard clock.count == 3, let hour = clock[0], let minute = clock[1], let second = clock[2] else { return nil }
-        self.init(year: year, month: month + 1, day: day, hour: hour, minute: minute, second: second)
+        let zone = words[5] == "GMT" || words[5] == "UTC" ? "Z" : words[5]
+        self.init(year: year, month: month + 1, day: day, clock: words[4], zone: zone)
+    }
+
+    /// `clock` is `08:49` or `08:49:37`; `zone` is `Z`, `+02`, `+0200` or `+02:00`.
+    private init?(year: Int, month: Int, day: Int, clock: Substring, zone: Substring) {
+        let fields = clock.split(separator: ":", omittingEmptySubsequences: false).map { Self.number($0) } + [0]
+        guard (3...4).contains(fields.count), let hour = fields[0], let minute = fields[1], let second = fields[2],
+            let local = Self(year: year, month: month, day: day, hour: hour, minute: minute, second: second),
+            let offset = Self.secondsAhead(in: zone)
+        else { return nil }
+        self.init(seconds: local.seconds - offset)
+        guard Self.years.contains(self.seconds) else { return nil }
+    }
+
+    /// The seconds of the years 1 to 9999.
+    private static let years: Range<Int64> = -62_135_596_800..<253_402_300_800
+
+    private static func secondsAhead(in zone: Substring) -> Int64? {
+        if zone == "Z" { return 0 }
+        let rest = zone.dropFirst(3)
+        let minutes = rest.isEmpty ? "00" : rest.trimmingPrefix(":")
+        guard let sign = zone.first, "+-".contains(sign), zone.count >= 3, minutes.count == 2,
+            let hour = Self.number(zone.prefix(3).dropFirst()), let minute = Self.number(minutes), hour < 24,
+            minute < 60
+        else { return nil }
+        return Int64(hour * 3_600 + minute * 60) * (sign == "+" ? 1 : -1)
     }
 
     /// One to four digits.

@@ -1,8 +1,8 @@
 /// Pull parser for the subset of XML that S3 requests use.
 ///
-/// Supports elements, text, character references and the five predefined entities; skips attributes, and removes the
-/// prefixes of names. Everything that begins with `<!` (document types, entities, comments, CDATA) is rejected, and so
-/// is every processing instruction except the declaration. Why there is no library: docs/decisions/0010-xml.md.
+/// Supports elements, text, CDATA, character references and the five predefined entities; skips attributes, comments,
+/// the declaration and processing instructions, and removes the prefixes of names. Document types, and so all other
+/// entities, are rejected. Why there is no library: docs/decisions/0010-xml.md.
 struct XMLReader {
     /// Deepest nesting.
     static let depthMax = 16
@@ -27,11 +27,6 @@ struct XMLReader {
     init(_ bytes: [UInt8]) {
         self.bytes = bytes
         if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { self.index = 3 }
-        if self.rest.starts(with: "<?xml ".utf8) {
-            // The first tag detects a declaration without an end.
-            let end = self.rest.firstIndex(of: 0x3E)
-            self.index = end.map { $0 + 1 } ?? bytes.count
-        }
     }
 
     private var rest: ArraySlice<UInt8> { self.bytes[self.index...] }
@@ -43,14 +38,41 @@ struct XMLReader {
             self.open.removeLast()
             return .end
         }
-        if self.open.isEmpty { self.skipSpace() }
+        try self.skipComments()
         guard let byte = self.rest.first else {
             guard self.open.isEmpty, self.elements > 0 else { throw Self.malformed }
             return nil
         }
+        guard !self.open.isEmpty else {
+            guard byte == 0x3C else { throw Self.malformed }
+            return try self.tag()
+        }
+        if let data = try self.section(from: "<![CDATA[", to: "]]>") {
+            return .text(try self.text(in: data, hasReferences: false))
+        }
         if byte == 0x3C { return try self.tag() }
-        guard !self.open.isEmpty else { throw Self.malformed }
-        return .text(try self.text())
+        let start = self.index
+        self.index = self.rest.firstIndex(of: 0x3C) ?? self.bytes.count
+        return .text(try self.text(in: start..<self.index, hasReferences: true))
+    }
+
+    /// Skips comments and processing instructions, and outside the root element whitespace, too.
+    private mutating func skipComments() throws(S3Error) {
+        while true {
+            if self.open.isEmpty { self.skipSpace() }
+            if try self.section(from: "<!--", to: "-->") != nil { continue }
+            if try self.section(from: "<?", to: "?>") == nil { return }
+        }
+    }
+
+    /// Consumes a comment or the like, and returns the range between its marks; nil if none begins here.
+    private mutating func section(from opening: String, to closing: String) throws(S3Error) -> Range<Int>? {
+        guard self.rest.starts(with: opening.utf8) else { return nil }
+        let start = self.index + opening.utf8.count
+        guard let end = (start..<self.bytes.count).first(where: { self.bytes[$0...].starts(with: closing.utf8) })
+        else { throw Self.malformed }
+        self.index = end + closing.utf8.count
+        return start..<end
     }
 
     private mutating func tag() throws(S3Error) -> Event {
@@ -63,11 +85,11 @@ struct XMLReader {
             guard self.open.popLast() == name else { throw Self.malformed }
             return .end
         }
-        // The name refuses `!` and `?`.
+        // The name refuses `!`, and with it a document type.
         let name = try self.name()
-        guard !self.open.isEmpty || self.elements == 0, self.open.count < Self.depthMax,
-            self.elements < Self.elementsMax
-        else { throw Self.malformed }
+        guard !self.open.isEmpty || self.elements == 0 else { throw Self.malformed }
+        guard self.open.count < Self.depthMax else { throw .tooMany("levels of elements", atMost: Self.depthMax) }
+        guard self.elements < Self.elementsMax else { throw .tooMany("elements", atMost: Self.elementsMax) }
         self.elements += 1
         try self.skipAttributes()
         self.open.append(name)
@@ -98,17 +120,15 @@ struct XMLReader {
         }
     }
 
-    private mutating func text() throws(S3Error) -> String {
-        let end = self.rest.firstIndex(of: 0x3C) ?? self.bytes.count
+    private func text(in range: Range<Int>, hasReferences: Bool) throws(S3Error) -> String {
+        var rest = self.bytes[range]
         var text: [UInt8] = []
-        while self.index < end {
-            let byte = self.bytes[self.index]
-            self.index += 1
+        while let byte = rest.popFirst() {
             switch byte {
-            case 0x26: text += try self.reference(before: end).utf8
+            case 0x26 where hasReferences: text += try Self.reference(taking: &rest).utf8
             case 0x0D:
                 // Line ends become one character. Source: XML 1.0, section 2.11.
-                if self.rest.first != 0x0A { text.append(0x0A) }
+                if rest.first != 0x0A { text.append(0x0A) }
             case 0x09, 0x0A, 0x20...: text.append(byte)
             default: throw Self.malformed
             }
@@ -117,10 +137,10 @@ struct XMLReader {
         return text
     }
 
-    private mutating func reference(before end: Int) throws(S3Error) -> String {
-        guard let semicolon = self.bytes[self.index..<end].prefix(12).firstIndex(of: 0x3B) else { throw Self.malformed }
-        let name = String(decoding: self.bytes[self.index..<semicolon], as: UTF8.self)
-        self.index = semicolon + 1
+    private static func reference(taking rest: inout ArraySlice<UInt8>) throws(S3Error) -> String {
+        guard let semicolon = rest.prefix(12).firstIndex(of: 0x3B) else { throw Self.malformed }
+        let name = String(decoding: rest[..<semicolon], as: UTF8.self)
+        rest = rest[(semicolon + 1)...]
         switch name {
         case "amp": return "&"
         case "lt": return "<"

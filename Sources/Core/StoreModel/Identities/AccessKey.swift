@@ -122,7 +122,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     }
 
     /// 3 to 128 letters, digits, dots, hyphens and underscores, which need no escaping in any client.
-    package static func isPlainID(_ text: String) -> Bool {
+    static func isPlainID(_ text: String) -> Bool {
         (3...Limit.accessKeyBytes).contains(text.utf8.count)
             && text.utf8.allSatisfy { byte in
                 switch byte {
@@ -133,7 +133,7 @@ package struct AccessKey: Hashable, Sendable, BinaryRecord, SingleSecretHolder {
     }
 
     /// 8 to 128 printable ASCII characters without spaces.
-    package static func isPlainSecret(_ text: String) -> Bool {
+    static func isPlainSecret(_ text: String) -> Bool {
         (8...Limit.accessKeyBytes).contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
 

@@ -253,7 +253,6 @@ package struct RemoteSettings: Sendable {
     /// expires.
     private static func rules(in body: [UInt8], dropped: inout [String]) throws(S3Error) -> [UInt8]? {
         let rules = try XMLNode(parsing: body).all("Rule")
-        guard rules.count <= Limit.lifecycleRules else { throw S3Error(.malformedXML) }
         var valid: [XMLNode] = []
         for whole in rules {
             let rule = whole.removing(["Transition", "NoncurrentVersionTransition"])

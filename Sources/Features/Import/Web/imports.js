@@ -191,7 +191,7 @@ function finish(bucket) {
         action: "Finish",
         isDangerous: true,
         async submit(values) {
-            const text = await values.keys.text();
+            const text = await utf8Text(values.keys);
             const keys = text.split(text.includes("\0") ? "\0" : /\r?\n/).filter(Boolean).map(encodeURIComponent);
             for (let first = 0; first < keys.length; first += KEYS_PER_REQUEST) {
                 await call("POST", `/v1/imports/${encodeURIComponent(bucket)}/keys`, {
@@ -210,6 +210,16 @@ function finish(bucket) {
             });
         },
     });
+}
+
+/** The text of a file without its BOM; unlike `file.text()`, it replaces no bytes. */
+async function utf8Text(file) {
+    const bytes = await file.arrayBuffer();
+    try {
+        return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    } catch {
+        throw new Error(`${file.name} is not text in UTF-8. Save it with that encoding.`);
+    }
 }
 
 function abandon(bucket) {

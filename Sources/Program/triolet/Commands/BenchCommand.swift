@@ -102,11 +102,9 @@ struct BenchCommand: AsyncParsableCommand {
     // MARK: Settings
 
     private func settings() throws -> LoadSettings {
-        guard let time = DurationText.duration(self.time), time > .zero else {
-            throw Failure("invalid --time \"\(self.time)\" (expected for example 5s)", .usage)
-        }
-        guard self.runs > 0, self.operations > 0 else {
-            throw Failure("--runs and --operations must be at least 1", .usage)
+        let time = try DurationText.argument(self.time, of: "--time")
+        guard time > .zero, self.runs > 0, self.operations > 0 else {
+            throw Failure("--time, --runs and --operations must be above 0", .usage)
         }
         let cluster = self.endpoint.isEmpty ? try self.location.open() : nil
         var settings = LoadSettings(origins: try self.origins(cluster), identity: try self.identity(cluster))

@@ -1,6 +1,8 @@
 import ArgumentParser
 import CommandSupport
 import FoundationEssentials
+import Logging
+import NodeProcess
 import NodeSettings
 
 struct ConfigCommand: AsyncParsableCommand {
@@ -14,13 +16,19 @@ struct ConfigCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
             abstract: "Validate the configuration and report all errors.",
-            example: "config check --config triolet.yaml"
+            discussion: "With the arguments of \"triolet server\" it also reads the variables of MinIO.",
+            example: "config check --config triolet.yaml\nconfig check server /data --console-address :9001"
         )
 
         @OptionGroup var options: NodeOptions
 
         func run() async throws {
-            let configuration = try self.options.load()
+            let arguments = self.options.settings
+            let configuration =
+                try arguments.first == "server" && self.options.config == nil
+                ? ServerCommand.load(Array(arguments.dropFirst())) : self.options.load()
+            try configuration.tls?.check()
+            for entry in configuration.startupLog where entry.level >= .warning { Terminal.warn(entry.text) }
             Terminal.print(
                 "valid configuration of node \(configuration.node.name)," + " \(configuration.peer.seeds.count) seeds"
             )

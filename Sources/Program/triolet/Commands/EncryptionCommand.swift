@@ -44,7 +44,7 @@ struct EncryptionCommand: AsyncParsableCommand {
                 }
                 let key = Hexadecimal.text((0..<32).map { _ in UInt8.random(in: 0...255) })
                 let file = try PlainFile(self.file, O_RDWR | O_CREAT | O_APPEND)
-                let start = try file.text().last?.isNewline == false ? "\n" : ""
+                let start = try TextFile.read(file, named: self.file).last?.isNewline == false ? "\n" : ""
                 try file.write("\(start)\(self.name) \(last + 1) \(key)\n")
                 sync()
                 Terminal.print("added the key \(self.name) \(last + 1) to \(self.file)")

@@ -14,12 +14,12 @@ struct HealthCommand: AsyncParsableCommand {
 
     @Flag(help: "Wait until the node is ready.") var wait = false
 
-    @Option(help: "Longest wait, in seconds.") var timeout: UInt16 = 60
+    @Option(help: "Longest wait, for example 90s.") var timeout = WaitTime(.seconds(60))
 
     func run() async throws {
         let url = try AdminURL(self.node.text)
         let endpoint = try url.endpoint()
-        let deadline = ContinuousClock.now + .seconds(self.wait ? Int(self.timeout) : 0)
+        let deadline = ContinuousClock.now + (self.wait ? self.timeout.duration : .zero)
         while ContinuousClock.now < deadline,
             (try? await endpoint.fetch("/health/ready"))?.status != 200
         {

@@ -46,12 +46,18 @@ struct KeyCommand: AsyncParsableCommand {
 
         /// In seconds since 1970.
         private static func expiry(_ text: String) throws(Failure) -> UInt64 {
-            if let date = CalendarTime(iso8601: text) { return UInt64(clamping: date.seconds) }
-            let days = text.hasSuffix("d") ? UInt16(text.dropLast()).map { Int64($0) * 86_400 } : nil
-            guard let seconds = days ?? DurationText.duration(text)?.components.seconds else {
-                throw Failure("invalid expiry \"\(text)\" (expected 90d, 12h or 2027-06-30)", .usage)
+            if let duration = DurationText.duration(text) {
+                return UInt64(Date().timeIntervalSince1970.rounded(.up)) + UInt64(duration.components.seconds)
             }
-            return UInt64(Date().timeIntervalSince1970.rounded(.up)) + UInt64(seconds)
+            // People write a blank before the time, and no zone for UTC.
+            let typed = text.uppercased().replacing(" ", with: "T", maxReplacements: 1).filter { $0 != " " }
+            guard let date = CalendarTime(iso8601: typed) ?? CalendarTime(iso8601: typed + "Z") else {
+                throw Failure(
+                    "invalid --expires \"\(text)\" (expected for example 90d, 2027-06-30 or 2027-06-30T18:00+02:00)",
+                    .usage
+                )
+            }
+            return UInt64(clamping: date.seconds)
         }
     }
 

@@ -135,7 +135,8 @@ struct LayoutCommand: AsyncParsableCommand {
 
         @Flag(help: "Confirm the loss.") var yes = false
 
-        @Option(help: "Show the progress for at most this time; the change continues without the command.") var wait =
+        @Option(help: "Show the progress for at most this time, for example 1h; the change goes on afterwards.")
+        var wait =
             WaitTime(.seconds(120))
 
         @OptionGroup var port: AdminOption
@@ -198,7 +199,7 @@ extension AdminOptions {
 struct LayoutChangeOptions: ParsableArguments {
     @Flag(help: "Change nothing; show what would move, and which failures the cluster would tolerate.") var plan = false
 
-    @Option(help: "Show the progress for at most this time; the change continues without the command.") var wait =
+    @Option(help: "Show the progress for at most this time, for example 1h; the change goes on afterwards.") var wait =
         WaitTime(.seconds(120))
 
     @OptionGroup var port: AdminOption

@@ -27,12 +27,13 @@ struct ServerCommand: AsyncParsableCommand {
         if ["-h", "--help"].contains(where: self.arguments.contains) {
             throw CleanExit.helpRequest(self)
         }
-        let options = MinIOOptions(arguments: self.arguments, environment: ProcessInfo.processInfo.environment)
-        try await ServeCommand.run {
-            do throws(ConfigurationError) {
-                return try options.configuration()
-            } catch { throw Failure("\(error)", .usage) }
-        }
+        try await ServeCommand.run { try Self.load(self.arguments) }
+    }
+
+    /// Reads the arguments after `server`, and the environment.
+    static func load(_ arguments: [String]) throws(Failure) -> NodeConfiguration {
+        let options = MinIOOptions(arguments: arguments, environment: ProcessInfo.processInfo.environment)
+        do { return try options.configuration() } catch { throw Failure("\(error)", .usage) }
     }
 }
 
@@ -62,13 +63,13 @@ extension MinIOOptions {
         }
         configuration.printsNewRootKey = true
 
-        configuration.startupLog += self.log()
+        configuration.startupLog += self.warnings + self.log()
         return configuration
     }
 
     /// Adds MinIO's names of the settings that an error is about.
     private func named(_ error: String) -> String {
-        let names = self.aliases.filter { error.contains($0.setting) }.map(\.name)
+        let names = self.aliases.filter { $0.isNamed(in: error) }.map(\.name)
         return names.isEmpty ? error : error + " (given as \(names.joined(separator: ", ")))"
     }
 

@@ -137,13 +137,10 @@ struct SettingsCommand: AsyncParsableCommand {
 
 extension SettingsDocument {
     fileprivate init(path: String) throws(Failure) {
-        guard let data = FileManager.default.contents(atPath: path) else {
-            throw Failure("cannot read \(path)", .usage)
+        let bytes = Array(try ArgumentFile.text(path).utf8)
+        do { self = try AdminJSON.decode(Self.self, input: bytes) } catch {
+            throw Failure(Terminal.printable("\(path) is no valid export of settings: \(error.message)"), .usage)
         }
-        guard let document = try? AdminJSON.decode(Self.self, from: data) else {
-            throw Failure("\(path) is no file of: triolet settings export", .usage)
-        }
-        self = document
     }
 
     func write(to path: String) throws {

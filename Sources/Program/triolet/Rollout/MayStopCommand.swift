@@ -15,7 +15,7 @@ struct MayStopCommand: AsyncParsableCommand {
 
     @Flag(help: "Wait until it may. The other nodes then count it as down, and so take turns.") var wait = false
 
-    @Option(help: "Longest wait, in seconds.") var timeout: UInt16 = 600
+    @Option(help: "Longest wait, for example 90s.") var timeout = WaitTime(.seconds(600))
 
     @Flag(help: "With --wait: also go on if all other nodes that are up are waiting to stop.") var orAll = false
 
@@ -32,7 +32,7 @@ struct MayStopCommand: AsyncParsableCommand {
             return
         }
         let port = AdminTarget(admin: self.node.text, tokenFile: self.tokenFile)
-        let deadline = ContinuousClock.now + .seconds(Int(self.timeout))
+        let deadline = ContinuousClock.now + self.timeout.duration
         var shown: String?
         while true {
             let report = try await port.send(StopRequest(orAll: self.orAll), to: Endpoints.claimStop).response

@@ -56,6 +56,7 @@ struct Concatenation: Sendable {
         guard parts.count <= Limit.parts else {
             throw Failure("the sources need \(parts.count) parts of at most 5 GiB (at most \(Limit.parts))", .usage)
         }
+        try self.checkEncodings()
         let old = self.sources.first { $0.address == self.target }
         let tags = old == nil ? [] : try await self.tagsOfTarget()
         try await MultipartUpload.run(
@@ -87,6 +88,16 @@ struct Concatenation: Sendable {
         )
     }
 
+    /// No client could decode a join of compressed and plain bytes.
+    private func checkEncodings() throws(Failure) {
+        let encodings = self.sources.filter { $0.bytes > 0 }.map {
+            (address: $0.address, name: $0.head[header: "content-encoding"]?.lowercased() ?? "identity")
+        }
+        guard let first = encodings.first, let other = encodings.first(where: { $0.name != first.name }) else { return }
+        let text = "\(first.address) has the Content-Encoding \(first.name), and \(other.address) has \(other.name)"
+        throw Failure(Terminal.printable(text + " (expected the same for all sources)"), .usage)
+    }
+
     /// - Returns: the ETag of the part.
     private func copy(_ range: Range<UInt64>, of source: Source, by request: S3Request) async throws -> String {
         let path = "/\(source.address.bucket)/\(source.address.key)"
@@ -110,7 +121,10 @@ struct Concatenation: Sendable {
     private func headers(keeping old: Source?) throws -> [HeaderField] {
         let head = (old ?? self.sources[0]).head
         var headers: [HeaderField] = []
-        let metadata = try MetadataHeaders.read(head.fields)
+        var metadata = try MetadataHeaders.read(head.fields)
+        metadata.contentEncoding = self.sources.first { $0.bytes > 0 }?.head[header: "content-encoding"]
+        // As in a copy, a new object does not redirect to where its source does.
+        if old == nil { metadata.websiteRedirect = nil }
         MetadataHeaders.write(self.sources.count > 1 ? metadata.withoutDigests : metadata) {
             headers.append(HeaderField($0, $1))
         }

@@ -22,7 +22,8 @@ extension CopyCommand {
             isRecursive: self.options.job.recursive,
             existing: self.options.existing,
             storageClass: self.options.storageClass,
-            links: self.links
+            links: self.links,
+            contentType: self.contentType
         )
         try await self.run(upload, operation: "upload")
     }

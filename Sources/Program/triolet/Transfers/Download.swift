@@ -42,10 +42,10 @@ struct Download: Transfer {
             guard !exists || status.isFolder else {
                 throw Failure("\(self.path) is not a folder", .usage)
             }
-            return try await self.client.list(self.source) { path, bytes in
+            return try await self.list { path, bytes, isFolder in
                 try await visit(
                     TransferItem(name: address + path, bytes: bytes) { meter in
-                        try await self.copy(listed: path, bytes: bytes, meter: meter)
+                        try await self.copy(listed: isFolder ? path + "/" : path, bytes: bytes, meter: meter)
                     }
                 )
             }
@@ -67,6 +67,25 @@ struct Download: Transfer {
         )
     }
 
+    /// Lists the source folder, and says of each key whether other keys use it as a folder, as `dir/a` does with `dir`.
+    ///
+    /// A file of that name would keep all those keys out. `dir.txt` sorts between the two, so a key waits until the
+    /// listing has passed its folder; each waiting key is a prefix of the next.
+    private func list(_ visit: (_ path: String, _ bytes: UInt64, _ isFolder: Bool) async throws -> Void) async throws {
+        var waiting: [(path: String, bytes: UInt64)] = []
+        try await self.client.list(self.source) { path, bytes in
+            while let last = waiting.last, case let folder = (last.path + "/").utf8,
+                !path.utf8.lexicographicallyPrecedes(folder)
+            {
+                waiting.removeLast()
+                let isMarker = last.path.isEmpty || last.path.utf8.last == UInt8(ascii: "/")
+                try await visit(last.path, last.bytes, !isMarker && path.utf8.starts(with: folder))
+            }
+            waiting.append((path, bytes))
+        }
+        for (path, bytes) in waiting { try await visit(path, bytes, false) }
+    }
+
     /// Copies an object of the source folder; `path` is its key after the prefix.
     private func copy(
         listed path: String,
@@ -77,7 +96,7 @@ struct Download: Transfer {
         let name = folders.removeLast()
         let isMarker = name.isEmpty && bytes == 0
         guard isMarker || !name.isEmpty else {
-            throw Failure("its key names a folder, but it has content: use another client")
+            throw Failure("its key names a folder, but it has content: copy it alone, to another name")
         }
         if let reserved = (folders + [name]).first(where: LocalFolder.isReserved) {
             throw Failure("the name \(reserved) is reserved: copy it alone, to another name")

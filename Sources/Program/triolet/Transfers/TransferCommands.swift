@@ -163,6 +163,18 @@ struct CopyCommand: AsyncParsableCommand {
 
     @Option(help: "What an upload does with the symbolic links in its folder.") var links = Upload.Links.follow
 
+    @Option(help: "The Content-Type of all uploaded files. Default: by the suffix of each.") var contentType: String?
+
+    func validate() throws {
+        guard let contentType else { return }
+        guard !S3Address.isAddress(self.options.source) else {
+            throw ValidationError("--content-type applies only to an upload")
+        }
+        guard contentType.wholeMatch(of: /[!-~]+\/[!-~][ -~]*/) != nil else {
+            throw ValidationError("invalid --content-type (expected for example 'text/html; charset=utf-8')")
+        }
+    }
+
     func run() async throws {
         guard S3Address.isAddress(self.options.source) else { return try await self.upload() }
         guard S3Address.isAddress(self.options.target) else { return try await self.download() }

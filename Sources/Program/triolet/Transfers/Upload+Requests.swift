@@ -16,16 +16,6 @@ extension Upload {
     private static let checksumHeader = "x-amz-checksum-crc64nvme"
     private static let checksumType = HeaderField(ChecksumType.header, ChecksumType.fullObject.rawValue)
 
-    /// Browsers need these media types to show an object.
-    private static let mediaTypes = [
-        "avif": "image/avif", "css": "text/css", "csv": "text/csv", "gif": "image/gif", "htm": "text/html",
-        "html": "text/html", "ico": "image/vnd.microsoft.icon", "jpeg": "image/jpeg", "jpg": "image/jpeg",
-        "js": "text/javascript", "json": "application/json", "md": "text/markdown", "mjs": "text/javascript",
-        "mov": "video/quicktime", "mp3": "audio/mpeg", "mp4": "video/mp4", "pdf": "application/pdf", "png": "image/png",
-        "svg": "image/svg+xml", "txt": "text/plain", "wasm": "application/wasm", "webm": "video/webm",
-        "webp": "image/webp", "woff2": "font/woff2", "xml": "application/xml", "zip": "application/zip",
-    ]
-
     func store(_ file: LocalFile, as key: String, meter: TransferProgress.Meter) async throws -> TransferItem.Outcome {
         guard file.bytes <= Limit.assembledBytes else {
             throw Failure("an object has at most \(ByteSize.text(bytes: Limit.assembledBytes))")
@@ -64,8 +54,8 @@ extension Upload {
     }
 
     private func headers(of key: String) -> [HeaderField] {
-        let suffix = key.split(separator: ".").dropFirst().last?.lowercased() ?? ""
-        let type = Self.mediaTypes[suffix] ?? "application/octet-stream"
+        let guess = MediaTypes.type(of: key) ?? (self.isRecursive ? nil : MediaTypes.type(of: self.path))
+        let type = self.contentType ?? guess ?? "application/octet-stream"
         return [HeaderField("content-type", type)]
             + (self.storageClass.map { [HeaderField("x-amz-storage-class", $0)] } ?? [])
     }

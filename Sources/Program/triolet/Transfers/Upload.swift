@@ -19,6 +19,8 @@ struct Upload: Transfer {
     var existing = TransferOptions.Existing.replace
     var storageClass: String?
     var links = Links.follow
+    /// Nil: by the suffix of each name.
+    var contentType: String?
 
     func describe(_ error: SystemError) -> String { "\(error)" }
 

@@ -166,14 +166,15 @@ struct IdentityPolicyTests {
         )
     }
 
-    @Test("Only the policy of an identity has dates with offsets, since release 0.2.0 reads those of buckets")
+    @Test("The policies of identities and of buckets have dates with offsets")
     func offsets() throws {
         let statement = Self.all + #", "Condition": {"DateLessThan": {"aws:CurrentTime": "2030-01-01T02:00:00+02:00"}}"#
         let date = try #require(CalendarTime(iso8601: "2030-01-01T00:00:00Z"))
         let values = IdentityPolicy(Self.stored([statement]), origin: "").parsed.statements[0].conditions.map(\.values)
         #expect(values == [[.date(date)]])
         let text = Self.stored([statement + #", "Principal": "*""#]).text
-        #expect(throws: S3Error.self) { try BucketPolicy(parsing: Array(text.utf8), bucket: "photos") }
+        let ofBucket = try BucketPolicy(parsing: Array(text.utf8), bucket: "photos")
+        #expect(ofBucket.statements[0].conditions.map(\.values) == values)
     }
 
     @Test("A statement that an import from MinIO has marked judges only requests without a key, and as MinIO does")

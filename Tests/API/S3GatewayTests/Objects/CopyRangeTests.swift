@@ -24,15 +24,16 @@ struct CopyRangeTests {
         }
     }
 
-    @Test("UploadPartCopy has its range in its own header, and rejects Range")
+    @Test("UploadPartCopy has its range in its own header, and ignores Range as S3 does")
     func part() async throws {
         try await TestServer.run { server async throws in
             let upload = try await server.create("/dst/m")
             let target = "/dst/m?partNumber=1&uploadId=\(upload)"
             let response = try await server.copy("src/o", target, ["Range": "bytes=0-2"])
-            #expect(response.status == 400 && response.element("ArgumentName") == "Range")
+            #expect(response.status == 200)
             let parts = try await server.send("GET", "/dst/m?uploadId=\(upload)")
-            #expect(parts.elements("PartNumber").isEmpty)
+            let source = try await server.send("HEAD", "/src/o")
+            #expect(parts.elements("Size") == source.headers["content-length"])
         }
     }
 }

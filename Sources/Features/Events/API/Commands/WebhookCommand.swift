@@ -80,12 +80,7 @@ struct WebhookCommand: NounCommand {
             webhook.signingSecret = try self.secretFile.map(ArgumentFile.secret)
             webhook.caCertificates = try self.caFile.map(ArgumentFile.text)
             webhook.deadLettersMax = self.deadLetters
-            webhook.retrySeconds = try self.retryFor.map {
-                guard let time = DurationText.duration($0) else {
-                    throw ValidationError("invalid --retry-for (expected for example 30m or 72h)")
-                }
-                return Int(time.components.seconds)
-            }
+            webhook.retrySeconds = try self.retryFor.map { try DurationText.seconds($0, of: "--retry-for") }
             let stored = try await self.port.send(webhook, to: EventsFeature.setWebhook).response
             var lines = ["webhook \(stored.name): \(stored.bucketText) may subscribe to \(stored.arn ?? "")"]
             if let secret = stored.signingSecret { lines.append("signing secret: \(secret)") }

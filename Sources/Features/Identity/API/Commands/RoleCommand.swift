@@ -113,9 +113,6 @@ struct RoleCommand: IdentityCommand {
         @OptionGroup var port: AdminOption
 
         func run() async throws {
-            guard let duration = DurationText.duration(self.maxSession) else {
-                throw Failure("invalid time \"\(self.maxSession)\" (expected 30m or 12h)", .usage)
-            }
             var role = IdentityDocument.Role(
                 name: self.name,
                 issuer: self.issuer,
@@ -125,7 +122,7 @@ struct RoleCommand: IdentityCommand {
             role.policies = self.policy
             role.policyClaim = self.policyClaim
             role.passedClaims = self.passClaim
-            role.sessionSeconds = Int(duration.components.seconds)
+            role.sessionSeconds = try DurationText.seconds(self.maxSession, of: "--max-session")
             role.console = self.console
             try await self.port.send(IdentityDocument(roles: [role]), to: IdentityFeature.setIdentities)
             try self.port.report("stored as \(AssumedRole.arn(of: self.name))", .roles, named: self.name)

@@ -54,7 +54,10 @@ package struct IssuerClient: IssuerTransport {
 
     package func read(file path: String) async throws -> [UInt8] {
         try await WorkerThreads.shared.run {
-            Result { try PlainFile(path, O_RDONLY | O_NONBLOCK).read(upTo: Self.bytesMax) }
+            Result {
+                let text = try TextFile.read(PlainFile(path, O_RDONLY | O_NONBLOCK), named: path)
+                return Array(text.utf8.prefix(Self.bytesMax))
+            }
         }.get()
     }
 }

@@ -75,7 +75,8 @@ struct ImportRunner: ParsableArguments {
 
 /// Reads a file of keys.
 ///
-/// Each key ends with a line feed, or with a NUL byte if the beginning of the file contains NUL.
+/// Each key ends with LF or CRLF, or with a NUL byte if the beginning of the file contains NUL. The rules are those
+/// of `TextFile`, applied key by key, since the list of a large bucket does not fit into memory.
 private struct KeyListFile {
     private let path: String
     private let file: PlainFile
@@ -99,14 +100,17 @@ private struct KeyListFile {
                 self.unread = (Array(self.unread) + more)[...]
             }
             guard !self.unread.isEmpty else { break }
+            if self.separator == nil { self.unread.trimPrefix("\u{FEFF}".utf8) }
             let separator = self.separator ?? (self.unread.contains(0) ? 0 : UInt8(ascii: "\n"))
             self.separator = separator
-            let name = self.unread.prefix { $0 != separator }
+            var name = self.unread.prefix { $0 != separator }
             self.unread = self.unread.dropFirst(name.count + 1)
+            if separator != 0, name.last == UInt8(ascii: "\r") { name.removeLast() }
             if name.isEmpty { continue }
             self.count += 1
-            guard let key = ObjectKey(Array(name)), separator == 0 || name.last != UInt8(ascii: "\r") else {
-                throw Failure("key \(self.count) of \(self.path) is too long, no UTF-8, or ends with CR", .usage)
+            guard let key = ObjectKey(Array(name)) else {
+                let cause = name.count > Limit.keyBytes ? "has more than \(Limit.keyBytes) bytes" : "is not UTF-8"
+                throw Failure("key \(self.count) of \(self.path) \(cause)", .usage)
             }
             keys.append(key)
         }

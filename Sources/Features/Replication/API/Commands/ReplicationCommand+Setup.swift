@@ -50,18 +50,10 @@ extension ReplicationCommand {
             }
             var request = ReplicationRequest(target: self.to, deletions: deletions)
             request.delegated = self.delegate
-            request.bytesPerSecond = try self.bandwidth.map {
-                $0 == "0" ? 0 : try ByteSize.argument($0)
-            }
-            func seconds(_ text: String) throws -> Int {
-                guard let pause = DurationText.duration(text) else {
-                    throw Failure("invalid duration \"\(text)\" (expected for example 12h)", .usage)
-                }
-                return Int(pause.components.seconds)
-            }
-            request.resyncSeconds = try self.resyncEvery.map(seconds)
+            request.bytesPerSecond = try self.bandwidth.map(ByteSize.argument)
+            request.resyncSeconds = try self.resyncEvery.map { try DurationText.seconds($0, of: "--resync-every") }
             request.points = self.points
-            request.pointSeconds = try self.pointsEvery.map(seconds)
+            request.pointSeconds = try self.pointsEvery.map { try DurationText.seconds($0, of: "--points-every") }
             let started = try await self.port.send(
                 request,
                 to: ReplicationFeature.startReplication,

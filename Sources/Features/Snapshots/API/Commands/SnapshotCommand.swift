@@ -102,13 +102,11 @@ struct SnapshotCommand: AsyncParsableCommand {
                 _ = try await self.port.call(SnapshotsFeature.deleteSchedule, of: self.bucket)
                 return try self.port.print(["schedule": "off"], ["no schedule; its snapshots stay"])
             }
-            guard let interval = DurationText.duration(every) else {
-                throw Failure("invalid --every \"\(every)\" (expected for example 24h)", .usage)
-            }
+            let seconds = try DurationText.seconds(every, of: "--every")
             guard [self.keepLast, self.keepHourly, self.keepDaily, self.keepWeekly] != [0, 0, 0, 0] else {
                 throw Failure("expected --keep-last, --keep-hourly, --keep-daily or --keep-weekly", .usage)
             }
-            var schedule = ScheduleReport(everySeconds: Int(interval.components.seconds))
+            var schedule = ScheduleReport(everySeconds: seconds)
             schedule.keepLast = self.keepLast
             schedule.keepHourly = self.keepHourly
             schedule.keepDaily = self.keepDaily
