@@ -3,7 +3,7 @@
 
     deploy/sbom.py PACKAGE.deb > triolet.cdx.json
 
-It lists what is linked into the program (Package.swift, the Swift runtime, and the C libraries that packages
+It lists what is linked into the program (Package.swift, RocksDB, the Swift runtime, and the C libraries that packages
 contain) and the Debian packages that it needs. Run it where the program was built: the sources are in
 .build/checkouts.
 """
@@ -41,7 +41,10 @@ def swift_packages():
 
 
 def libraries():
-    """C libraries inside Swift packages, and the runtime of Swift."""
+    """C libraries inside Swift packages, RocksDB, and the runtime of Swift."""
+    yield component(
+        "rocksdb", output("dpkg-query", "-W", "-f", "${Version}", "librocksdb-dev"), "pkg:deb/debian/rocksdb"
+    )
     commit = (SOURCES / "swift-nio-ssl/Sources/CNIOBoringSSL/hash.txt").read_text()
     yield component("boringssl", re.search(r"[0-9a-f]{40}", commit)[0])
     header = (SOURCES / "swift-nio/Sources/CNIOLLHTTP/include/c_nio_llhttp.h").read_text()
